@@ -35,6 +35,9 @@ func (k Table) TestRows(t *testing.T) {
 			if s.Absent != nil && !s.Absent.Type(t.Context()).Equal(s.Form.Typ()) {
 				t.Errorf("%s.%s: Absent is a %T, want the type of the setting's Form", g.Name, s.Name, s.Absent)
 			}
+			if s.Policy.StartsUnmanaged() || s.ForObject != (settings.ForObject{}) {
+				t.Errorf("%s.%s has a policy or a field that only objects use", g.Name, s.Name)
+			}
 			k.testUses(t, s.Uses)
 		}
 		k.testUses(t, g.Uses)

@@ -98,7 +98,7 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 func (all *origins) followsTemplate(line settings.Omission) bool {
 	r, unit := all.record, line.Unit()
 	switch {
-	case line.Row == nil, line.Row.Kept && !line.Row.Returns:
+	case line.Row == nil, line.Row.Policy.AlwaysKeeps():
 		return false
 	case line.Row.BootHardware && all.isReinstalled != predict.No:
 		return true
@@ -106,7 +106,7 @@ func (all *origins) followsTemplate(line settings.Omission) bool {
 		return false
 	case r == nil, r.Unrecorded[unit], line.Row.ByName:
 		return true
-	case line.Row.Masked:
+	case line.Row.IsMasked():
 		_, hasReplaced := r.Replaced[unit]
 		return hasReplaced
 	}

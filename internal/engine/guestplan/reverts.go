@@ -144,11 +144,11 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 	baseline.Values, baseline.Returning = map[string]predict.Value{}, settings.Applied{}
 	for _, o := range p.omitted.Settings {
 		isRemoved := !p.Stays(o.Key) && slices.ContainsFunc(p.omitted.Devices, func(device settings.Omission) bool { return device.Key == o.Key })
-		if isRemoved || o.Row.Filled || o.Row.AlwaysRecorded { // No copy has its source's MAC address or volume.
+		if isRemoved || o.Row.Filled || o.Row.Policy == settings.KeepAttached { // No copy has its source's MAC address or volume.
 			continue
 		}
 		originOf := p.origins.require
-		if o.Row.Kept && !o.Row.Returns { // The guest does not change.
+		if o.Row.Policy.AlwaysKeeps() { // The guest does not change.
 			originOf = p.origins.of
 		}
 		origin := originOf(ctx, o)
@@ -162,7 +162,7 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 		for _, each := range o.WithPartners(p.Config) {
 			baseline.Values[each.At.String()] = value
 		}
-		if r := (Revert{o, baseline.In(guestsBy[origin], o, p.IsOnARMNode()), origin}); !o.Row.Kept || p.planReturn(r, value) {
+		if r := (Revert{o, baseline.In(guestsBy[origin], o, p.IsOnARMNode()), origin}); !o.Row.Policy.MayKeep() || p.planReturn(r, value) {
 			p.reverts.Settings = append(p.reverts.Settings, r)
 		}
 	}
@@ -171,7 +171,7 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 // planReturn reports whether a setting that Proxmox VE would keep has a value to return to, and plans that.
 func (p reverter) planReturn(r Revert, baseline predict.Value) bool {
 	_, isSet := r.Row.Place.Get(baseline.Text)
-	mayChange := r.Row.Returns && (p.mayReturn || p.Stays(r.Key))
+	mayChange := r.Row.Policy == settings.RevertIfKnown && (p.mayReturn || p.Stays(r.Key))
 	mayBeSame := r.Result.IsUnknown() || r.Result.Equal(r.Prior)
 	if !isSet || r.Origin.Problem != "" || !mayChange && !mayBeSame {
 		return false
@@ -224,7 +224,7 @@ func (p reverter) reverted() attr.Value {
 				return unknown
 			case result.IsNull() || o.Row.Form.Print(result) == "":
 				delete(results, at)
-			case o.Row.Masked:
+			case o.Row.IsMasked():
 				results[at] = types.StringValue(settings.MaskedValue)
 			default:
 				results[at] = types.StringValue(settings.Literal(result))

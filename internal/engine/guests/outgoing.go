@@ -53,7 +53,7 @@ func (k *Kind) SavePending(ctx context.Context, to tfbase.PrivateWriter, config 
 		}
 	}
 	for _, key := range config.PendingKeys() {
-		if !k.IsCloudInitKey(key) && !slices.ContainsFunc(k.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.Confidential }) {
+		if !k.IsCloudInitKey(key) && !slices.ContainsFunc(k.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.IsConfidential() }) {
 			inputs[key] = config.Get(key)
 		}
 	}

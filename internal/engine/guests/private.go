@@ -42,7 +42,7 @@ const (
 	// PrivateCreationSlots contains, until then, the slots in which an unfinished guest's source has volumes.
 	// Earlier releases included the configured slots. The apply writes it for the steps that follow an unfinished creation.
 	PrivateCreationSlots tfbase.PrivateKey[CreationSlots] = "creation_slots"
-	// PrivateReturns tells the plan that the last apply had the [settings.Setting.Returns] settings in its
+	// PrivateReturns tells the plan that the last apply had the [settings.RevertIfKnown] settings in its
 	// configuration. Early releases planned nothing for the removal of one, so their states may list a bridge as
 	// applied that has not been configured for a long time.
 	PrivateReturns tfbase.PrivateKey[bool] = "returns"

@@ -23,7 +23,7 @@ var HA = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "state", Key: "state", Place: settings.Whole{}, Form: settings.Choice(proxmox.HAStarted, proxmox.HAStopped, proxmox.HADisabled, proxmox.HAIgnored),
-			Absent: types.StringValue(proxmox.HAStarted), Kept: true, Default: settings.NoDefault,
+			Absent: types.StringValue(proxmox.HAStarted), Policy: settings.Keep, Default: settings.NoDefault,
 			Doc: "The requested HA state: `started`; `stopped`; `disabled` (stopped, and not relocated when its node fails); " +
 				"or `ignored` (HA leaves the guest alone). If omitted, HA keeps the guest's current power state, and follows `power` and manual starts and stops. " +
 				"If set, every apply restores this state, so `started` also starts a guest that the `proxmox_fence` action stopped.",

@@ -44,17 +44,20 @@ func addressGroup(live settings.Live, name, title, example, suffix string, addre
 		Name: name, Arrange: arrangeAddress, Doc: "The " + title + " address.",
 		Settings: []settings.Setting{
 			{
-				Name: "address", Live: live, Place: static, Form: settings.Text{Validators: []validator.String{address}},
-				Doc: "A static address with its prefix length, such as `" + example + "`.",
+				Name: "address", Place: static, Form: settings.Text{Validators: []validator.String{address}},
+				ForGuest: settings.ForGuest{Live: live},
+				Doc:      "A static address with its prefix length, such as `" + example + "`.",
 			},
 			{
-				Name: "gateway", Live: live, Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
-				Doc: "The gateway. For a VM it requires a static address.",
+				Name: "gateway", Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
+				ForGuest: settings.ForGuest{Live: live},
+				Doc:      "The gateway. For a VM it requires a static address.",
 			},
 			{
-				Name: "method", Live: live, Place: settings.IPMethod{Prop: ip, Gateway: gw, Others: methods.Names},
-				Form: settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
-				Doc:  "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
+				Name: "method", Place: settings.IPMethod{Prop: ip, Gateway: gw, Others: methods.Names},
+				Form:     settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
+				ForGuest: settings.ForGuest{Live: live},
+				Doc:      "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
 			},
 		},
 	}

@@ -28,9 +28,10 @@ const (
 // Description returns the description setting.
 func Description(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "description", Key: "description", Place: settings.Whole{}, Live: settings.Immediate, Confidential: true,
+		Name: "description", Key: "description", Place: settings.Whole{},
 		// PVE trims trailing whitespace.
-		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
+		Form:     settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
+		ForGuest: settings.ForGuest{Live: settings.Immediate, Secrecy: settings.Confidential},
 		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+
 			"which is not shown here but counts towards PVE's limit of 8,192 characters.", kind),
 	}
@@ -39,37 +40,41 @@ func Description(kind string) settings.Setting {
 // Tags returns the tags setting.
 func Tags(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "tags", Key: "tags", Place: settings.Whole{}, Live: settings.Immediate,
-		Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
-		Doc:  fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
+		Name: "tags", Key: "tags", Place: settings.Whole{},
+		Form:     settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
+		ForGuest: settings.ForGuest{Live: settings.Immediate},
+		Doc:      fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
 	}
 }
 
 // OnBoot returns the on_boot setting.
 func OnBoot(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Immediate,
-		Doc: fmt.Sprintf("Whether the %s starts when its node boots.", kind),
+		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+		ForGuest: settings.ForGuest{Live: settings.Immediate},
+		Doc:      fmt.Sprintf("Whether the %s starts when its node boots.", kind),
 	}
 }
 
 // Protection returns the protection setting. what names the things that it protects.
 func Protection(what string) settings.Setting {
 	return settings.Setting{
-		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.Immediate,
-		Doc: fmt.Sprintf("Whether to protect %s from deletion.", what),
+		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+		ForGuest: settings.ForGuest{Live: settings.Immediate},
+		Doc:      fmt.Sprintf("Whether to protect %s from deletion.", what),
 	}
 }
 
 // HookScript returns the hook_script setting.
 func HookScript(doc string) settings.Setting {
 	return settings.Setting{
-		Name: "hook_script", Key: "hookscript", Place: settings.Whole{}, Live: settings.Immediate, Root: settings.Always,
+		Name: "hook_script", Key: "hookscript", Place: settings.Whole{},
 		Form: settings.Text{
 			Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
 			Formats: []settings.Format{settings.Matching(`[A-Za-z][\w.-]*:.*\S`, `the volume id of a snippet, such as "local:snippets/hook.sh"`)},
 		},
-		Doc: doc,
+		ForGuest: settings.ForGuest{Live: settings.Immediate, Root: settings.Always},
+		Doc:      doc,
 	}
 }
 
@@ -169,7 +174,8 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{
-			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Live: settings.Immediate, Doc: doc,
+			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Doc: doc,
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
 		}
 	}
 	return &settings.Group{

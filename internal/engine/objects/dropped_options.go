@@ -29,7 +29,7 @@ func (d deletionCheck) announceDroppedOptions(ctx context.Context) {
 	}
 	found, err := d.Current(ctx)
 	explain.AddWarningAs(d.Diags, "Cannot tell which options a replacement drops", "read "+d.kind.describe(d.State), err)
-	known := d.kind.keysWhere(func(s *settings.Setting) bool { return !s.Kept && !s.OnlyIfSet })
+	known := d.kind.keysWhere(func(s *settings.Setting) bool { return !s.Policy.MayKeep() && !s.Policy.StartsUnmanaged() })
 	d.kind.Settings.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), nil, func(s *settings.Setting, _ path.Path, _, _ attr.Value) {
 		known = append(known, s.Key)
 	})

@@ -12,15 +12,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateUnmanaged contains the paths of the [settings.Setting.OnlyIfSet] settings that an import has read, and that no
-// update has had in its configuration. They keep their values although they are in the state.
+// privateUnmanaged lists the settings that an import has read into the state, and that keep their values until an
+// update runs with them in its configuration. See [settings.Policy.KeepsImported].
 const privateUnmanaged tfbase.PrivateKey[settings.Applied] = "unmanaged"
 
-// onlyIfSetPaths returns the paths of the [settings.Setting.OnlyIfSet] settings in a document that an import leaves unmanaged.
-func (k *Kind) onlyIfSetPaths(d settings.Document) settings.Applied {
+func keepsImported(s *settings.Setting) bool { return s.Policy.KeepsImported() }
+
+func isRecordedByUpdate(s *settings.Setting) bool { return s.Policy == settings.ResetOnceConfigured }
+
+// recordsImportedOptions reports whether a plan may show an update only to record that an imported value is now configured.
+func (k *Kind) recordsImportedOptions() bool { return len(rows(&k.Settings, isRecordedByUpdate)) > 0 }
+
+// pathsWhere returns the paths of the matching settings that have a value in a configuration or state.
+func (k *Kind) pathsWhere(d settings.Document, match func(*settings.Setting) bool) settings.Applied {
 	paths := settings.Applied{}
 	k.Settings.EachIn(path.Empty(), d.Object(), nil, nil, func(s *settings.Setting, at path.Path, _, _ attr.Value) {
-		if s.OnlyIfSet && !s.ManagedIfImported {
+		if match(s) {
 			paths[at.String()] = true
 		}
 	})
@@ -32,15 +39,15 @@ func (k *Kind) managedPaths(ctx context.Context, state settings.Document, privat
 	return without(k.owned(state), privateUnmanaged.Get(ctx, private, diags))
 }
 
-// configuresUnmanaged reports whether the configuration may have a setting of [privateUnmanaged]. An update has to record
-// that, also if the value matches, or else deleting its line later would change nothing. Only a kind with
-// [tfbase.Reapply] can show that update.
+// configuresUnmanaged reports whether the configuration sets, or may set, an imported setting with the policy
+// [settings.ResetOnceConfigured]. An update has to record that even if the value matches, or else deleting the
+// setting's line later would change nothing.
 func (c *Change) configuresUnmanaged(ctx context.Context, private tfbase.PrivateReader) bool {
 	unmanaged := privateUnmanaged.Get(ctx, private, c.Diags)
-	if len(unmanaged) == 0 || !c.State.Exists() || c.kind.Guests == nil {
+	if len(unmanaged) == 0 || !c.State.Exists() || !c.kind.recordsImportedOptions() {
 		return false
 	}
-	for at := range c.kind.onlyIfSetPaths(c.Config) {
+	for at := range c.kind.pathsWhere(c.Config, isRecordedByUpdate) {
 		if unmanaged[at] {
 			return true
 		}
@@ -50,7 +57,7 @@ func (c *Change) configuresUnmanaged(ctx context.Context, private tfbase.Private
 
 // recordManaged removes the settings that an update has had in its configuration from [privateUnmanaged].
 func (k *Kind) recordManaged(ctx context.Context, private tfbase.PrivateWriter, configured settings.Document, diags *diag.Diagnostics) {
-	unmanaged := without(privateUnmanaged.Get(ctx, private, diags), k.onlyIfSetPaths(configured))
+	unmanaged := without(privateUnmanaged.Get(ctx, private, diags), k.pathsWhere(configured, keepsImported))
 	privateUnmanaged.SetOrDrop(ctx, private, unmanaged, diags)
 }
 

@@ -50,6 +50,8 @@ type Kind struct {
 	// Recreatable is set if it is ordinary to delete an object and create it again, so that a plan may do
 	// that at two addresses. Its secrets must be settings at the top level.
 	Recreatable bool
+	// LosesNothingIfReplaced turns off the warning that an unknown value forces replacement.
+	LosesNothingIfReplaced bool
 	// Staged is set if changes stay pending until another resource activates them. See [IsOwnChange].
 	Staged bool
 
@@ -90,7 +92,7 @@ type Kind struct {
 	Gradual *Gradual
 	// ShownSecrets are the keys of the write-only settings that PVE returns, so that a plan can compare them.
 	ShownSecrets []string
-	// Displaced names a [settings.Setting.OnlyIfSet] text that Encode deletes when other settings take its place. The refresh
+	// Displaced names a text setting that is unmanaged until it is configured, and that Encode deletes when other settings take its place. The refresh
 	// records its value, so that the plan can name it and the apply deletes no other.
 	Displaced string
 	// Decode converts an object of a response to the keys of the Settings.

@@ -72,8 +72,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
 		r.warnOfUnsentSecrets(&change)
-		// An ACL entry has nothing to lose, and the objects of a replaced guest are lost anyway.
-		if r.Kind.Guests == nil || !r.Kind.Recreatable && !r.IsReplaced(r.Kind.Guests(change.State)...) {
+		// PVE deletes the objects of a replaced guest anyway.
+		if !r.Kind.LosesNothingIfReplaced && !r.hasReplacedGuest(change.State) {
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
 		}
 	}

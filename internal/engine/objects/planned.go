@@ -28,7 +28,7 @@ func PlannedKeys(keys ...string) func(*Change) proxmox.Object {
 		for i := range c.kind.Settings.Settings {
 			s := &c.kind.Settings.Settings[i]
 			value := c.Plan.Values[s.Name]
-			if staysAsItIs := s.Kept && settings.IsNull(c.Config.Values[s.Name]); staysAsItIs || !slices.Contains(keys, s.Key) {
+			if staysAsItIs := s.Policy.MayKeep() && settings.IsNull(c.Config.Values[s.Name]); staysAsItIs || !slices.Contains(keys, s.Key) {
 				continue
 			}
 			switch {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -20,11 +21,16 @@ func (r *Resource) planReapply(ctx context.Context, req resource.ModifyPlanReque
 	}
 	r.AddDeferredWarnings(ctx, change.Diags)
 	unchanged := len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0
-	reapplies := unchanged && r.IsReplaced(r.Kind.Guests(change.State)...)
+	reapplies := unchanged && r.hasReplacedGuest(change.State)
 	if reapplies || !req.Config.Raw.IsFullyKnown() {
 		change.Plan.SetUnknown(tfbase.Reapply)
 	}
 	return reapplies
+}
+
+// hasReplacedGuest reports whether the run replaces one of the object's [Kind.Guests].
+func (r *Resource) hasReplacedGuest(state settings.Document) bool {
+	return r.Kind.Guests != nil && r.IsReplaced(r.Kind.Guests(state)...)
 }
 
 // updateOrRestore updates an object, or recreates it if PVE has deleted it along with a guest.
@@ -34,7 +40,7 @@ func (r *Resource) updateOrRestore(ctx context.Context, a applier, e edit) error
 		_, err := a.create(ctx, managed, plan) // The same PUT updates and restores.
 		return err
 	}
-	e.restores = k.Guests != nil && r.IsReplaced(k.Guests(state)...)
+	e.restores = r.hasReplacedGuest(state)
 	if e.restores || k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan)) {
 		_, there, err := k.find(ctx, a.client, plan, false)
 		if err != nil {

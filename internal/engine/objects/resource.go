@@ -39,7 +39,7 @@ func NewResource(k *Kind) *Resource { return &Resource{tfbase.ResourceBase{Name:
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := r.Kind.documented(&r.Kind.Settings).Attributes()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
-	if r.Kind.Guests != nil {
+	if r.Kind.Guests != nil || r.Kind.recordsImportedOptions() {
 		attributes[tfbase.Reapply] = tfbase.ReapplyAttribute()
 	}
 	resp.Schema = schema.Schema{MarkdownDescription: r.Kind.Doc, Attributes: attributes}
@@ -159,7 +159,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		known := state
 		state = r.Kind.read(state, found, imported, &resp.Diagnostics)
 		if imported {
-			privateUnmanaged.SetOrDrop(ctx, resp.Private, r.Kind.onlyIfSetPaths(state), &resp.Diagnostics)
+			privateUnmanaged.SetOrDrop(ctx, resp.Private, r.Kind.pathsWhere(state, keepsImported), &resp.Diagnostics)
 		}
 		privateDisplaced.SetOrDrop(ctx, resp.Private, r.Kind.displacedValue(state, found), &resp.Diagnostics)
 		r.Kind.checkForeignChanges(ctx, r.Data.Facts, known, state, resp.Private, &resp.Diagnostics)

@@ -154,7 +154,7 @@ func (p sharedPlan) checkResets() {
 			return
 		}
 		delete(p.foreign, at.String())
-		if !s.Kept && (last.IsShared || last.Hash == hashOf(s, value)) {
+		if !s.Policy.MayKeep() && (last.IsShared || last.Hash == hashOf(s, value)) {
 			reset = append(reset, at.String())
 		}
 	})
@@ -172,7 +172,7 @@ func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 	var first path.Paths
 	p.kind.eachSet(p.Plan, p.State, func(s *settings.Setting, at path.Path, _, prior attr.Value) {
 		_, wasReset := p.foreign[at.String()] // The diff shows that drift.
-		if !s.Kept && !wasReset && (settings.IsNull(prior) || p.Deletes) {
+		if !s.Policy.MayKeep() && !wasReset && (settings.IsNull(prior) || p.Deletes) {
 			first.Append(at)
 		}
 	})

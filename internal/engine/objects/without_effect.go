@@ -19,7 +19,7 @@ import (
 
 // This file has the warnings of edits that change nothing in PVE.
 
-// privateConfiguredKept contains the paths of the [settings.Setting.Kept] settings in the last applied
+// privateConfiguredKept contains the paths of the [settings.Keep] settings in the last applied
 // configuration, which PVE would keep after their removal. The apply writes it for the plan, because the
 // state does not distinguish them from those that an import has filled in.
 const privateConfiguredKept tfbase.PrivateKey[settings.Applied] = "configured"

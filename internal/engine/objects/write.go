@@ -234,7 +234,7 @@ func (a applier) matchesPlan(ctx context.Context, plan settings.Document) bool {
 }
 
 // changedSince returns the attributes that have changed since the object was last read. Elements
-// that PVE itself removed from a set do not count, see [settings.Setting.Shrinks].
+// that PVE itself removed from a set do not count, see [settings.ForObject.Shrinks].
 func (k *Kind) changedSince(state, now settings.Document) []string {
 	shrinking := rows(&k.Settings, func(s *settings.Setting) bool { return s.Shrinks })
 	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {

@@ -20,9 +20,9 @@ type Baseline struct {
 	Values map[string]predict.Value `json:",omitempty"`
 	// Staying are the slots that keep their devices, although their entries are deleted.
 	Staying []string `json:",omitempty"`
-	// Returning are the [Setting.Kept] settings that get the baseline's value.
+	// Returning are the [Keep] settings that get the baseline's value.
 	Returning Applied `json:",omitempty"`
-	// Unlisted has the names that leave a [Setting.ByName] setting, by its key.
+	// Unlisted has the names that leave a [ForGuest.ByName] setting, by its key.
 	Unlisted map[string][]string `json:",omitempty"`
 	// Corrected are the lines whose results replace what the guest's [Inheritance] has for them.
 	Corrected Units `json:",omitempty"`
@@ -112,7 +112,7 @@ func (o Omission) String() string {
 	return fmt.Sprintf("%s = %s in %s", o.Key, entry, o.Group.Name)
 }
 
-// MaskedValue is printed in place of the value of a [Setting.Masked] setting.
+// MaskedValue is printed in place of the value of a [Masked] setting.
 const MaskedValue = "(not shown)"
 
 // With returns the line of a setting with a value. A long one, such as an SSH key, is cut off.
@@ -122,7 +122,7 @@ func (o Omission) With(value attr.Value) string {
 	switch {
 	case IsNull(value):
 		return line + "null"
-	case o.Row.Masked:
+	case o.Row.IsMasked():
 		return line + MaskedValue
 	}
 	if text := []rune(value.String()); len(text) > longest {

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// The items of a [Setting.ByName] setting are added to those that a guest has from elsewhere.
+// The items of a [ForGuest.ByName] setting are added to those that a guest has from elsewhere.
 
 func itemName(item string) string {
 	name, _, _ := strings.Cut(item, "=")

@@ -13,7 +13,7 @@
 // # Writes
 //
 // A key of an existing guest is written only if its meaning changes (meaning.go). A row whose default
-// depends on other settings declares that in [Setting.Implied]. For a disk, those include the type of
+// depends on other settings declares that in [ForGuest.Implied]. For a disk, those include the type of
 // its storage, which the plan reads and the private state keeps for the refresh.
 // suites/contract/edits_test.go tests writes and removals for every row.
 //

@@ -75,9 +75,9 @@ func (s *Setting) effects() []effect {
 		return nil
 	}
 	effects := []effect{restartEffect("A change", s.Live)}
-	if s.Returns {
+	if s.Policy == RevertIfKnown {
 		effects = append(effects, effect{"If you remove it and no earlier or default value is known, the guest keeps the current value.", "remov"})
-	} else if s.Kept && s.Source == Configured {
+	} else if s.Policy.MayKeep() && s.Source == Configured {
 		effects = append(effects, effect{"Removing the attribute keeps the current value.", "remov"})
 	}
 	_, isFlag := s.Form.(Boolean)

@@ -9,7 +9,7 @@ import (
 // Reporting plans the values that appear in the state without being configured. It runs after the
 // [Planner], on a plan that has changes.
 type Reporting struct {
-	// Inherited reports every setting, not only those that are [Setting.Filled].
+	// Inherited reports every setting, not only those that are [ForGuest.Filled].
 	Inherited bool
 	// Relocated is set if volumes may get a different storage or name.
 	Relocated bool

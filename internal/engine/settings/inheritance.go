@@ -110,13 +110,13 @@ func (g *Group) Lines(applied Applied, d Document) Omissions {
 }
 
 // NewInheritance starts a record with a guest's configuration. It leaves out what no line can return to, and the
-// [Setting.Confidential] settings that the guest has no line for.
+// [Confidential] settings that the guest has no line for.
 func (g *Group) NewInheritance(start Start, values map[string]string, lines Omissions) Inheritance {
 	r := Inheritance{Start: start, Values: map[string]string{}}.Clone()
 	for key, value := range values {
 		isInheritable := key == LegacyBootKey || g.HasDevice(key)
 		for _, s := range g.RowsOf(key, value) {
-			isInheritable = isInheritable || s.Source == Configured && !s.Confidential && (s.textIn(value) != "" || s.Key == "boot")
+			isInheritable = isInheritable || s.Source == Configured && !s.IsConfidential() && (s.textIn(value) != "" || s.Key == "boot")
 		}
 		if isInheritable {
 			r.Values[key] = value
@@ -126,7 +126,7 @@ func (g *Group) NewInheritance(start Start, values map[string]string, lines Omis
 		switch value := values[line.Key]; {
 		case line.Row.ByName:
 			r.replaceItems(line, nil, value, true)
-		case line.Row.Confidential && value != "":
+		case line.Row.IsConfidential() && value != "":
 			r.Replaced[line.Unit()] = value
 		}
 	}
@@ -205,10 +205,10 @@ func (r Inheritance) Add(e Edit) {
 			if isByHand := r.Values[line.Key] == ""; isByHand && line.Group.Volume == nil { // A detached volume has its own warning.
 				r.Replaced[unit] = value
 			}
-		case line.Row.ByName, line.Row.Kept && !line.Row.Returns:
+		case line.Row.ByName, line.Row.Policy.AlwaysKeeps():
 		case !line.differsIn(value, r.Values[line.Key]):
 			delete(r.Replaced, unit)
-		case !line.Repeats(value), line.Row.Confidential && !isReplaced:
+		case !line.Repeats(value), line.Row.IsConfidential() && !isReplaced:
 			r.Replaced[unit] = value
 		}
 	}
@@ -224,7 +224,7 @@ func (r Inheritance) Add(e Edit) {
 	}
 }
 
-// replaceItems records the items that a [Setting.ByName] line is the first to name. earlier is its previous value.
+// replaceItems records the items that a [ForGuest.ByName] line is the first to name. earlier is its previous value.
 func (r Inheritance) replaceItems(line Omission, earlier attr.Value, value string, withRepeated bool) {
 	parse := func(text string) attr.Value { return line.Row.Predicted(predict.Value{Text: text}) }
 	added := UnlistedNames(line.Prior, earlier)
@@ -263,10 +263,10 @@ func (r Inheritance) ForgetKeys(lines Omissions, keys []string) {
 	maps.DeleteFunc(r.Values, func(key, _ string) bool { return slices.Contains(keys, key) })
 }
 
-// ForgetMasked keeps of each [Setting.Masked] line only that it has replaced something.
+// ForgetMasked keeps of each [Masked] line only that it has replaced something.
 func (r Inheritance) ForgetMasked(table *Group) {
 	for i := range table.Settings {
-		if s := &table.Settings[i]; s.Masked && r.Replaced[s.Name] != "" {
+		if s := &table.Settings[i]; s.IsMasked() && r.Replaced[s.Name] != "" {
 			r.Replaced[s.Name] = ""
 		}
 	}
@@ -309,7 +309,7 @@ func (r Inheritance) Settle(table *Group, lines, earlier Omissions, baseline Bas
 		}
 	}
 	for i := range table.Settings {
-		if s := &table.Settings[i]; s.Confidential && !configured[s.Name] {
+		if s := &table.Settings[i]; s.IsConfidential() && !configured[s.Name] {
 			delete(r.Replaced, s.Name)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// KeptRemoval is a [Setting.Kept] setting that is removed from the configuration. That changes nothing in
+// KeptRemoval is a [Keep] setting that is removed from the configuration. That changes nothing in
 // PVE, so the plan warns. It also plans an update, because the CLI saves nothing of an empty plan, and
 // every later plan would warn again.
 type KeptRemoval struct {
@@ -28,7 +28,7 @@ func (g *Group) KeptRemovals(applied Applied, config, plan, state Document) (rem
 	return removals
 }
 
-// KeptPaths returns the paths of the [Setting.Kept] settings in a configuration.
+// KeptPaths returns the paths of the [Keep] settings in a configuration.
 func (g *Group) KeptPaths(config Document) Applied {
 	paths := Applied{}
 	g.eachKept(config, func(_ *Setting, at path.Path) { paths[at.String()] = true })
@@ -40,7 +40,7 @@ func (g *Group) KeptPaths(config Document) Applied {
 // guest also has the values that are really configured.
 func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported bool) (paths path.Paths) {
 	g.eachKept(config, func(s *Setting, at path.Path) {
-		mayBeIgnored := s.Filled || !isImported && !s.AlwaysRecorded
+		mayBeIgnored := s.Filled || !isImported && s.Policy != KeepAttached
 		if mayBeIgnored && !applied.Has(at) && IsSame(config.At(at), state.At(at)) {
 			paths = append(paths, at)
 		}
@@ -64,7 +64,7 @@ func (g *Group) eachKept(d Document, visit func(*Setting, path.Path)) {
 		return
 	}
 	g.EachIn(path.Empty(), d.Object(), nil, nil, func(s *Setting, at path.Path, _, _ attr.Value) {
-		if s.Kept && s.isStored() {
+		if s.Policy.MayKeep() && s.isStored() {
 			visit(s, at)
 		}
 	})
@@ -81,8 +81,8 @@ func (r KeptRemoval) Warn(diags *diag.Diagnostics, owner string) {
 	diags.AddAttributeWarning(r.At, "A removed attribute keeps its value in Proxmox VE", detail)
 }
 
-// HasReturning reports whether a configuration has a [Setting.Returns] setting.
+// HasReturning reports whether a configuration has a [RevertIfKnown] setting.
 func (g *Group) HasReturning(config Document) (found bool) {
-	g.eachKept(config, func(s *Setting, _ path.Path) { found = found || s.Returns })
+	g.eachKept(config, func(s *Setting, _ path.Path) { found = found || s.Policy == RevertIfKnown })
 	return found
 }

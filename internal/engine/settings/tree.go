@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -12,152 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
-
-	"terraform-provider-proxmox/internal/proxmox"
-)
-
-// Setting is one attribute: its schema, and where and how PVE stores it. The table of settings
-// drives the schema, plan, refresh and update, so adding a setting takes one more row.
-type Setting struct {
-	Name string
-	Doc  string
-	Form Form
-	// Key is PVE's configuration key. It is empty inside a map of slots, where the slot determines
-	// it.
-	Key string
-	// Place locates the setting within the key's value.
-	Place place
-	// Absent is the value that applies when PVE's configuration omits the setting; nil means null.
-	Absent attr.Value
-	// Implied is set if the default of a guest's setting depends on others. It reports whether PVE treats the omitted
-	// setting like a text. A text of which that is not certain is written.
-	Implied func(text string, in Surroundings) bool
-	// Otherwise is set if other settings can make an omitted one read as another value than Absent. It returns that
-	// value, which is null if it is not known, or nil if Absent applies.
-	Otherwise func(in Surroundings) attr.Value
-	// Default replaces Absent in the description's sentence "Defaults to …", for example "the
-	// node's keyboard". [NoDefault] omits the sentence.
-	Default string
-	// Imported is the value of a local setting after an import; nil means Absent.
-	Imported attr.Value
-	// Source is where the value comes from.
-	Source source
-	// Rewritable marks the values of a Structural setting, in PVE's syntax, between which a configuration write changes it.
-	Rewritable func(value string) bool
-	// Live is when a change takes effect in a running guest.
-	Live Live
-	// Kept settings keep their value when they are no longer configured, because PVE has no default
-	// for them, or because they describe how a device was created.
-	Kept bool
-	// Returns lets a Kept setting of a guest return to the value that a new guest would have, if that is known.
-	Returns bool
-	// ByName marks a set of NAME=value items, which manages only the names that it lists.
-	ByName bool
-	// Confidential marks a top-level setting of a guest whose text may contain a secret. An [Inheritance] has it only
-	// while it is configured.
-	Confidential bool
-	// Masked marks a Confidential setting whose value no revert prints, and no record takes from the guest's own backup.
-	Masked bool
-	// BootHardware marks a setting of a VM whose system may not boot with another value.
-	BootHardware bool
-	// AlwaysRecorded exempts a Kept setting from [Group.RepeatedKept], because a check needs to know that it is configured.
-	AlwaysRecorded bool
-	// OnlyIfSet settings of an object are not managed until they are configured, and until then only an
-	// import reads them. A new attribute needs this if users may have set its value manually.
-	OnlyIfSet bool
-	// ManagedIfImported makes an import manage an OnlyIfSet setting, so that the plan removes it unless it is configured.
-	ManagedIfImported bool
-	// AlwaysSent settings of an object are sent with every update, because PVE requires them.
-	AlwaysSent bool
-	// Repeated settings of an object are sent as one parameter for each line of their value.
-	Repeated bool
-	// Shrinks marks a set of an object from which PVE removes what is deleted, possibly in the same
-	// run: groups from a user, guests from a rule. That does not block the object's deletion.
-	Shrinks bool
-	// Filled settings of a configured device are in the state even if they are not configured,
-	// because PVE assigns them.
-	Filled bool
-	// Fixed settings cannot be changed after their device is created.
-	Fixed bool
-	// Root reports whether a value, in PVE's syntax, requires root@pam logged in with a password;
-	// nil means none does.
-	Root func(value string) bool
-	// Since is the first PVE version that supports the setting, such as "9.1"; "" means all.
-	Since string
-	// Buses lists the disk buses that support the setting; nil means all.
-	Buses []string
-	// Uses lists the capabilities that changing the setting requires.
-	Uses []Use
-}
-
-// SupportedIn reports whether a PVE version supports the setting.
-func (s *Setting) SupportedIn(version proxmox.Version) bool {
-	if s.Since == "" {
-		return true
-	}
-	since, err := proxmox.ParseVersion(s.Since)
-	return err == nil && version.AtLeast(since.Major, since.Minor)
-}
-
-// IsRewritten reports whether a configuration write takes a Structural setting from its text to a planned value, or may.
-func (s *Setting) IsRewritten(text string, planned attr.Value) bool {
-	if s.Rewritable == nil || IsNull(planned) || !s.Rewritable(text) {
-		return false
-	}
-	return IsUnknown(planned) || s.Rewritable(s.Form.Print(planned))
-}
-
-// Always is the [Setting.Root] of settings whose every value requires root@pam.
-func Always(string) bool { return true }
-
-// Live is when a change takes effect in a running guest.
-type Live int
-
-const (
-	// AtRestart changes take effect at the guest's next start.
-	AtRestart Live = iota
-	// Immediate changes take effect immediately, regardless of the hotplug setting.
-	Immediate
-	// AtRestartUnlisted changes take effect at the next start, but PVE treats them as applied immediately
-	// and does not list them as pending.
-	AtRestartUnlisted
-	// AtCloudInit changes take effect when cloud-init runs at the next boot. PVE does not list them as
-	// pending.
-	AtCloudInit
-	// MostlyImmediate changes take effect immediately, unless a device is added or removed.
-	MostlyImmediate
-	// HotplugDisk changes take effect immediately if the VM's hotplug setting includes the feature
-	// and the guest OS cooperates.
-	HotplugDisk
-	// HotplugNetwork is like [HotplugDisk], for its own feature.
-	HotplugNetwork
-	// HotplugUSB is like [HotplugDisk], for its own feature.
-	HotplugUSB
-	// HotplugCPU is like [HotplugDisk], for its own feature.
-	HotplugCPU
-	// HotplugMemory is like [HotplugDisk], for its own feature.
-	HotplugMemory
-)
-
-// source is where a setting's value comes from.
-type source int
-
-const (
-	// Configured settings are stored in PVE's configuration, and inherited from the template unless
-	// they are set.
-	Configured source = iota
-	// Required settings are like configured ones, but must be set.
-	Required
-	// Structural settings are read like configured ones, but changed by calls other than a
-	// configuration write: a disk's size and its storage.
-	Structural
-	// Local settings are provider-side; PVE does not store them.
-	Local
-	// Reported settings are computed at refresh and cannot be configured.
-	Reported
-	// Secret settings are write-only: they are in neither plan nor state, and cannot be read back
-	// from PVE.
-	Secret
 )
 
 // Group is an object of settings or, with slots, a map of such objects.
@@ -187,29 +40,6 @@ type Group struct {
 	// Arrange adjusts a planned object whose settings depend on each other; the last argument is its prior
 	// state.
 	Arrange func(config, planned, prior map[string]attr.Value)
-}
-
-// None returns the setting's value when PVE's configuration omits it.
-func (s *Setting) None() attr.Value {
-	if s.Absent != nil {
-		return s.Absent
-	}
-	return s.Form.Null()
-}
-
-// keyIn returns the setting's configuration key. slotKey is the key of the enclosing slot, or "".
-func (s *Setting) keyIn(slotKey string) string {
-	return cmp.Or(s.Key, slotKey)
-}
-
-// attribute returns the setting's schema.
-func (s *Setting) attribute(parent *Group) schema.Attribute {
-	return s.Form.Attribute(s.Description()+parent.writeOnlyNote(s), mode{
-		required: s.Source == Required,
-		optional: s.Source != Required && s.Source != Reported,
-		computed: s.Source != Required && s.Source != Secret,
-		secret:   s.Source == Secret,
-	})
 }
 
 // objectTypes caches the types of groups, which never change.

@@ -182,7 +182,7 @@ func (p Planner) keepsSpelling(s *Setting, at path.Path, config, state attr.Valu
 
 // unconfigured plans a setting that is not configured.
 func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.Value {
-	returns := !s.Kept && (s.Source == Local || p.Applied.Has(at) && s.Source != Structural)
+	returns := !s.Policy.MayKeep() && (s.Source == Local || p.Applied.Has(at) && s.Source != Structural)
 	switch {
 	case returns && p.Whole:
 		return s.None()

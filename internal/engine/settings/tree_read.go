@@ -182,11 +182,11 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 		actual = r.Value(s, slotKey)
 	}
 	switch {
-	case s.Source == Local && prior != nil, s.Kept && s.Source == Reported && IsNull(actual) && prior != nil:
+	case s.Source == Local && prior != nil, s.Policy.MayKeep() && s.Source == Reported && IsNull(actual) && prior != nil:
 		return prior
 	case IsKnown(prior) && r.equivalent(s, prior, actual):
 		return prior
-	case IsNull(prior) && s.Source == Configured && (IsKnown(actual) && s.IsAbsent(actual) || (s.Kept || s.OnlyIfSet) && !r.Filled):
+	case IsNull(prior) && s.Source == Configured && (IsKnown(actual) && s.IsAbsent(actual) || (s.Policy.MayKeep() || s.Policy.StartsUnmanaged()) && !r.Filled):
 		return s.Form.Null()
 	}
 	return actual

@@ -22,24 +22,27 @@ var acl = objects.Kind{
 	Doc: "Manages an ACL entry, which grants a role on a path to a user, an API token or a group.\n\nEntries that other resources or people have created are left alone. " +
 		"A token with privilege separation needs its own entries, and never has more privileges than its user.",
 	List: inuse.ACLPath, Item: inuse.ACLPath, Updates: objects.PutOnly,
-	Decode: inuse.NormalizeACLEntry, Encode: encodeACLEntry, Check: checkACL, Guests: guestOfACL, Recreatable: true,
+	Decode: inuse.NormalizeACLEntry, Encode: encodeACLEntry, Check: checkACL, Guests: guestOfACL, Recreatable: true, LosesNothingIfReplaced: true,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
-			Name: "path", Key: "path", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
+			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{
 				Validators: []validator.String{validators.AccessPath()},
 				Formats:    []settings.Format{settings.Matching(`[\w./-]+`, "a path of ASCII letters, digits, dots, hyphens, underscores and slashes")},
 			},
-			Doc: "The path on which the role is granted, such as `/`, `/vms/100`, `/pool/web`, `/storage/local` or `/nodes/pve1`.",
+			ForObject: settings.ForObject{AlwaysSent: true},
+			Doc:       "The path on which the role is granted, such as `/`, `/vms/100`, `/pool/web`, `/storage/local` or `/nodes/pve1`.",
 		},
 		{
-			Name: "role", Key: "role", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
+			Name: "role", Key: "role", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: rows.Formatted(settings.OneLine, settings.Matching(`[\w.-]+`, "the name of a role")), Doc: "The role's name.",
+			ForObject: settings.ForObject{AlwaysSent: true},
 		},
 		{
-			Name: "principal", Key: "principal", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes}, Validators: []validator.String{validators.Principal()}},
-			Doc:  "Who is granted the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
+			Name: "principal", Key: "principal", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+			Form:      settings.Text{Stored: inuse.UserIDs, Formats: []settings.Format{inuse.UserIDBytes}, Validators: []validator.String{validators.Principal()}},
+			ForObject: settings.ForObject{AlwaysSent: true},
+			Doc:       "Who is granted the role: a user such as `ann@pve`, a token such as `ann@pve!ci`, or a group such as `@ops`.",
 		},
 		{
 			Name: "propagate", Key: "propagate", Place: settings.Whole{}, Absent: types.BoolValue(true),

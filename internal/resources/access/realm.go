@@ -123,7 +123,6 @@ func checkRealmDeletion(_ context.Context, c *objects.Change) {
 // groupDN is managed only if it is configured, because operators have set it on realms that releases without the attribute manage.
 func groupDN() settings.Setting {
 	s := realmText("group_dn", "group_dn", "The base DN below which groups are searched, such as `ou=groups,dc=example,dc=com`. Without one, that of the users applies.", realmShort)
-	s.OnlyIfSet = true
-	s.ManagedIfImported = true
+	s.Policy = settings.ResetOnceSetOrImported
 	return s
 }

@@ -61,7 +61,7 @@ var realmSync = objects.Kind{
 		{Name: "dry_run", Source: settings.Local, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the apply changes nothing, and only `removes` shows what a sync would do."},
 		{Name: "triggers", Source: settings.Local, Form: settings.Pairs{}, Doc: "Arbitrary values; a change runs the sync again."},
 		{
-			Name: removesName, Key: removesName, Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.TextSet{Spelling: settings.NameList},
+			Name: removesName, Key: removesName, Place: settings.Whole{}, Source: settings.Reported, Policy: settings.Keep, Form: settings.TextSet{Spelling: settings.NameList},
 			Doc: "The users, groups and ACL entries that the planned or last sync removes. It is null if its plan could not make a dry run.",
 		},
 	}},

@@ -52,9 +52,10 @@ var user = objects.Kind{
 		},
 		{Name: "keys_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to set `keys_wo` again."},
 		{
-			Name: "groups", Key: "groups", Place: settings.Whole{}, Shrinks: true, Absent: settings.TextSetOf(),
-			Form: settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
-			Doc:  "All groups that the user belongs to.",
+			Name: "groups", Key: "groups", Place: settings.Whole{}, Absent: settings.TextSetOf(),
+			Form:      settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
+			ForObject: settings.ForObject{Shrinks: true},
+			Doc:       "All groups that the user belongs to.",
 		},
 		{
 			Name: "enabled", Key: "enable", Place: settings.Whole{}, Absent: types.BoolValue(true),

@@ -55,8 +55,8 @@ var userToken = objects.Kind{
 			Doc: "A file on the machine that runs Terraform, to which the secret is written instead of the state. Its mode is 0600; on Windows it " +
 				"gets the permissions of its directory.",
 		},
-		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Stored: inuse.UserIDs}, Doc: "The token's full id, such as `ann@pve!ci`."},
-		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Kept: true, Form: settings.Text{Sensitive: true}, Doc: "The token's secret. Null if `secret_file` is set, and after an import."},
+		{Name: "token_id", Key: "full-tokenid", Place: settings.Whole{}, Source: settings.Reported, Policy: settings.Keep, Form: settings.Text{Stored: inuse.UserIDs}, Doc: "The token's full id, such as `ann@pve!ci`."},
+		{Name: "secret", Key: "value", Place: settings.Whole{}, Source: settings.Reported, Policy: settings.Keep, Form: settings.Text{Sensitive: true}, Doc: "The token's secret. Null if `secret_file` is set, and after an import."},
 	}},
 }
 

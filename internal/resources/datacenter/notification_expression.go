@@ -21,7 +21,7 @@ import (
 const expression = "expression"
 
 var matcherExpression = since93(settings.Setting{
-	Name: expression, Key: expression, Place: settings.Whole{}, Form: rows.Normalized{Normalize: canonicalJSON}, OnlyIfSet: true,
+	Name: expression, Key: expression, Place: settings.Whole{}, Form: rows.Normalized{Normalize: canonicalJSON}, Policy: settings.ResetOnceWritten,
 	Doc: "Nested conditions as JSON, such as `jsonencode({ any-of = [{ match = { type = \"severity\", severities = [\"error\"] } }] })`. " +
 		"It cannot be combined with `mode`, `invert` or the `match_` attributes. An expression that was set in Proxmox VE stays until you configure this attribute or one of those; `\"\"` removes it.",
 })

@@ -34,10 +34,11 @@ var conditions = []settings.Setting{
 	matchFields(),
 	{
 		// Always sent, because several directives change their meaning with the mode.
-		Name: "match_severities", Key: "match-severity", Place: settings.Whole{}, AlwaysSent: true,
+		Name: "match_severities", Key: "match-severity", Place: settings.Whole{},
 		Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
 			settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
-		Doc: "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
+		ForObject: settings.ForObject{AlwaysSent: true},
+		Doc:       "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
 	},
 	stringSet("match_calendars", "match-calendar", "The time windows in which notifications match, such as `mon..fri 8-17`. Each window is a separate condition.",
 		settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),

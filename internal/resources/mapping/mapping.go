@@ -80,7 +80,7 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 			Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The mapping's name.",
 		},
 		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "A comment."},
-		{Name: name, Key: "map", Place: settings.Whole{}, AlwaysSent: true, Repeated: true, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
+		{Name: name, Key: "map", Place: settings.Whole{}, ForObject: settings.ForObject{AlwaysSent: true, Repeated: true}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
 	}
 }
 

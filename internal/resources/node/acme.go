@@ -43,7 +43,7 @@ var acmeAccount = objects.Kind{
 			Doc: "The ACME directory URL of the certificate authority. Defaults to that of Let's Encrypt.",
 		},
 		{
-			Name: "terms_of_service", Key: "tos_url", Place: settings.Whole{}, Kept: true, Form: acmeURL,
+			Name: "terms_of_service", Key: "tos_url", Place: settings.Whole{}, Policy: settings.Keep, Form: acmeURL,
 			Doc: "The URL of the authority's terms of service, if it has any. Setting it accepts them. It is sent only at creation; a " +
 				"later change has no effect on the account.",
 		},

@@ -41,7 +41,7 @@ var (
 				{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the zone is available. Defaults to all nodes."},
 				{Name: "mtu", Key: "mtu", Place: settings.Whole{}, Form: settings.Integer{Least: 576, Most: 65520}, Doc: "The MTU in bytes."},
 				{
-					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Kept: true, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{rows.NotBlank}},
+					Name: "ipam", Key: "ipam", Place: settings.Whole{}, Policy: settings.Keep, Form: settings.Text{Stored: settings.OneLine, Formats: []settings.Format{pluginName}, Validators: []validator.String{rows.NotBlank}},
 					Doc: "The IPAM that assigns addresses, or `none`. Defaults to `pve` for a new zone; removing the attribute keeps " +
 						"the current IPAM. The IPAM cannot change while the zone has subnets.",
 				},
@@ -73,7 +73,7 @@ var (
 					evpnFlag("advertise_subnets", "advertise-subnets", "Whether the zone announces its whole subnets, so that guests that have sent no traffic can be reached."),
 					evpnFlag("disable_arp_nd_suppression", "disable-arp-nd-suppression", "Whether ARP and neighbor discovery requests are flooded to all nodes, which floating IP addresses need."),
 					{
-						Name: "rt_import", Key: "rt-import", Place: settings.Whole{}, OnlyIfSet: true, Form: routeTargets,
+						Name: "rt_import", Key: "rt-import", Place: settings.Whole{}, Policy: settings.ResetOnceWritten, Form: routeTargets,
 						Doc: "The route targets of other EVPN networks whose routes the zone imports, such as `65000:100`." + onlyIfSetDoc,
 					},
 				}},
@@ -146,7 +146,7 @@ var (
 // evpnFlag returns an option that is managed only if it is configured, because operators have set it on zones that
 // releases without the attribute manage.
 func evpnFlag(name, key, doc string) settings.Setting {
-	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, OnlyIfSet: true, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: doc + onlyIfSetDoc}
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Policy: settings.ResetOnceWritten, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: doc + onlyIfSetDoc}
 }
 
 func isRouteTarget(text string) bool {

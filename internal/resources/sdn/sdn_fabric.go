@@ -52,12 +52,12 @@ var sdnFabric = objects.Kind{
 		Settings: []settings.Setting{
 			sdnName("id", fabricName, "The fabric's name: two to eight letters, digits and `-`."),
 			{
-				Name: "ipv4_prefix", Key: "ip_prefix", Place: settings.Whole{}, Kept: true, Form: normalized(validators.IPv4CIDR(), networkOf),
+				Name: "ipv4_prefix", Key: "ip_prefix", Place: settings.Whole{}, Policy: settings.Keep, Form: normalized(validators.IPv4CIDR(), networkOf),
 				Doc: "The network of the nodes' IPv4 addresses, such as `10.255.0.0/24`. It must not overlap that of another fabric. " +
 					"Required for `ospf`, and for a fabric that a zone or controller uses." + keptPrefixDoc,
 			},
 			{
-				Name: "ipv6_prefix", Key: "ip6_prefix", Place: settings.Whole{}, Kept: true, Form: normalized(validators.IPv6CIDR(), networkOf),
+				Name: "ipv6_prefix", Key: "ip6_prefix", Place: settings.Whole{}, Policy: settings.Keep, Form: normalized(validators.IPv6CIDR(), networkOf),
 				Doc: "The network of the nodes' IPv6 addresses, such as `fd00:255::/64`. Only for `openfabric`, which needs at least one of the two prefixes." + keptPrefixDoc,
 			},
 		},

@@ -44,8 +44,9 @@ var sdnFabricNode = objects.Kind{
 			Doc: "The node's IPv6 address in the fabric, without a prefix length. It must be in the fabric's `ipv6_prefix`, and is required if the fabric has one.",
 		},
 		{
-			Name: "interfaces", Key: "interfaces", Place: settings.Whole{}, Repeated: true, Form: settings.Items{Of: &fabricInterface},
-			Doc: "The interfaces over which the node reaches its neighbors. An interface can be in one fabric only.",
+			Name: "interfaces", Key: "interfaces", Place: settings.Whole{}, Form: settings.Items{Of: &fabricInterface},
+			ForObject: settings.ForObject{Repeated: true},
+			Doc:       "The interfaces over which the node reaches its neighbors. An interface can be in one fabric only.",
 		},
 	}},
 }

@@ -43,16 +43,17 @@ var backupJob = objects.Kind{
 				Doc: "When the job runs, as a calendar event such as `02:30`, `mon..fri 22:00` or `sat 03:00`, in the time zone of the nodes.",
 			},
 			{
-				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required, AlwaysSent: true, // PVE rejects some keys without it.
+				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required, // PVE rejects some keys without it.
 				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
+				ForObject: settings.ForObject{AlwaysSent: true},
 			},
 			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
-			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of guests to skip when `all = true`."},
+			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, ForObject: settings.ForObject{Shrinks: true}, Form: settings.Integers{}, Doc: "The VMIDs of guests to skip when `all = true`."},
 			{
 				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
 				Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
 			},
-			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
+			{Name: "guests", Key: "vmid", Place: settings.Whole{}, ForObject: settings.ForObject{Shrinks: true}, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
 			{
 				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
 				Doc: "Restricts the job to the guests on this node.",
@@ -79,7 +80,7 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "notification_mode", Key: "notification-mode", Place: settings.Whole{}, Form: settings.Choice("auto", "legacy-sendmail", "notification-system", "none"), Absent: types.StringValue("auto"),
-				OnlyIfSet: true,
+				Policy: settings.ResetOnceConfigured,
 				Doc: "How results are reported: `notification-system` uses the notification matchers, and `legacy-sendmail` emails the " +
 					"recipients in `mailto`. `auto` sends email if the job has recipients, and " +
 					"uses the matchers otherwise. `none` (Proxmox VE 9.3 or later) reports nothing.",

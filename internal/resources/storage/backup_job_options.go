@@ -20,9 +20,10 @@ var jobOptions = []settings.Setting{
 		"The email addresses or local users that get the job's results. See `notification_mode`."),
 	jobOption("mail_notification", "mailnotification", settings.Choice("always", "failure"), "When `mailto` gets an email: `always`, or only after a `failure`."),
 	{
-		Name: "exclude_paths", Key: "exclude-path", Place: settings.Whole{}, OnlyIfSet: true, Repeated: true,
-		Form: settings.TextList{Spelling: settings.Separated("\n", "\n").As(jobText|settings.NotZero, settings.Matching(`[!-~]([ -~]*[!-~])?`, "an ASCII pattern without surrounding spaces"))},
-		Doc:  "Shell patterns of the files to omit from backups of containers, such as `/var/cache/*`. A pattern without a leading `/` matches in every directory.",
+		Name: "exclude_paths", Key: "exclude-path", Place: settings.Whole{}, Policy: settings.ResetOnceConfigured,
+		Form:      settings.TextList{Spelling: settings.Separated("\n", "\n").As(jobText|settings.NotZero, settings.Matching(`[!-~]([ -~]*[!-~])?`, "an ASCII pattern without surrounding spaces"))},
+		ForObject: settings.ForObject{Repeated: true},
+		Doc:       "Shell patterns of the files to omit from backups of containers, such as `/var/cache/*`. A pattern without a leading `/` matches in every directory.",
 	},
 	jobOption("standard_excludes", "stdexcludes", settings.Boolean{}, "Whether backups of containers omit temporary files."),
 	jobOption("pbs_change_detection_mode", "pbs-change-detection-mode", settings.Choice("legacy", "data", "metadata"),
@@ -40,11 +41,11 @@ var jobOptions = []settings.Setting{
 
 var jobPerformance = &settings.Group{Name: "performance", Doc: "Limits on the load that a backup causes.", Settings: []settings.Setting{
 	{
-		Name: "max_workers", Key: "performance", Place: settings.Prop{Name: "max-workers"}, Form: settings.Integer{Least: 1, Most: 256}, OnlyIfSet: true,
+		Name: "max_workers", Key: "performance", Place: settings.Prop{Name: "max-workers"}, Form: settings.Integer{Least: 1, Most: 256}, Policy: settings.ResetOnceConfigured,
 		Doc: "The number of parallel I/O workers for a VM.",
 	},
 	{
-		Name: "pbs_entries_max", Key: "performance", Place: settings.Prop{Name: "pbs-entries-max"}, Form: settings.Integer{Least: 1}, OnlyIfSet: true,
+		Name: "pbs_entries_max", Key: "performance", Place: settings.Prop{Name: "pbs-entries-max"}, Form: settings.Integer{Least: 1}, Policy: settings.ResetOnceConfigured,
 		Doc: "How many directory entries a container's backup to Proxmox Backup Server may keep in memory.",
 	},
 }}
@@ -52,7 +53,7 @@ var jobPerformance = &settings.Group{Name: "performance", Doc: "Limits on the lo
 // jobOption returns a row that leaves an operator's value alone until it is configured. It has no default, because
 // each node's /etc/vzdump.conf may set another.
 func jobOption(name, key string, form settings.Form, doc string) settings.Setting {
-	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: form, OnlyIfSet: true, Doc: doc}
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Form: form, Policy: settings.ResetOnceConfigured, Doc: doc}
 }
 
 // checkRootOptions rejects a change of the options that only root@pam may set or remove.

@@ -66,12 +66,12 @@ var cephFS = objects.Kind{
 func fsPoolGroup(name, doc string) *settings.Group {
 	replicas := settings.Integer{Least: 1, Most: 7}
 	return &settings.Group{Name: name, Doc: doc, Settings: []settings.Setting{
-		{Name: "size", Key: name + ".size", Place: settings.Whole{}, Form: replicas, Kept: true, Doc: "The number of replicas. A new pool defaults to Ceph's `osd_pool_default_size`."},
+		{Name: "size", Key: name + ".size", Place: settings.Whole{}, Form: replicas, Policy: settings.Keep, Doc: "The number of replicas. A new pool defaults to Ceph's `osd_pool_default_size`."},
 		{
-			Name: "min_size", Key: name + ".min_size", Place: settings.Whole{}, Form: replicas, Kept: true,
+			Name: "min_size", Key: name + ".min_size", Place: settings.Whole{}, Form: replicas, Policy: settings.Keep,
 			Doc: "The number of replicas below which the pool blocks reads and writes. Without it, Ceph derives it from each new `size`.",
 		},
-		{Name: "crush_rule", Key: name + ".crush_rule", Place: settings.Whole{}, Form: cephText, Kept: true, Doc: "The CRUSH rule that places the replicas. A new pool defaults to Ceph's default rule."},
+		{Name: "crush_rule", Key: name + ".crush_rule", Place: settings.Whole{}, Form: cephText, Policy: settings.Keep, Doc: "The CRUSH rule that places the replicas. A new pool defaults to Ceph's default rule."},
 	}}
 }
 

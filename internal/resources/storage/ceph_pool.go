@@ -66,11 +66,11 @@ var cephPool = objects.Kind{
 				Doc: "The number of replicas below which the pool blocks reads and writes.",
 			},
 			{
-				Name: "crush_rule", Key: "crush_rule", Place: settings.Whole{}, Form: cephText, Kept: true,
+				Name: "crush_rule", Key: "crush_rule", Place: settings.Whole{}, Form: cephText, Policy: settings.Keep,
 				Doc: "The CRUSH rule that places the replicas. A new pool defaults to Ceph's default rule.",
 			},
 			{
-				Name: "pg_num", Key: "pg_num", Place: settings.Whole{}, Form: poolGroups, Kept: true,
+				Name: "pg_num", Key: "pg_num", Place: settings.Whole{}, Form: poolGroups, Policy: settings.Keep,
 				Doc: "The number of placement groups. A new pool defaults to 128. While `pg_autoscale_mode` is `on`, the autoscaler's changes are not drift. " +
 					"Neither is a number on its way to the applied one.",
 			},

@@ -35,7 +35,7 @@ var storage = objects.Kind{
 				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage's name.",
 			},
 			{
-				Name: "content", Key: "content", Place: settings.Whole{}, Kept: true,
+				Name: "content", Key: "content", Place: settings.Whole{}, Policy: settings.Keep,
 				Doc: "The content types that the storage may hold: `images`, `rootdir`, `vztmpl`, `iso`, `backup`, `snippets`, `import` " +
 					"or `none`. The supported types and the default depend on the storage type. Use `none` for an `iscsi` " +
 					"storage that is the `base` of an `lvm` storage, so that guests do not use its LUNs directly. From Proxmox VE 9.3 on, " +
@@ -45,7 +45,7 @@ var storage = objects.Kind{
 			{Name: "nodes", Key: "nodes", Place: settings.Whole{}, Form: rows.NodeNames, Doc: "The nodes on which the storage is available. Defaults to all nodes."},
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the storage is enabled."},
 			{
-				Name: "shared", Key: "shared", Place: settings.Whole{}, Form: settings.Boolean{}, Kept: true,
+				Name: "shared", Key: "shared", Place: settings.Whole{}, Form: settings.Boolean{}, Policy: settings.Keep,
 				Doc: "Marks a storage whose content is the same on all nodes, such as a `dir` on a cluster file system or an `lvm` on a SAN. Setting it does not share anything by " +
 					"itself. Only for `dir`, `btrfs`, `lvm` and `esxi`; network storages are always shared, `lvmthin` and `zfspool` never.",
 			},
@@ -60,7 +60,7 @@ var storage = objects.Kind{
 					"for `dir`, `btrfs`, `nfs` and `cifs`.",
 			},
 			{
-				Name: "create_subdirs", Key: "create-subdirs", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), OnlyIfSet: true, ManagedIfImported: true,
+				Name: "create_subdirs", Key: "create-subdirs", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Policy: settings.ResetOnceSetOrImported,
 				Doc: "Whether Proxmox VE creates the directories of the content types. Only for `dir`, `btrfs`, `nfs`, `cifs` and `cephfs`.",
 			},
 			{
@@ -92,7 +92,7 @@ var storage = objects.Kind{
 			{Name: "lvm", Doc: "An LVM volume group.", Settings: []settings.Setting{
 				volumeGroup, lvmVolumeChains,
 				{
-					Name: "base", Key: "base", Place: settings.Whole{}, Fixed: true, Kept: true,
+					Name: "base", Key: "base", Place: settings.Whole{}, Fixed: true, Policy: settings.Keep,
 					Form: settings.Text{Stored: rows.SectionText, Formats: []settings.Format{settings.Matching(`[a-zA-Z][\w.-]*:\S+`, "a volume id, such as san:0.0.1.scsi-3600")}},
 					Doc: "The volume id of the `iscsi` LUN that the volume group is on. Proxmox VE activates the LUN first, and " +
 						"**creates the volume group on it** if the group does not exist. Removing the attribute from the configuration leaves the storage unchanged.",
@@ -104,7 +104,7 @@ var storage = objects.Kind{
 			}},
 			{Name: "zfspool", Doc: "A ZFS pool or dataset.", Settings: []settings.Setting{
 				rows.Fixed("pool", "pool", "The pool or dataset, such as `tank/guests`."),
-				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Kept: true, Doc: "The block size of VM disks, such as `16k`."},
+				{Name: "block_size", Key: "blocksize", Place: settings.Whole{}, Form: settings.Text{Stored: rows.SectionText}, Policy: settings.Keep, Doc: "The block size of VM disks, such as `16k`."},
 				{Name: "thin", Key: "sparse", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether disks are thin-provisioned."},
 			}},
 			{Name: "btrfs", Doc: "A directory on a Btrfs file system.", Settings: []settings.Setting{directorySetting}},
@@ -131,7 +131,7 @@ var storage = objects.Kind{
 				rows.Checked(rows.Fixed("portal", "portal", "The portal's address, with the port if it is not 3260."), portal),
 				rows.Fixed("target", "target", "The target's name (IQN)."),
 				{
-					Name: "managed_multipath", Key: "managed-multipath", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), OnlyIfSet: true, Since: "9.3",
+					Name: "managed_multipath", Key: "managed-multipath", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Policy: settings.ResetOnceWritten, Since: "9.3",
 					Doc: "Whether Proxmox VE sets up and monitors multipath for the LUNs, which it then lists under other volume ids. Until you configure it, the storage keeps its value. Needs Proxmox VE 9.3 or later.",
 				},
 			}},

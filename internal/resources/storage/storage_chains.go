@@ -24,7 +24,7 @@ var (
 
 func volumeChains(fixed bool, doc string) settings.Setting {
 	return settings.Setting{
-		Name: volumeChainsName, Key: volumeChainsKey, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.0", Fixed: fixed, Kept: true,
+		Name: volumeChainsName, Key: volumeChainsKey, Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.0", Fixed: fixed, Policy: settings.Keep,
 		Doc: "Whether each snapshot of a VM's disk is a volume of its own. " + doc + " Requires Proxmox VE 9, and VMs with machine version 10.0 or later. " +
 			"Removing the attribute from the configuration leaves the storage unchanged.",
 	}

@@ -389,7 +389,7 @@ func Differences(t *testing.T, config, before o, real, template map[string]strin
 		if inherited.IsNull() && settings.IsKnown(got) && isImplied(s, got) {
 			return
 		}
-		if s.Source != settings.Configured || s.Kept || configuredNow[at.String()] || got == nil || got.Equal(inherited) || settings.TextOf(got) == settings.MethodStatic {
+		if s.Source != settings.Configured || s.Policy.MayKeep() || configuredNow[at.String()] || got == nil || got.Equal(inherited) || settings.TextOf(got) == settings.MethodStatic {
 			return // An address implies that it is static.
 		}
 		differences = append(differences, fmt.Sprintf("%s is no longer configured, and is %s instead of %s", at, got, inherited))

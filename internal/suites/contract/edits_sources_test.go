@@ -17,7 +17,7 @@ import (
 func TestRevertsOutliveTheSource(t *testing.T) {
 	var jobs []job
 	for _, a := range editable(t) {
-		if row := rowOf(a); row == nil || row.Source != rows.Configured || row.Kept && !row.Returns || a.subject.again {
+		if row := rowOf(a); row == nil || row.Source != rows.Configured || row.Policy.AlwaysKeeps() || a.subject.again {
 			continue
 		}
 		for _, life := range slices.Sorted(maps.Keys(lives)) {
@@ -26,7 +26,7 @@ func TestRevertsOutliveTheSource(t *testing.T) {
 				continue
 			}
 			name, live := a.name()+"/"+life, lives[life]
-			if life == restored && rowOf(a).Masked { // Only the record of a copy has such a value of its backup.
+			if life == restored && rowOf(a).IsMasked() { // Only the record of a copy has such a value of its backup.
 				live = restoreAsCopy
 			}
 			jobs = append(jobs, job{name: name, run: func(t *testing.T, s stand) []verdict {

@@ -222,7 +222,7 @@ func combine(t *testing.T, all []*attribute, kind string, seed uint64) editPair 
 	random := rand.New(rand.NewPCG(seed, 0))
 	all = slices.DeleteFunc(slices.Clone(all), func(a *attribute) bool {
 		row := rowOf(a)
-		return a.subject.name() != kind || row == nil || row.Source != rows.Configured || row.Kept || !combinable.MatchString(a.key)
+		return a.subject.name() != kind || row == nil || row.Source != rows.Configured || row.Policy.MayKeep() || !combinable.MatchString(a.key)
 	})
 	random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	in := all[0].subject

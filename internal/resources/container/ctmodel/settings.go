@@ -23,7 +23,7 @@ const UnmanagedOS = "unmanaged"
 var Table = &settings.Group{
 	Settings: []settings.Setting{
 		{
-			Name: "hostname", Key: "hostname", Kept: true, Returns: true, Place: settings.Whole{},
+			Name: "hostname", Key: "hostname", Policy: settings.RevertIfKnown, Place: settings.Whole{},
 			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
 			Doc:  "The container's host name, a DNS name. It does not have to be unique. Defaults to the name of the container that is cloned or restored, or to `CT<vmid>`.",
 		},
@@ -35,28 +35,29 @@ var Table = &settings.Group{
 			Doc: "The time zone, such as `Europe/Paris` or `UTC`, or `host` for the node's time zone. Proxmox VE accepts no aliases such as `Etc/UTC` or `US/Eastern`. Defaults to the time zone of the OS template.",
 		},
 		{
-			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Kept: true, Returns: true,
+			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Policy: settings.RevertIfKnown,
 			Form: settings.Choice("alpine", "archlinux", "centos", "debian", "devuan", "fedora", "gentoo", "nixos", "opensuse", "ubuntu", UnmanagedOS),
 			Doc: "The distribution whose files Proxmox VE sets up inside (host name, network, DNS): `alpine`, `archlinux`, `centos`, `debian`, `devuan`, `fedora`, `gentoo`, `nixos`, " +
 				"`opensuse` or `ubuntu`; `unmanaged` leaves them alone. Defaults to what is detected in the template. Any value but `unmanaged` is only stored, because each start detects the distribution again.",
 		},
 		{
-			Name: "architecture", Key: "arch", Place: settings.Whole{}, Kept: true, Returns: true,
+			Name: "architecture", Key: "arch", Place: settings.Whole{}, Policy: settings.RevertIfKnown,
 			Form: settings.Choice("amd64", "arm64", "armhf", "i386", "riscv32", "riscv64"),
 			Doc: "The architecture of the system inside: `amd64`, `arm64`, `armhf`, `i386`, `riscv32` or `riscv64`. " +
 				"Defaults to what is detected in the template, or to `amd64` with `os_type = \"unmanaged\"`.",
 		},
 		guestschema.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
-			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: RawLine}, Since: "9.1", Confidential: true, Masked: true,
-			Implied: func(text string, _ settings.Surroundings) bool { return text == "/sbin/init" },
+			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: RawLine}, Since: "9.1",
+			ForGuest: settings.ForGuest{Secrecy: settings.Masked, Implied: func(text string, _ settings.Surroundings) bool { return text == "/sbin/init" }},
 			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to the entrypoint of an OCI image, or `/sbin/init`. " +
 				"If it was set when the container was created or reinstalled, removing it does not restore the image's entrypoint.",
 		},
 		{
-			Name: "environment", Key: "env", ByName: true, Place: settings.Whole{}, Since: "9.1", Confidential: true, Masked: true,
+			Name: "environment", Key: "env", Place: settings.Whole{}, Since: "9.1",
 			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.RegexMatches(variable,
 				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
+			ForGuest: settings.ForGuest{ByName: true, Secrecy: settings.Masked},
 			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +
 				"An image's value that was replaced when the container was created or reinstalled does not return. " +
 				"Do not put secrets here: they are stored in the container's configuration.",
@@ -91,16 +92,19 @@ var cpuGroup = &settings.Group{
 	Name: "cpu", Doc: "CPU settings.",
 	Settings: []settings.Setting{
 		{
-			Name: "cores", Key: "cores", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 8192}, Live: settings.Immediate,
-			Doc: "The number of cores that the container sees. Defaults to all cores of the node.",
+			Name: "cores", Key: "cores", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 8192},
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Doc:      "The number of cores that the container sees. Defaults to all cores of the node.",
 		},
 		{
-			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Form: settings.Number{}, Absent: types.Float64Value(0), Live: settings.Immediate,
-			Doc: "The CPU time limit in cores, such as `1.5`; `0` means no limit.",
+			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Form: settings.Number{}, Absent: types.Float64Value(0),
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Doc:      "The CPU time limit in cores, such as `1.5`; `0` means no limit.",
 		},
 		{
-			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Most: 10000}, Live: settings.Immediate,
-			Doc: "The CPU weight relative to the node's other guests. Defaults to `100`.",
+			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Most: 10000},
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Doc:      "The CPU weight relative to the node's other guests. Defaults to `100`.",
 		},
 	},
 }
@@ -109,13 +113,15 @@ var memoryGroup = &settings.Group{
 	Name: "memory", Doc: "Memory settings. Changes apply to a running container.",
 	Settings: []settings.Setting{
 		{
-			Name: "mib", Key: "memory", Place: resetTo{"512"}, Form: settings.Integer{Least: 16}, Absent: types.Int64Value(512), Live: settings.Immediate,
-			Doc: "Memory in MiB.",
+			Name: "mib", Key: "memory", Place: resetTo{"512"}, Form: settings.Integer{Least: 16}, Absent: types.Int64Value(512),
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Doc:      "Memory in MiB.",
 		},
 		{
-			Name: "swap_mib", Key: "swap", Place: resetTo{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512), Live: settings.Immediate,
-			Implied: func(string, settings.Surroundings) bool { return false }, // A container that lacks the key has no swap.
-			Doc:     "Swap in MiB, in addition to the memory.",
+			Name: "swap_mib", Key: "swap", Place: resetTo{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512),
+			// A container that lacks the key has no swap.
+			ForGuest: settings.ForGuest{Live: settings.Immediate, Implied: func(string, settings.Surroundings) bool { return false }},
+			Doc:      "Swap in MiB, in addition to the memory.",
 		},
 	},
 }
@@ -129,8 +135,9 @@ var featuresGroup = &settings.Group{
 		feature("mknod", isOn, "Whether an unprivileged container may create device nodes."),
 		feature("force_rw_sys", isOn, "Whether /sys is writable in an unprivileged container."),
 		{
-			Name: "mount", Key: "features", Place: settings.Prop{Name: "mount"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, fileSystem)}, Root: settings.Always,
-			Doc: "The file systems that may be mounted inside, such as `nfs` and `cifs`.",
+			Name: "mount", Key: "features", Place: settings.Prop{Name: "mount"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, fileSystem)},
+			ForGuest: settings.ForGuest{Root: settings.Always},
+			Doc:      "The file systems that may be mounted inside, such as `nfs` and `cifs`.",
 		},
 	},
 }
@@ -149,8 +156,9 @@ var (
 
 func feature(name string, root func(string) bool, doc string) settings.Setting {
 	return settings.Setting{
-		Name: name, Key: "features", Place: settings.Prop{Name: name}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Root: root,
-		Doc: doc,
+		Name: name, Key: "features", Place: settings.Prop{Name: name}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+		ForGuest: settings.ForGuest{Root: root},
+		Doc:      doc,
 	}
 }
 

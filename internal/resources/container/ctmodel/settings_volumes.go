@@ -56,8 +56,9 @@ var MountGroup = &settings.Group{
 			Doc:  "The path at which the mount point appears inside the container, such as `/data`.",
 		},
 		{
-			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true}, Filled: true,
-			Form: settings.Text{Stored: RawLine, Formats: []settings.Format{withoutDots}}, Root: IsHostPath, Rewritable: IsHostPath,
+			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true},
+			Form:     settings.Text{Stored: RawLine, Formats: []settings.Format{withoutDots}},
+			ForGuest: settings.ForGuest{Filled: true, Root: IsHostPath, Rewritable: IsHostPath},
 			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. Configuring a path requires root@pam logged in " +
 				"with a password, and omitting `volume` creates a new volume. A path can change to another path. A volume of another guest is never resized, moved or deleted.",
 		},
@@ -86,14 +87,16 @@ var MountGroup = &settings.Group{
 // volumeSettings are shared by the root volume and mount points.
 var volumeSettings = []settings.Setting{
 	{
-		Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.Immediate, Filled: true,
-		Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
+		Name: "storage", Source: settings.Structural, Place: volumeStorage{},
+		Form:     settings.Text{Validators: []validator.String{validators.StorageName()}},
+		ForGuest: settings.ForGuest{Live: settings.Immediate, Filled: true},
 		Doc: "The storage of the volume, with the content type `rootdir`. Defaults to the provider's `defaults.storage` for a new volume. " +
 			"Changing this moves the volume, which requires a stopped container: with `reboot = \"auto\"` a running one is stopped and started again.",
 	},
 	{
-		Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}}, Live: settings.Immediate,
-		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
+		Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}},
+		Form:     settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
+		ForGuest: settings.ForGuest{Live: settings.Immediate},
 		Doc: "The size in GiB, which must be a whole number of MiB. A volume can only grow: the plan rejects a smaller size. `0` is a " +
 			"subvolume without a size limit, on a ZFS, Btrfs or directory storage. Only ZFS can give it a size later.",
 	},
@@ -129,21 +132,26 @@ var DeviceGroup = &settings.Group{
 	Doc: "Devices passed through from the node, by slot (`dev0` …). Requires root@pam logged in with a password. A running container gets a new device at once.",
 	Settings: []settings.Setting{
 		{
-			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: RawLine, Formats: []settings.Format{devicePath, withoutDots}}, Root: settings.Always,
-			Doc: "The device on the node, such as `/dev/dri/renderD128`.",
+			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: RawLine, Formats: []settings.Format{devicePath, withoutDots}},
+			ForGuest: settings.ForGuest{Root: settings.Always},
+			Doc:      "The device on the node, such as `/dev/dri/renderD128`.",
 		},
 		{
-			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{Formats: []settings.Format{deviceMode}}, Root: settings.Always, Doc: "The access mode of the device inside the container, such as `0660`.",
+			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{Formats: []settings.Format{deviceMode}}, Doc: "The access mode of the device inside the container, such as `0660`.",
+			ForGuest: settings.ForGuest{Root: settings.Always},
 		},
 		{
-			Name: "uid", Place: settings.Prop{Name: "uid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "The user id that owns the device inside the container.",
+			Name: "uid", Place: settings.Prop{Name: "uid"}, Form: settings.Integer{}, Doc: "The user id that owns the device inside the container.",
+			ForGuest: settings.ForGuest{Root: settings.Always},
 		},
 		{
-			Name: "gid", Place: settings.Prop{Name: "gid"}, Form: settings.Integer{}, Root: settings.Always, Doc: "The group id that owns the device inside the container.",
+			Name: "gid", Place: settings.Prop{Name: "gid"}, Form: settings.Integer{}, Doc: "The group id that owns the device inside the container.",
+			ForGuest: settings.ForGuest{Root: settings.Always},
 		},
 		{
-			Name: "deny_write", Place: settings.Prop{Name: "deny-write"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Root: settings.Always,
-			Doc: "Whether the device is read-only for the container.",
+			Name: "deny_write", Place: settings.Prop{Name: "deny-write"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			ForGuest: settings.ForGuest{Root: settings.Always},
+			Doc:      "Whether the device is read-only for the container.",
 		},
 	},
 }

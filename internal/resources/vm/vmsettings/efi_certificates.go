@@ -16,7 +16,7 @@ const (
 var CertificatesProp = settings.Prop{Name: "ms-cert"}
 
 var certificatesSetting = settings.Setting{
-	Name: CertificatesName, Place: certificatesPlace{CertificatesProp}, Form: settings.Choice("2011", "2023", "2023w", AllCertificates), Kept: true,
+	Name: CertificatesName, Place: certificatesPlace{CertificatesProp}, Form: settings.Choice("2011", "2023", "2023w", AllCertificates), Policy: settings.Keep,
 	Doc: "Set `2023k` to enroll Microsoft's 2023 Secure Boot certificates, which succeed those that expire in 2026. It needs `pre_enrolled_keys` and an updated Proxmox VE, " +
 		"and cannot be undone. **Suspend BitLocker first**, or Windows asks for its recovery key. `2011`, `2023` and `2023w` only describe a disk that has that value.",
 }

@@ -31,8 +31,9 @@ var AgentGroup = &settings.Group{
 		},
 		{
 			Name: "fstrim_cloned_disks", Key: "agent", Place: settings.Prop{Name: "fstrim_cloned_disks", Head: &agentSwitch},
-			Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.MostlyImmediate,
-			Doc: "Whether the agent runs fstrim after a disk is cloned or moved. If no agent option was set before, the change is pending until the next start.",
+			Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			ForGuest: settings.ForGuest{Live: settings.MostlyImmediate},
+			Doc:      "Whether the agent runs fstrim after a disk is cloned or moved. If no agent option was set before, the change is pending until the next start.",
 		},
 		{
 			Name: "freeze_fs", Key: "agent", Form: settings.Boolean{}, Absent: types.BoolValue(true),
@@ -41,7 +42,8 @@ var AgentGroup = &settings.Group{
 		},
 		{
 			Name: "sync_time_on_resume", Key: "agent", Place: settings.Prop{Name: "sync-time-on-resume", Head: &agentSwitch},
-			Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.3", Live: settings.MostlyImmediate,
+			Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.3",
+			ForGuest: settings.ForGuest{Live: settings.MostlyImmediate},
 			Doc: "Whether the agent sets the VM's clock to the node's time after a resume, a snapshot, a rollback or a migration. " +
 				"If no agent option was set before, the change is pending until the next start.",
 		},
@@ -58,12 +60,14 @@ var MigrationGroup = &settings.Group{
 	Doc:  "Limits for live migration.",
 	Settings: []settings.Setting{
 		{
-			Name: "downtime_seconds", Key: "migrate_downtime", Place: settings.Whole{}, Absent: types.Float64Value(0.1), Form: settings.Number{}, Live: settings.Immediate,
-			Doc: "The maximum downtime at the end of a migration, in seconds.",
+			Name: "downtime_seconds", Key: "migrate_downtime", Place: settings.Whole{}, Absent: types.Float64Value(0.1), Form: settings.Number{},
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Doc:      "The maximum downtime at the end of a migration, in seconds.",
 		},
 		{
-			Name: "speed_mbps", Key: "migrate_speed", Place: settings.Whole{}, Absent: types.Int64Value(0), Form: settings.Integer{}, Live: settings.Immediate,
-			Doc: "The bandwidth limit in MB/s; 0 is unlimited.",
+			Name: "speed_mbps", Key: "migrate_speed", Place: settings.Whole{}, Absent: types.Int64Value(0), Form: settings.Integer{},
+			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Doc:      "The bandwidth limit in MB/s; 0 is unlimited.",
 		},
 	},
 }
@@ -73,8 +77,9 @@ var machineGroup = &settings.Group{
 	Doc: "The emulated machine. What is not set is inherited from the template.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: "machine", BootHardware: true, Implied: impliedMachine, Place: settings.Prop{Name: "type", Bare: true},
-			Form: settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
+			Name: "type", Key: "machine", Place: settings.Prop{Name: "type", Bare: true},
+			Form:     settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
+			ForGuest: settings.ForGuest{BootHardware: true, Implied: impliedMachine},
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",
 		},
@@ -142,9 +147,10 @@ var vgaGroup = &settings.Group{
 	Doc: "The display.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: DisplayKey, Implied: impliedDisplay, Otherwise: displayByOthers, Place: DisplayType, Absent: types.StringValue("std"),
-			Form: settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
-			Doc:  "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set, and an ARM VM gets `virtio`.",
+			Name: "type", Key: DisplayKey, Place: DisplayType, Absent: types.StringValue("std"),
+			Form:     settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
+			ForGuest: settings.ForGuest{Implied: impliedDisplay, Otherwise: displayByOthers},
+			Doc:      "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set, and an ARM VM gets `virtio`.",
 		},
 		{
 			Name: "memory_mib", Key: DisplayKey, Place: settings.Prop{Name: "memory"}, Form: settings.Integer{Least: 4, Most: 512},
@@ -211,9 +217,10 @@ var SerialGroup = &settings.Group{
 	Name: "serial", Slots: settings.Numbered("serial"), InDevices: true, Uses: []settings.Use{hardware},
 	Doc: "The serial ports, by slot (`serial0` to `serial3`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
-		Name: "device", Place: serialDevice{}, Absent: types.StringValue(SerialSocket), Root: func(value string) bool { return value != SerialSocket },
-		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
-		Doc:  "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
+		Name: "device", Place: serialDevice{}, Absent: types.StringValue(SerialSocket),
+		Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
+		ForGuest: settings.ForGuest{Root: func(value string) bool { return value != SerialSocket }},
+		Doc:      "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
 	}},
 }
 
@@ -224,18 +231,21 @@ var USBGroup = &settings.Group{
 	Doc:  "USB passthrough devices, by slot (`usb0` to `usb13`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{
 		{
-			Name: "mapping", Place: settings.Prop{Name: "mapping"}, Live: settings.HotplugUSB,
-			Form: settings.Text{Validators: []validator.String{mappingName}},
-			Doc:  "The resource mapping of a device. Requires `Mapping.Use` on `/mapping/usb/…`.",
+			Name: "mapping", Place: settings.Prop{Name: "mapping"},
+			Form:     settings.Text{Validators: []validator.String{mappingName}},
+			ForGuest: settings.ForGuest{Live: settings.HotplugUSB},
+			Doc:      "The resource mapping of a device. Requires `Mapping.Use` on `/mapping/usb/…`.",
 		},
 		{
-			Name: "host", Place: settings.Prop{Name: "host", Bare: true}, Live: settings.HotplugUSB, Root: func(value string) bool { return !strings.EqualFold(value, "spice") },
-			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
-			Doc:  "`spice` for SPICE USB redirection, or a host device as `vendor:product` or its port.",
+			Name: "host", Place: settings.Prop{Name: "host", Bare: true},
+			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
+			ForGuest: settings.ForGuest{Live: settings.HotplugUSB, Root: func(value string) bool { return !strings.EqualFold(value, "spice") }},
+			Doc:      "`spice` for SPICE USB redirection, or a host device as `vendor:product` or its port.",
 		},
 		{
-			Name: "usb3", Place: settings.Prop{Name: "usb3"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Live: settings.HotplugUSB,
-			Doc: "Whether to attach the device as USB 3.",
+			Name: "usb3", Place: settings.Prop{Name: "usb3"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			ForGuest: settings.ForGuest{Live: settings.HotplugUSB},
+			Doc:      "Whether to attach the device as USB 3.",
 		},
 	},
 }
@@ -258,9 +268,10 @@ var PCIGroup = &settings.Group{
 			Doc: "The resource mapping of a device. Requires `Mapping.Use` on `/mapping/pci/…`.",
 		},
 		{
-			Name: "host", Place: settings.Prop{Name: "host", Bare: true}, Root: settings.Always,
-			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
-			Doc:  "The PCI address of the host device, such as `0000:01:00.0`.",
+			Name: "host", Place: settings.Prop{Name: "host", Bare: true},
+			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
+			ForGuest: settings.ForGuest{Root: settings.Always},
+			Doc:      "The PCI address of the host device, such as `0000:01:00.0`.",
 		},
 		{
 			Name: "pcie", Place: settings.Prop{Name: "pcie"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -271,9 +282,10 @@ var PCIGroup = &settings.Group{
 			Doc: "Whether the guest sees the device's ROM.",
 		},
 		{
-			Name: "rom_file", Place: settings.Prop{Name: "romfile"}, Root: settings.Always,
-			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
-			Doc:  "A ROM file in the node's `/usr/share/kvm`.",
+			Name: "rom_file", Place: settings.Prop{Name: "romfile"},
+			Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
+			ForGuest: settings.ForGuest{Root: settings.Always},
+			Doc:      "A ROM file in the node's `/usr/share/kvm`.",
 		},
 		{
 			Name: "primary_gpu", Place: settings.Prop{Name: "x-vga"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -341,11 +353,11 @@ var EFIGroup = &settings.Group{
 	Settings: []settings.Setting{
 		volumeStorageSetting, formatSetting, removalSetting,
 		{
-			Name: "type", Place: settings.Prop{Name: "efitype"}, Absent: types.StringValue("2m"), Form: settings.Choice("2m", "4m"), Fixed: true, Kept: true,
+			Name: "type", Place: settings.Prop{Name: "efitype"}, Absent: types.StringValue("2m"), Form: settings.Choice("2m", "4m"), Fixed: true, Policy: settings.Keep,
 			Doc: "The size of the variable store: `4m`, which Secure Boot requires, or `2m`. It cannot be changed after the disk is created.",
 		},
 		{
-			Name: "pre_enrolled_keys", Place: settings.Prop{Name: "pre-enrolled-keys"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Fixed: true, Kept: true,
+			Name: "pre_enrolled_keys", Place: settings.Prop{Name: "pre-enrolled-keys"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Fixed: true, Policy: settings.Keep,
 			Doc: "Whether to enroll Microsoft's and the distributions' keys and enable Secure Boot; `4m` only. It cannot be changed after the disk is created.",
 		},
 		certificatesSetting,
@@ -359,21 +371,23 @@ var TPMGroup = &settings.Group{
 	Settings: []settings.Setting{
 		volumeStorageSetting, removalSetting,
 		{
-			Name: "version", Place: settings.Prop{Name: "version"}, Absent: types.StringValue("v1.2"), Form: settings.Choice("v1.2", "v2.0"), Fixed: true, Kept: true,
+			Name: "version", Place: settings.Prop{Name: "version"}, Absent: types.StringValue("v1.2"), Form: settings.Choice("v1.2", "v2.0"), Fixed: true, Policy: settings.Keep,
 			Doc: "The TPM version: `v2.0`, which Windows 11 requires, or `v1.2`. It cannot be changed after the disk is created.",
 		},
 	},
 }
 
 var volumeStorageSetting = settings.Setting{
-	Name: "storage", Source: settings.Structural, Place: volumeStorage{}, Live: settings.Immediate, Filled: true,
-	Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
-	Doc:  "The volume's storage. For a new volume, defaults to the VM's `storage`. Changing this moves the volume.",
+	Name: "storage", Source: settings.Structural, Place: volumeStorage{},
+	Form:     settings.Text{Validators: []validator.String{validators.StorageName()}},
+	ForGuest: settings.ForGuest{Live: settings.Immediate, Filled: true},
+	Doc:      "The volume's storage. For a new volume, defaults to the VM's `storage`. Changing this moves the volume.",
 }
 
 var formatSetting = settings.Setting{
-	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"), Live: settings.Immediate,
-	Doc: "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
+	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"),
+	ForGuest: settings.ForGuest{Live: settings.Immediate},
+	Doc:      "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
 }
 
 var removalSetting = guestschema.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM; " +

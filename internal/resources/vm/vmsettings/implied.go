@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// These are the defaults that qemu-server derives from other settings: see [settings.Setting.Implied].
+// These are the defaults that qemu-server derives from other settings: see [settings.ForGuest.Implied].
 
 func isWindows(vm settings.Surroundings) bool { return strings.HasPrefix(vm.Get("ostype"), "w") }
 

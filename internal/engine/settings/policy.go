@@ -1,0 +1,50 @@
+package settings
+
+// Policy decides what happens to PVE's value of a setting that the configuration does not set: because it never did,
+// because its line was deleted, or because the resource was imported. ARCHITECTURE.md compares the policies in a table.
+type Policy int
+
+// The policies for both guests and objects.
+const (
+	// Revert is the default. A guest inherits a setting that was never configured, and deleting the line restores the
+	// value from before the line. An object's setting is reset to PVE's default whenever it is not configured.
+	Revert Policy = iota
+	// Keep leaves the value as it is when the line is deleted, and the plan warns of that. It is for settings that
+	// have no default in PVE, or that describe how a device was created. A [Reported] setting with this policy keeps
+	// a value that PVE returns only once, such as a token's secret.
+	Keep
+)
+
+// The policies for guests only.
+const (
+	// RevertIfKnown restores the earlier value if the provider knows it, and otherwise acts like [Keep].
+	RevertIfKnown Policy = Keep + 1 + iota
+	// KeepAttached is [Keep] for a setting that attaches an existing volume. The state always records that it is
+	// configured, because the checks of that volume need to know.
+	KeepAttached
+)
+
+// The policies for objects only. They leave an operator's value alone until the setting is first configured, and then
+// act like [Revert]. A new attribute needs one of them if users may have set its value manually. They differ in what
+// happens to a value that an import has read into the state.
+const (
+	// ResetOnceSetOrImported manages an imported value at once, so the next plan resets it unless it is configured.
+	ResetOnceSetOrImported Policy = KeepAttached + 1 + iota
+	// ResetOnceWritten keeps an imported value until an update of the object runs while the setting is configured.
+	ResetOnceWritten
+	// ResetOnceConfigured keeps an imported value until the setting is configured. If the configured value is the
+	// imported one, the plan shows an update of the attribute "reapply" that only records that.
+	ResetOnceConfigured
+)
+
+// MayKeep reports whether deleting the setting's line can leave PVE's value as it is.
+func (p Policy) MayKeep() bool { return p.AlwaysKeeps() || p == RevertIfKnown }
+
+// AlwaysKeeps reports whether deleting the setting's line never changes PVE's value.
+func (p Policy) AlwaysKeeps() bool { return p == Keep || p == KeepAttached }
+
+// StartsUnmanaged reports whether the provider ignores PVE's value until the setting is configured or imported.
+func (p Policy) StartsUnmanaged() bool { return p == ResetOnceSetOrImported || p.KeepsImported() }
+
+// KeepsImported reports whether an object keeps an imported value that is not configured.
+func (p Policy) KeepsImported() bool { return p == ResetOnceWritten || p == ResetOnceConfigured }
