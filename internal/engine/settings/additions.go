@@ -13,7 +13,8 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		isWritten := s.Source == Configured || s.Source == Required
-		if isWritten && IsNull(has[s.Name]) && IsKnown(is[s.Name]) && !IsSame(is[s.Name], was[s.Name]) {
+		isMissingFromPrior := isWritten && IsNull(has[s.Name])
+		if isMissingFromPrior && IsKnown(is[s.Name]) && !IsSame(is[s.Name], was[s.Name]) {
 			added[s.Name] = is[s.Name]
 		}
 		if s.ByName && IsKnown(has[s.Name]) && !IsSame(is[s.Name], was[s.Name]) {

@@ -45,7 +45,8 @@ func (a Applied) Take(from Applied, at string) {
 func (a Applied) Forget(at path.Path) {
 	maps.DeleteFunc(a, func(each string, _ bool) bool {
 		rest, found := strings.CutPrefix(each, at.String())
-		return found && (rest == "" || rest == EmptyMark || rest[0] == '.')
+		isSamePath := rest == "" || rest == EmptyMark
+		return found && (isSamePath || rest[0] == '.')
 	})
 }
 

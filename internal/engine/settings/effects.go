@@ -19,7 +19,7 @@ func (g *Group) withEffects(described []effect) *Group {
 		})
 	}
 	copied.Doc = describe(g.Doc, shared, described)
-	addsDevices := (g.Slots != nil || g.Device != "") && !g.NeverRemoved && !g.AllLocal()
+	addsDevices := g.describesDevices() && !g.NeverRemoved && !g.AllLocal()
 	if change := restartEffect("A change", g.Live); addsDevices && !slices.Contains(shared, change) {
 		device := restartEffect("Adding or removing a device", g.Live)
 		device.keyword = "adding or removing"

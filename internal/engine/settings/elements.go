@@ -29,8 +29,12 @@ func containsUnknown(value attr.Value) bool {
 // A null element of a list or map may have been unknown in the plan that the apply repeats, and
 // the CLI does not let it vanish.
 func canStandFor(f Form, state, config attr.Value) bool {
+	if containsUnknown(config) {
+		return false
+	}
 	_, isSet := config.(types.Set)
-	return !containsUnknown(config) && (isSet || !slices.ContainsFunc(elementsOf(config), attr.Value.IsNull)) && Satisfies(f, state, config)
+	hasNullElement := !isSet && slices.ContainsFunc(elementsOf(config), attr.Value.IsNull)
+	return !hasNullElement && Satisfies(f, state, config)
 }
 
 // Devices returns a group's devices by slot. A group without slots has at most one.

@@ -188,8 +188,11 @@ func (f Text) Same(a, b attr.Value) bool { return f.folded(a) == f.folded(b) }
 // Satisfies reports whether an actual value is the wanted one, or a more specific form of it. The reverse
 // does not count: a machine type without a version does not satisfy one that is pinned.
 func Satisfies(f Form, actual, wanted attr.Value) bool {
+	if f.Same(actual, wanted) {
+		return true
+	}
 	text, isText := f.(Text)
-	return f.Same(actual, wanted) || isText && text.Covers != nil && text.Covers(text.folded(wanted), text.folded(actual))
+	return isText && text.Covers != nil && text.Covers(text.folded(wanted), text.folded(actual))
 }
 
 // folded returns the text normalized for comparison. PVE trims whitespace around a value.

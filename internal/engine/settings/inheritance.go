@@ -77,7 +77,7 @@ func (o Omission) isPartOfAddress() bool {
 
 // wasApplied reports whether an earlier apply had a line of the same unit.
 func (o Omission) wasApplied(applied Applied) bool {
-	return applied.Has(o.At) || o.isPartOfAddress() && applied.HasBelow(o.At.ParentPath())
+	return applied.Has(o.At) || (o.isPartOfAddress() && applied.HasBelow(o.At.ParentPath()))
 }
 
 // Repeats reports whether a value of the line's key already has what the line sets.
@@ -97,7 +97,7 @@ func (o Omission) differsIn(one, other string) bool {
 			continue
 		}
 		a, b := s.Predicted(predict.Value{Text: one}), s.Predicted(predict.Value{Text: other})
-		if IsNull(a) != IsNull(b) || !IsNull(a) && !s.Form.Same(a, b) {
+		if IsNull(a) != IsNull(b) || (!IsNull(a) && !s.Form.Same(a, b)) {
 			return true
 		}
 	}
@@ -116,7 +116,7 @@ func (g *Group) NewInheritance(start Start, values map[string]string, lines Omis
 	for key, value := range values {
 		isInheritable := key == LegacyBootKey || g.HasDevice(key)
 		for _, s := range g.RowsOf(key, value) {
-			isInheritable = isInheritable || s.Source == Configured && !s.IsConfidential() && (s.textIn(value) != "" || s.Key == "boot")
+			isInheritable = isInheritable || s.isInheritedFrom(value)
 		}
 		if isInheritable {
 			r.Values[key] = value
@@ -131,6 +131,14 @@ func (g *Group) NewInheritance(start Start, values map[string]string, lines Omis
 		}
 	}
 	return r
+}
+
+// isInheritedFrom reports whether an [Inheritance] has to record a value of the setting's key for the setting.
+func (s *Setting) isInheritedFrom(value string) bool {
+	if s.Source != Configured || s.IsConfidential() {
+		return false
+	}
+	return s.textIn(value) != "" || s.Key == "boot"
 }
 
 // LegacyBootKey names the boot disk of a VM whose boot order has PVE's legacy form.
@@ -294,7 +302,8 @@ func (r Inheritance) Settle(table *Group, lines, earlier Omissions, baseline Bas
 	for _, line := range earlier.Settings {
 		unit := line.Unit()
 		result, isReverted := baseline.Values[line.At.String()]
-		if !isReverted || configured[unit] || !r.Unrecorded[unit] && !r.Repeated[unit] && !baseline.Corrected[unit] {
+		isOutdated := r.Unrecorded[unit] || r.Repeated[unit] || baseline.Corrected[unit]
+		if !isReverted || configured[unit] || !isOutdated {
 			continue
 		}
 		if line.differsIn(result.Text, r.Before(line)) {

@@ -21,7 +21,9 @@ type KeptRemoval struct {
 // their default.
 func (g *Group) KeptRemovals(applied Applied, config, plan, state Document) (removals []KeptRemoval) {
 	g.eachKept(state, func(s *Setting, at path.Path) {
-		if prior := state.At(at); IsNull(config.At(at)) && applied.Has(at) && prior.Equal(plan.At(at)) && !s.IsAbsent(prior) {
+		prior := state.At(at)
+		isRemoved := IsNull(config.At(at)) && applied.Has(at)
+		if isRemoved && prior.Equal(plan.At(at)) && !s.IsAbsent(prior) {
 			removals = append(removals, KeptRemoval{at, s, prior})
 		}
 	})
@@ -40,7 +42,7 @@ func (g *Group) KeptPaths(config Document) Applied {
 // guest also has the values that are really configured.
 func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported bool) (paths path.Paths) {
 	g.eachKept(config, func(s *Setting, at path.Path) {
-		mayBeIgnored := s.Filled || !isImported && s.Policy != KeepAttached
+		mayBeIgnored := s.Filled || (!isImported && s.Policy != KeepAttached)
 		if mayBeIgnored && !applied.Has(at) && IsSame(config.At(at), state.At(at)) {
 			paths = append(paths, at)
 		}

@@ -109,7 +109,7 @@ func (t target) isMetBy(value string, values predict.Values) (holds predict.Fact
 	if err != nil || otherErr != nil {
 		return predict.Known(text == t.text), nil
 	}
-	return predict.Known(form.Same(actual, wanted) || !t.isExact && Satisfies(form, actual, wanted)), nil
+	return predict.Known(form.Same(actual, wanted) || (!t.isExact && Satisfies(form, actual, wanted))), nil
 }
 
 // textIn returns the setting's text in a value of its key, or "".
@@ -122,7 +122,9 @@ func (s *Setting) textIn(value string) string {
 
 // assign gives a setting of a guest the meaning of its target.
 func (w *Writer) assign(to target) {
-	if _, inputs := to.isMetBy(w.Desired[to.key], w.values()); len(inputs) > 0 || w.predicted != nil && to.row.Otherwise != nil {
+	_, inputs := to.isMetBy(w.Desired[to.key], w.values())
+	predictsVaryingDefault := w.predicted != nil && to.row.Otherwise != nil
+	if len(inputs) > 0 || predictsVaryingDefault {
 		w.dependents = append(w.dependents, func(predict.Values) { w.assignNow(to) })
 		return
 	}
@@ -134,9 +136,12 @@ func (w *Writer) assignNow(to target) {
 	isMet, _ := to.isMetBy(w.Desired[to.key], values)
 	isUnread := w.predicted != nil && to.row.Predicted(values.Get(to.key)).IsUnknown()
 	// A row without a fixed default reads as null if it is omitted, so the result depends on how the guest spells it.
-	dependsOnSpelling := isUnread && to.row.Implied != nil && to.row.Absent == nil && (isMet != predict.No || to.text == "")
+	lacksFixedDefault := to.row.Implied != nil && to.row.Absent == nil
+	mayEndUpOmitted := isMet != predict.No || to.text == ""
+	dependsOnSpelling := isUnread && lacksFixedDefault && mayEndUpOmitted
 	// The same goes for a value that an omitted setting reads as because of other settings.
-	if isUnread && to.row.Otherwise != nil && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
+	mayReadOtherwise := isUnread && to.row.Otherwise != nil
+	if mayReadOtherwise && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
 		dependsOnSpelling = dependsOnSpelling || isMet != predict.No || to.isReadIfOmitted(values)
 	}
 	switch {
@@ -159,7 +164,9 @@ func (w *Writer) asRunning(to target) func(string) (string, error) {
 	}
 	return func(value string) (string, error) {
 		value, err := to.into(value)
-		if prop, isProp := to.row.Place.(Prop); isProp && prop.Head != nil && running == "" && value == prop.Head.Off {
+		prop, isProp := to.row.Place.(Prop)
+		isOnlyHeadLeft := isProp && prop.Head != nil && value == prop.Head.Off
+		if isOnlyHeadLeft && running == "" {
 			return "", err
 		}
 		return value, err

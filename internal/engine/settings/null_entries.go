@@ -28,7 +28,7 @@ func hasNullEntry(raw tftypes.Value) bool {
 		return false
 	}
 	for _, member := range members {
-		if listsObjects && member.IsNull() || hasNullEntry(member) {
+		if (listsObjects && member.IsNull()) || hasNullEntry(member) {
 			return true
 		}
 	}

@@ -120,7 +120,9 @@ func (w *Writer) predictUnknownDevice(g *Group, at path.Path, key string) {
 func (s *Setting) Predicted(value predict.Value) attr.Value {
 	text, isSet := s.Place.Get(value.Text)
 	isUnknown := func(property string) bool { return property != "" && !value.Knows(property) }
-	if _, isKnown := value.Plain(); !isKnown && slices.ContainsFunc(s.properties(), isUnknown) || predict.IsUnnamed(text) {
+	_, isKnown := value.Plain()
+	hasUnknownProperty := !isKnown && slices.ContainsFunc(s.properties(), isUnknown)
+	if hasUnknownProperty || predict.IsUnnamed(text) {
 		return s.Form.Unknown()
 	}
 	if parsed, err := s.Form.Parse(text); isSet && err == nil {
@@ -178,7 +180,8 @@ func (g *Group) rowsOf(attribute, key, text string, isInSlot bool, yield func(st
 	}
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		isStored := s.Place != nil && s.Source != Local && (s.Key == key || s.Key == "" && isInSlot)
+		isInKey := s.Key == key || (s.Key == "" && isInSlot)
+		isStored := isInKey && s.Place != nil && s.Source != Local
 		if isStored && !yield(cmp.Or(attribute, s.Name), s) {
 			return false
 		}

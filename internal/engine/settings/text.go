@@ -101,7 +101,11 @@ func (s Stored) problem(text string) string {
 func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 	configured := config.Object()
 	g.EachIn(path.Empty(), configured, configured, state.Object(), func(s *Setting, at path.Path, value, prior attr.Value) {
-		if s.Source == Local || !IsKnown(value) || IsKnown(prior) && (prior.Equal(value) || s.Form.Same(prior, value)) {
+		if s.Source == Local || !IsKnown(value) {
+			return
+		}
+		isInState := IsKnown(prior) && (prior.Equal(value) || s.Form.Same(prior, value))
+		if isInState {
 			return
 		}
 		if problem := s.textProblem(value); problem != "" {
@@ -135,7 +139,8 @@ func (s *Setting) textProblem(value attr.Value) string {
 	if _, isText := s.Form.(Text); isText && printed == "" && s.Source == Required {
 		return "is required, and must not be empty"
 	}
-	if printed == "" && !containsUnknown(value) && (stored&NotEmpty != 0 || !IsNull(s.Absent) && s.Form.Print(s.Absent) != "") {
+	isEmpty := printed == "" && !containsUnknown(value)
+	if isEmpty && (stored&NotEmpty != 0 || s.hasNonEmptyDefault()) {
 		return "is empty, and Proxmox VE would use another value instead. Set a value, or remove the attribute (null)"
 	}
 	if printed == "" {
@@ -163,6 +168,8 @@ func (s *Setting) textProblem(value attr.Value) string {
 	}
 	return ""
 }
+
+func (s *Setting) hasNonEmptyDefault() bool { return !IsNull(s.Absent) && s.Form.Print(s.Absent) != "" }
 
 // textProblem returns why PVE cannot store a text in one of the items, or "".
 func (f Items) textProblem(value attr.Value) string {

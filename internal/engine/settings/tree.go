@@ -149,8 +149,14 @@ func (g *Group) ComputedAttributes() map[string]schema.Attribute {
 
 // Has reports whether a configuration key belongs to the group's device or one of its slots.
 func (g *Group) Has(key string) bool {
-	return g.Device != "" && g.Device == key || g.Slots != nil && g.Slots.Names.Has(key)
+	if g.Device != "" && g.Device == key {
+		return true
+	}
+	return g.Slots != nil && g.Slots.Names.Has(key)
 }
+
+// describesDevices reports whether the group is a single device or a map of slots, and not a plain object of settings.
+func (g *Group) describesDevices() bool { return g.Slots != nil || g.Device != "" }
 
 // AllLocal reports whether the group contains only provider-side settings.
 func (g *Group) AllLocal() bool {

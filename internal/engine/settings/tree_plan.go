@@ -56,7 +56,11 @@ func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value 
 	case g.Slots != nil:
 		return p.remainingSlots(g, at, state)
 	}
-	if left := p.Object(g, at, nil, state); p.Whole || g.Device != "" || !allNull(left) || left.Equal(state) && !g.Presence {
+	left := p.Object(g, at, nil, state)
+	if p.Whole || g.Device != "" || !allNull(left) {
+		return left
+	}
+	if wasEmptyBefore := left.Equal(state); wasEmptyBefore && !g.Presence {
 		return left
 	}
 	return g.null()
@@ -134,7 +138,8 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 	planned := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		if !p.Whole && s.Source != Reported && IsNull(given[s.Name]) && IsNull(prior[s.Name]) {
+		isUnused := IsNull(given[s.Name]) && IsNull(prior[s.Name])
+		if isUnused && !p.Whole && s.Source != Reported {
 			planned[s.Name] = s.Form.Null() // Most settings, which then need no path.
 			continue
 		}
@@ -146,7 +151,8 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 	if g.Arrange != nil {
 		g.Arrange(given, planned, prior)
 	}
-	if isUnchanged := !p.Whole && g.Name != "" && prior != nil && maps.EqualFunc(planned, prior, IsSame); isUnchanged {
+	canReuseState := !p.Whole && g.Name != "" && prior != nil
+	if canReuseState && maps.EqualFunc(planned, prior, IsSame) {
 		return state
 	}
 	return g.planned(planned)
@@ -160,16 +166,18 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 		return s.Form.Null()
 	case s.Source == Local && p.KeepLocal:
 		return state
-	case !IsNull(config) && config.IsUnknown():
+	case IsNull(config):
+		return p.unconfigured(s, at, state)
+	case config.IsUnknown():
 		return config
-	case !IsNull(config) && IsKnown(state) && p.keepsSpelling(s, at, config, state):
+	case IsKnown(state) && p.keepsSpelling(s, at, config, state):
 		return state
-	case !IsNull(config) && p.Whole && state != nil && state.IsNull() && !containsUnknown(config) && s.Form.Print(config) == "":
-		return state // PVE does not store an empty value.
-	case !IsNull(config):
-		return config
 	}
-	return p.unconfigured(s, at, state)
+	isUnsetInGuest := p.Whole && state != nil && state.IsNull()
+	if isUnsetInGuest && !containsUnknown(config) && s.Form.Print(config) == "" {
+		return state // PVE does not store an empty value.
+	}
+	return config
 }
 
 // keepsSpelling reports whether the state's value is planned in place of the configured one.
@@ -182,7 +190,9 @@ func (p Planner) keepsSpelling(s *Setting, at path.Path, config, state attr.Valu
 
 // unconfigured plans a setting that is not configured.
 func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.Value {
-	returns := !s.Policy.MayKeep() && (s.Source == Local || p.Applied.Has(at) && s.Source != Structural)
+	isRevertible := s.Source == Local || (p.Applied.Has(at) && s.Source != Structural)
+	returns := isRevertible && !s.Policy.MayKeep()
+	isReadAfterApply := s.Source == Reported || (state == nil && p.Whole)
 	switch {
 	case returns && p.Whole:
 		return s.None()
@@ -190,7 +200,7 @@ func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.V
 		return state // An import or an earlier release recorded the default.
 	case returns:
 		return s.Form.Null()
-	case IsNull(state) && !s.IsDerived() && (s.Source == Reported || state == nil && p.Whole):
+	case IsNull(state) && !s.IsDerived() && isReadAfterApply:
 		return s.Form.Unknown()
 	case state == nil:
 		return s.Form.Null()

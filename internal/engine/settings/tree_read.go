@@ -43,6 +43,7 @@ const (
 // Group reads a group. prior is its value in the state or plan, and slotKey the configuration key
 // of the enclosing slot.
 func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
+	isPlanned := r.Purpose == Settling && IsKnown(prior)
 	switch {
 	case r.Purpose == Owning:
 		return r.owned(g, prior)
@@ -50,7 +51,7 @@ func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 		return g.null()
 	case g.Presence && r.Purpose == Importing && !r.containsAny(g):
 		return g.null()
-	case g.Device != "" && r.Values[g.Device] == "" && (r.Purpose != Settling || !IsKnown(prior)):
+	case g.Device != "" && r.Values[g.Device] == "" && !isPlanned:
 		return g.null()
 	case g.Device != "":
 		return r.Object(g, g.Device, prior)
@@ -64,8 +65,9 @@ func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 func (r *Reader) owned(g *Group, prior attr.Value) attr.Value {
 	if g.Slots == nil {
 		read := r.Object(g, g.Device, prior)
-		isEmpty := g.Device == "" && allNull(prior) || r.Values[g.Device] != ""
-		if !IsNull(prior) && isEmpty || !allNull(read) {
+		mayBeEmpty := (g.Device == "" && allNull(prior)) || r.Values[g.Device] != ""
+		staysEmptyObject := mayBeEmpty && !IsNull(prior)
+		if staysEmptyObject || !allNull(read) {
 			return read
 		}
 		return g.null()
@@ -98,7 +100,8 @@ func (r *Reader) SlotsOf(g *Group, prior attr.Value) attr.Value {
 		return g.Mapping(elements)
 	}
 	for slot, element := range known {
-		if r.Purpose == Settling || found[slot] || g.Slots.MayBeEmpty && g.isEmpty(element) {
+		exists := r.Purpose == Settling || found[slot]
+		if exists || (g.Slots.MayBeEmpty && g.isEmpty(element)) {
 			elements[slot] = r.Object(g, g.Slots.KeyOf(slot), element)
 		}
 	}
@@ -134,6 +137,7 @@ func (r *Reader) Object(g *Group, slotKey string, prior attr.Value) attr.Value {
 }
 
 func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Value {
+	isAlwaysRead := r.Purpose == Importing || s.Source == Reported || s.Filled
 	switch {
 	case s.Source == Secret:
 		return s.Form.Null()
@@ -141,7 +145,7 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 		return r.own(s, slotKey, prior)
 	case s.IsDerived() && prior != nil:
 		return prior
-	case s.IsDerived(), r.Purpose != Importing && IsNull(prior) && s.Source != Reported && !s.Filled:
+	case s.IsDerived(), IsNull(prior) && !isAlwaysRead:
 		return s.Form.Null()
 	case r.Purpose == Settling && prior != nil && !prior.IsUnknown(), s.Source == Local && IsKnown(prior):
 		return prior
@@ -157,7 +161,7 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 	if s.ByName && IsKnown(actual) {
 		actual = onlyNamed(actual, itemNames(prior))
 	}
-	if r.equivalent(s, prior, actual) || IsNull(actual) && r.implies(s, slotKey, prior) {
+	if r.equivalent(s, prior, actual) || (IsNull(actual) && r.implies(s, slotKey, prior)) {
 		return prior
 	}
 	return actual
@@ -181,12 +185,15 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 	if s.Source != Local {
 		actual = r.Value(s, slotKey)
 	}
+	isReturnedOnlyOnce := s.Source == Reported && s.Policy.MayKeep()
+	isOmitted := IsNull(prior) && s.Source == Configured
+	isLeftAlone := (s.Policy.MayKeep() || s.Policy.StartsUnmanaged()) && !r.Filled
 	switch {
-	case s.Source == Local && prior != nil, s.Policy.MayKeep() && s.Source == Reported && IsNull(actual) && prior != nil:
+	case s.Source == Local && prior != nil, isReturnedOnlyOnce && IsNull(actual) && prior != nil:
 		return prior
 	case IsKnown(prior) && r.equivalent(s, prior, actual):
 		return prior
-	case IsNull(prior) && s.Source == Configured && (IsKnown(actual) && s.IsAbsent(actual) || (s.Policy.MayKeep() || s.Policy.StartsUnmanaged()) && !r.Filled):
+	case isOmitted && IsKnown(actual) && s.IsAbsent(actual), isOmitted && isLeftAlone:
 		return s.Form.Null()
 	}
 	return actual
@@ -233,7 +240,10 @@ func (r *Reader) containsAny(g *Group) bool {
 		}
 	}
 	for _, sub := range g.Groups {
-		if sub.Slots != nil && len(sub.Slots.Found(r.Values)) > 0 || sub.Slots == nil && r.containsAny(sub) {
+		if sub.Slots == nil && r.containsAny(sub) {
+			return true
+		}
+		if sub.Slots != nil && len(sub.Slots.Found(r.Values)) > 0 {
 			return true
 		}
 	}

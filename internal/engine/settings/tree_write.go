@@ -65,7 +65,7 @@ func (w *Writer) values() predict.Values {
 // group writes a group from its configured and planned values.
 func (w *Writer) group(g *Group, at path.Path, config, planned attr.Value) {
 	switch {
-	case w.predicted != nil && IsUnknown(config) && (g.Device != "" || g.Slots != nil):
+	case w.predicted != nil && IsUnknown(config) && g.describesDevices():
 		w.predictUnknownDevices(g, at)
 		return
 	case g.Device != "":
@@ -121,8 +121,9 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 		w.predictUnknownDevice(g, at, key)
 		return
 	}
-	if w.Desired[key] == "" && w.Unchanged.Has(at) && (w.predicted == nil || IsFullyKnown(config)) {
-		return // It was removed since the plan.
+	wasRemovedSincePlan := w.Desired[key] == "" && w.Unchanged.Has(at)
+	if wasRemovedSincePlan && (w.predicted == nil || IsFullyKnown(config)) {
+		return
 	}
 	if w.Desired[key] == "" && w.Create != nil {
 		value, err := w.Create(g, slot, planned)
@@ -224,7 +225,8 @@ func (w *Writer) edit(to target, change func(value string) (string, error)) {
 func (w *Writer) put(to target, want attr.Value) {
 	s := to.row
 	text, isSet := s.Place.Get(w.Desired[to.key])
-	if to.text != "" && !isSet && s.IsAbsent(want) && (w.Applied.Has(to.at) || s.mayBeRejected(to.key)) {
+	onlySpellsOutDefault := to.text != "" && !isSet && s.IsAbsent(want)
+	if onlySpellsOutDefault && (w.Applied.Has(to.at) || s.mayBeRejected(to.key)) {
 		return
 	}
 	if to.text != "" && isSet {

@@ -15,14 +15,16 @@ import (
 // Forgotten returns the paths in an object of the group that a plan drops from the state without
 // removing them from PVE, sorted. Defaults are left out.
 func (g *Group) Forgotten(at path.Path, applied Applied, planned, prior attr.Value) path.Paths {
-	if !IsKnown(prior) || planned != nil && planned.IsUnknown() {
+	if !IsKnown(prior) || IsUnknown(planned) {
 		return nil
 	}
 	var found path.Paths
 	after, before := sharedFields(planned), sharedFields(prior)
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		if here := at.AtName(s.Name); s.Source == Configured && IsNull(after[s.Name]) && IsKnown(before[s.Name]) && !s.IsAbsent(before[s.Name]) && !applied.Has(here) {
+		here := at.AtName(s.Name)
+		isDropped := s.Source == Configured && IsNull(after[s.Name]) && IsKnown(before[s.Name])
+		if isDropped && !s.IsAbsent(before[s.Name]) && !applied.Has(here) {
 			found = append(found, here)
 		}
 	}
