@@ -47,5 +47,5 @@ func (r *Resource) applyAndSave(ctx context.Context, verb string, c *Change, sta
 
 // AlwaysExists reports whether the object always exists, so that it is not created, and usually not imported.
 func (k *Kind) AlwaysExists() bool {
-	return k.Sections != nil || k.Calls != nil && k.Calls.AlwaysExists
+	return k.Sections != nil || (k.Calls != nil && k.Calls.AlwaysExists)
 }

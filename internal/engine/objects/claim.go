@@ -36,7 +36,9 @@ func (k *Kind) thing(id string) claim.Thing {
 // addParts adds the settings of a group that a destroy resets.
 func addParts(parts map[string][]string, g *settings.Group, at []string, state claim.Value) {
 	for i := range g.Settings {
-		if s := &g.Settings[i]; s.Source != settings.Reported && !s.Fixed && !s.Policy.MayKeep() && !state.At(s.Name).IsNull() {
+		s := &g.Settings[i]
+		canBeReset := s.Source != settings.Reported && !s.Fixed && !s.Policy.MayKeep()
+		if canBeReset && !state.At(s.Name).IsNull() {
 			path := append(slices.Clip(at), s.Name)
 			parts[strings.Join(path, ".")] = path
 		}

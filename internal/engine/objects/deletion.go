@@ -78,7 +78,8 @@ type deletionCheck struct{ *Change }
 
 // inPlan runs the plan's checks of an object that is destroyed or replaced.
 func (d deletionCheck) inPlan(ctx context.Context) {
-	allowed := d.waived || d.kind.Deletion.allows(d.Plan) || !d.Plan.Exists() && d.kind.Deletion.allows(d.State)
+	isDestroyAllowed := !d.Plan.Exists() && d.kind.Deletion.allows(d.State)
+	allowed := d.waived || d.kind.Deletion.allows(d.Plan) || isDestroyAllowed
 	if d.kind.Deletion.Refuse != nil && !allowed {
 		d.kind.Deletion.Refuse(ctx, d.Change)
 	}

@@ -29,7 +29,8 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		found, there = k.findIn(all, names)
 		return found, there, err
 	}
-	if k.List != "" && (k.Lookup == InList || k.Lookup == ItemOnChange && refresh) {
+	prefersList := k.Lookup == InList || (k.Lookup == ItemOnChange && refresh)
+	if k.List != "" && prefersList {
 		found, there, err = k.inList(ctx, client, names, refresh)
 		if err != nil && !apierrors.IsNotFound(err) {
 			return nil, false, err

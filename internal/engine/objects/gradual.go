@@ -53,7 +53,9 @@ func (k *Kind) withoutProgress(ctx context.Context, private tfbase.PrivateWriter
 	}
 	key, target := k.setting(k.Gradual.Attribute).Key, state.Integer(k.Gradual.Attribute)
 	step, _ := strconv.Atoi(found[key])
-	if onItsWay := target < step && step <= last || last <= step && step < target; !onItsWay {
+	isOnItsWayDown := target < step && step <= last
+	isOnItsWayUp := last <= step && step < target
+	if !isOnItsWayDown && !isOnItsWayUp {
 		privateProgress.Drop(ctx, private, diags)
 		return found
 	}

@@ -147,7 +147,8 @@ func (k *Kind) confirmGone(ctx context.Context, client *proxmox.Client, state se
 // only until it has passed once.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
 	use := k.use(object)
-	if k.Updates != PutOnly && k.Lookup != ItemOnChange || k.Scopes != nil {
+	mayBeNumerous := k.Updates == PutOnly || k.Lookup == ItemOnChange
+	if !mayBeNumerous || k.Scopes != nil {
 		return use.Check(ctx, c.Client, c.Diags)
 	}
 	passed, err := proxmox.Remember(ctx, c.Client.View, "privileges", func(context.Context) (*sync.Map, error) { return &sync.Map{}, nil })

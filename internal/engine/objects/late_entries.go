@@ -37,7 +37,7 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		isStored := s.Source == settings.Configured || s.Source == settings.Required
-		isWritten := !settings.IsSame(prior[s.Name], planned[s.Name]) || e.restores && !settings.IsNull(planned[s.Name])
+		isWritten := !settings.IsSame(prior[s.Name], planned[s.Name]) || (e.restores && !settings.IsNull(planned[s.Name]))
 		if !isStored || !isWritten {
 			continue
 		}

@@ -136,7 +136,7 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 // checkForcedReplacement checks the deletion of an object that is tainted, or named by -replace or
 // replace_triggered_by. The CLI plans these without their state, so the object is read from PVE.
 func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
-	if !r.Kind.Deletion.hasChecks() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+	if !r.Kind.Deletion.hasChecks() || !change.canFindPlanned() {
 		return
 	}
 	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete checks again, and reports any error.
@@ -146,6 +146,12 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 		deletionCheck{&old}.inPlan(ctx)
 		change.users = old.users
 	}
+}
+
+// canFindPlanned reports whether a check can look for the planned object in PVE: the provider is configured, no
+// earlier check has failed, and the object's id is known.
+func (c *Change) canFindPlanned() bool {
+	return c.Client != nil && !c.Diags.HasError() && c.kind.id(c.Plan) != ""
 }
 
 // use returns the privileges that managing the object needs.
@@ -168,7 +174,7 @@ func (k *Kind) checkVersions(ctx context.Context, c *Change) {
 		return
 	}
 	k.Settings.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), nil, func(s *settings.Setting, at path.Path, planned, _ attr.Value) {
-		if s.Since == "" || settings.IsKnown(planned) && s.Form.Print(planned) == "" {
+		if s.Since == "" || (settings.IsKnown(planned) && s.Form.Print(planned) == "") {
 			return
 		}
 		if version, err := c.Client.Cluster.Version(ctx); err == nil && !s.SupportedIn(version) {
@@ -194,14 +200,15 @@ var plannedObjects runfacts.Map[string, string]
 // twice, which the replaced object's id shows. For a tainted resource, the refresh in between ends the reservation.
 func (r *Resource) reserve(change *Change, replaced string) bool {
 	first, isNew := plannedObjects.Claim(r.Data.Facts, r.Kind.describe(change.Plan), replaced)
-	return isNew || replaced != "" && replaced == first
+	isSameReplacement := replaced != "" && replaced == first
+	return isNew || isSameReplacement
 }
 
 // checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
 // it may be this same resource: the CLI plans a tainted resource as a plain create. The apply then fails
 // if the object still exists.
 func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string) {
-	if r.Kind.AlwaysExists() || change.Client == nil || change.Diags.HasError() || r.Kind.id(change.Plan) == "" {
+	if r.Kind.AlwaysExists() || !change.canFindPlanned() {
 		return
 	}
 	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)

@@ -41,7 +41,8 @@ func (r *Resource) updateOrRestore(ctx context.Context, a applier, e edit) error
 		return err
 	}
 	e.restores = r.hasReplacedGuest(state)
-	if e.restores || k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan)) {
+	changesGuests := k.Guests != nil && !slices.Equal(k.Guests(state), k.Guests(plan))
+	if e.restores || changesGuests {
 		_, there, err := k.find(ctx, a.client, plan, false)
 		if err != nil {
 			return err

@@ -136,6 +136,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		found, there, err = r.Kind.find(ctx, client, state, true)
 		return there, err
 	})
+	isFoundOnlyInLists := r.Kind.Updates == PutOnly || r.Kind.Calls != nil
 	switch {
 	case r.Kind.isGoneWithNode(ctx, client, state, err) && !imported:
 		resp.Diagnostics.AddWarning("The node of a resource was removed from the cluster",
@@ -146,7 +147,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
 	// PVE omits from a list what the token may not see, and some kinds can only be read from lists.
-	case !there && (r.Kind.Updates == PutOnly || r.Kind.Calls != nil) && !r.Kind.use(state).IsGranted(ctx, client):
+	case !there && isFoundOnlyInLists && !r.Kind.use(state).IsGranted(ctx, client):
 		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.withArticle()+" still exists: the token lacks privileges",
 			"Grant the token the privileges to manage "+r.Kind.describe(state)+" again, without which Proxmox VE does not list it. The last known state is kept.")
 	case !there:
@@ -270,7 +271,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		explain.AddError(&resp.Diagnostics, "finish deleting "+r.Kind.describe(state), err)
 		return
 	}
-	if apierrors.IsLostResponse(err) || err != nil && r.Kind.Updates == PutOnly { // PVE deletes an ACL entry along with its user or guest.
+	mayBeGoneWithOwner := err != nil && r.Kind.Updates == PutOnly // PVE deletes an ACL entry along with its user or guest.
+	if apierrors.IsLostResponse(err) || mayBeGoneWithOwner {
 		unfinished := a.awaitTasks(ctx)
 		if unfinished == nil {
 			unfinished = a.after(ctx, state)

@@ -150,7 +150,8 @@ func (p sharedPlan) checkResets() {
 	var reset []string
 	p.kind.eachSet(p.State, p.Plan, func(s *settings.Setting, at path.Path, value, planned attr.Value) {
 		last, isRecorded := p.foreign[at.String()]
-		if !isRecorded || !p.Deletes && !settings.IsNull(planned) {
+		isReset := p.Deletes || settings.IsNull(planned)
+		if !isRecorded || !isReset {
 			return
 		}
 		delete(p.foreign, at.String())
@@ -172,7 +173,8 @@ func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 	var first path.Paths
 	p.kind.eachSet(p.Plan, p.State, func(s *settings.Setting, at path.Path, _, prior attr.Value) {
 		_, wasReset := p.foreign[at.String()] // The diff shows that drift.
-		if !s.Policy.MayKeep() && !wasReset && (settings.IsNull(prior) || p.Deletes) {
+		isNewlyConfigured := settings.IsNull(prior) || p.Deletes
+		if isNewlyConfigured && !s.Policy.MayKeep() && !wasReset {
 			first.Append(at)
 		}
 	})

@@ -22,8 +22,10 @@ var plannedKeys runfacts.Set[stagedKey]
 // IsOwnChange reports whether this run plans or has written a change of a [Kind.Staged] object, which is named
 // as in messages: "VNet web". With the key "", it asks for the creation or deletion of the object.
 func IsOwnChange(client *proxmox.Client, object, key string) bool {
-	return plannedKeys.Has(client.Facts, stagedKey{object, ""}) || plannedKeys.Has(client.Facts, stagedKey{object, key}) ||
-		runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
+	if plannedKeys.Has(client.Facts, stagedKey{object, ""}) || plannedKeys.Has(client.Facts, stagedKey{object, key}) {
+		return true
+	}
+	return runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
 // AwaitOtherPlans calls [run.Run.Await].

@@ -135,9 +135,13 @@ func (k *Kind) documented(g *settings.Group) *settings.Group {
 // null.
 func meansSame(s *settings.Setting, a, b attr.Value) bool {
 	isDefault := func(value attr.Value) bool {
-		return settings.IsNull(value) || settings.IsKnown(value) && s.Source == settings.Configured && (s.IsAbsent(value) || s.Form.Print(value) == "")
+		if settings.IsNull(value) {
+			return true
+		}
+		canSpellOutDefault := settings.IsKnown(value) && s.Source == settings.Configured
+		return canSpellOutDefault && (s.IsAbsent(value) || s.Form.Print(value) == "")
 	}
-	return settings.IsSame(a, b) || isDefault(a) && isDefault(b)
+	return settings.IsSame(a, b) || (isDefault(a) && isDefault(b))
 }
 
 // isFixed reports whether a key is an optional setting that no update may send. It can only have

@@ -112,9 +112,13 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		users, effect := use.Find(ctx, d.Change)
 		d.users.Names = append(d.users.Names, namesOf(users)...)
 		isReportable := effect.Afterwards != ""
-		precedesUsers := isRemoval || effect.IsReplacedAlong && d.users.Recreated && !d.isForced
+		isRotation := effect.IsReplacedAlong && d.users.Recreated && !d.isForced
+		precedesUsers := isRemoval || isRotation
 		// The second plan of a replacement is forced too, and the CLI drops its warnings.
-		d.users.IsReportDue = d.users.IsReportDue || isReportable && (precedesUsers || effect.IsReplacedAlong && d.isForced)
+		isForcedRotation := effect.IsReplacedAlong && d.isForced
+		if isReportable && (precedesUsers || isForcedRotation) {
+			d.users.IsReportDue = true
+		}
 		if isReportable && precedesUsers {
 			continue
 		}

@@ -86,7 +86,7 @@ func (a applier) update(ctx context.Context, e edit) error {
 			return err
 		}
 		params, err := a.params(ctx, a.Item, found, e)
-		if err != nil || len(params) == 0 && a.Calls == nil {
+		if err != nil || (len(params) == 0 && a.Calls == nil) {
 			return err
 		}
 		a.recordStagedUpdate(plan, params)
