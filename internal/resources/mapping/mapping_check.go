@@ -147,10 +147,10 @@ func pciFixes(entry map[string]attr.Value, mediated attr.Value, device proxmox.O
 	}
 	group := cmp.Or(strings.TrimPrefix(device["iommugroup"], "-1"), "null")
 	var fixes []string
-	for _, has := range [][2]string{{"id", id("")}, {"subsystem_id", id("subsystem_")}, {"iommu_group", group}} {
-		given := entry[has[0]]
-		if !given.IsUnknown() && strings.Trim(strings.ToLower(given.String()), "<>") != has[1] {
-			fixes = append(fixes, has[0]+" = "+has[1])
+	for _, has := range []struct{ name, value string }{{"id", id("")}, {"subsystem_id", id("subsystem_")}, {"iommu_group", group}} {
+		given := entry[has.name]
+		if !given.IsUnknown() && strings.Trim(strings.ToLower(given.String()), "<>") != has.value {
+			fixes = append(fixes, has.name+" = "+has.value)
 		}
 	}
 	if can := device["mdev"] == "1"; !rows.IsUnknown(mediated) && settings.IsTrue(mediated) != can {

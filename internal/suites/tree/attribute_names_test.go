@@ -1,76 +1,86 @@
 package tree_test
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
-	"path"
+	"reflect"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/ephemeral"
+	"github.com/hashicorp/terraform-plugin-framework/list"
+	framework "github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"golang.org/x/tools/go/packages"
 
 	"terraform-provider-proxmox/internal/acctest/checkout"
-	"terraform-provider-proxmox/internal/resources/container"
-	"terraform-provider-proxmox/internal/resources/vm"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/provider"
+	"terraform-provider-proxmox/internal/resources/access"
+	"terraform-provider-proxmox/internal/resources/datacenter"
+	"terraform-provider-proxmox/internal/resources/ha"
+	"terraform-provider-proxmox/internal/resources/mapping"
+	"terraform-provider-proxmox/internal/resources/network"
+	"terraform-provider-proxmox/internal/resources/node"
+	"terraform-provider-proxmox/internal/resources/sdn"
+	"terraform-provider-proxmox/internal/resources/storage"
 )
 
-// TestGuestLiteralsNameAttributes checks the names by which the code of guests looks up attributes. A
-// misspelled one compiles, and yields nil.
-func TestGuestLiteralsNameAttributes(t *testing.T) {
+// slotName matches the keys of the maps of devices, which have the same Go type as the attributes of an object.
+var slotName = regexp.MustCompile(`^(rootfs|(net|scsi|ide|efidisk|tpmstate)\d+)$`)
+
+// namesOtherThings matches the files whose keys are no attributes: the decoys that a wrapper adds, and a table of values.
+var namesOtherThings = regexp.MustCompile(`/server/(decoys/table|messages/unset)\.go$`)
+
+// TestLookupsNameAttributes checks each name by which the plugin looks up an attribute. A misspelled name compiles,
+// and yields nil or "". A package may use the attributes of the resources and data sources whose code imports it.
+func TestLookupsNameAttributes(t *testing.T) {
 	t.Parallel()
-	all := attributesOf(t, vm.New(), vm.NewTemplate(), container.New())
-	ofVM, ofContainer := attributesOf(t, vm.New(), vm.NewTemplate()), attributesOf(t, container.New())
-	schemas := map[string]attributeNames{}
-	for _, dir := range []string{"vm", "vm/vmplan", "vm/vmmodel"} {
-		schemas["internal/resources/"+dir] = ofVM
-	}
-	for _, dir := range []string{"container", "container/ctplan", "container/ctmodel"} {
-		schemas["internal/resources/"+dir] = ofContainer
-	}
-	for _, dir := range []string{"guests", "guestplan", "guestcheck", "guestapply", "guestnet", "guestschema", "startcheck", "successor"} {
-		schemas["internal/engine/"+dir] = all
-	}
-	positions, files := token.NewFileSet(), map[string]*ast.File{}
-	for _, name := range goFiles(t) {
-		if _, isGuestCode := schemas[path.Dir(name)]; !isGuestCode || strings.HasSuffix(name, "_test.go") {
+	plugin := loadPlugin(t)
+	allowed := attributesByPackage(t, plugin)
+	lookups := findLookups(plugin)
+	for _, each := range lookups {
+		if namesOtherThings.MatchString(each.position.Filename) {
 			continue
 		}
-		file, err := parser.ParseFile(positions, name, checkout.Read(t, name), parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
-		files[name] = file
-	}
-	finder, count := lookupFinder{returnsFields: map[string]bool{"Elements": true}}, 0
-	for _, file := range files {
-		finder.learnFunctions(file)
-	}
-	for name, file := range files {
-		names := schemas[path.Dir(name)]
-		for _, each := range finder.lookupsIn(file) {
-			count++
-			literal, _ := strconv.Unquote(each.literal.Value)
-			isNested := each.mayBeNested && names.nested[literal]
-			if !names.top[literal] && !isNested {
-				t.Errorf("%s: the schema has no attribute %q there", positions.Position(each.literal.Pos()), literal)
+		names := allowed[each.pkg.PkgPath]
+		// The entries of proxmox_node_network are documents of their own.
+		mayBeNested := !each.isTopLevel || each.pkg.Name == "network"
+		for name := range strings.FieldsFuncSeq(each.name, func(r rune) bool { return r == '.' || r == '*' }) {
+			isNested := mayBeNested && (names.nested[name] || slotName.MatchString(name))
+			if !names.top[name] && !isNested {
+				t.Errorf("%s: the schema has no attribute %q there", each.position, name)
 			}
 		}
 	}
-	if count < 300 {
-		t.Errorf("only %d look-ups were found: this test no longer recognizes them", count)
+	if len(lookups) < 4000 {
+		t.Errorf("only %d lookups were found: this test no longer recognizes them", len(lookups))
 	}
 }
 
-// attributeNames has the attributes of resources, and those inside them.
+// loadPlugin returns the packages of the plugin that know Terraform, with their syntax and types.
+func loadPlugin(t *testing.T) []*packages.Package {
+	t.Helper()
+	const mode = packages.NeedName | packages.NeedImports | packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesInfo
+	var patterns []string
+	for _, layer := range []string{"provider", "server", "resources", "datasources", "actions", "engine", "tfbase"} {
+		patterns = append(patterns, "./internal/"+layer+"/...")
+	}
+	plugin, err := packages.Load(&packages.Config{Mode: mode, Dir: checkout.Root, Context: t.Context()}, patterns...)
+	if err != nil || packages.PrintErrors(plugin) > 0 {
+		t.Fatalf("the plugin's packages do not load: %v", err)
+	}
+	return plugin
+}
+
+// attributeNames has the attributes of some schemas, and the attributes inside those.
 type attributeNames struct{ top, nested map[string]bool }
 
-func attributesOf(t *testing.T, resources ...resource.Resource) attributeNames {
-	t.Helper()
+func namesIn(schemas []attr.Type) attributeNames {
 	names := attributeNames{top: map[string]bool{}, nested: map[string]bool{}}
 	var add func(typ attr.Type, to map[string]bool)
 	add = func(typ attr.Type, to map[string]bool) {
@@ -84,104 +94,100 @@ func attributesOf(t *testing.T, resources ...resource.Resource) attributeNames {
 			}
 		}
 	}
-	for _, each := range resources {
-		var resp resource.SchemaResponse
-		each.Schema(t.Context(), resource.SchemaRequest{}, &resp)
-		add(resp.Schema.Type(), names.top)
+	for _, schema := range schemas {
+		add(schema, names.top)
 	}
 	return names
 }
 
-// The functions whose string arguments are the names of top-level attributes, or of any attributes.
-var (
-	takeTopNames = []string{
-		"At", "Root", "Text", "Integer", "List", "SetUnknown", "SetNullAt", "Differs", "Elements", "HasUnknown", "KeepUndecided",
-		"FollowsTemplate", "LeavesAttribute", "PlanFixed", "Removed", "SetIfUnknown",
-	}
-	takeAnyNames = []string{"AtName", "SetRolling", "VolumeValues", "changedValues", "child"}
-)
-
-const fieldsType = "map[string]attr.Value"
-
-type attributeLookup struct {
-	literal     *ast.BasicLit
-	mayBeNested bool
-}
-
-// lookupFinder finds look-ups by syntax alone, since a type check of the provider takes too long.
-type lookupFinder struct {
-	// returnsFields has the functions that return or yield the attributes of an object.
-	returnsFields map[string]bool
-}
-
-func (f lookupFinder) learnFunctions(file *ast.File) {
-	for _, each := range file.Decls {
-		if function, ok := each.(*ast.FuncDecl); ok && function.Type.Results != nil && types.ExprString(function.Type.Results.List[0].Type) == fieldsType {
-			f.returnsFields[function.Name.Name] = true
+// attributesByPackage returns the attributes that each package may name, by its import path. The packages that only
+// the provider imports serve all resources.
+func attributesByPackage(t *testing.T, plugin []*packages.Package) map[string]attributeNames {
+	t.Helper()
+	declared := schemasByPackage(t)
+	served := map[string][]attr.Type{}
+	var all []attr.Type
+	for _, owner := range plugin {
+		all = append(all, declared[owner.PkgPath]...)
+		if owner.Name == "provider" {
+			continue
+		}
+		for imported := range packages.Postorder([]*packages.Package{owner}) {
+			served[imported.ID] = append(served[imported.ID], declared[owner.PkgPath]...)
 		}
 	}
+	allowed := map[string]attributeNames{}
+	for _, each := range plugin {
+		schemas := served[each.ID]
+		if len(schemas) == 0 || strings.Contains(each.PkgPath, "/internal/server") {
+			schemas = all
+		}
+		allowed[each.PkgPath] = namesIn(schemas)
+	}
+	return allowed
 }
 
-// lastName returns the name that an identifier, a selector or the function of a call ends in.
-func lastName(e ast.Expr) string {
-	switch e := e.(type) {
-	case *ast.Ident:
-		return e.Name
-	case *ast.SelectorExpr:
-		return e.Sel.Name
-	case *ast.CallExpr:
-		return lastName(e.Fun)
+// schemasByPackage returns the provider's schemas by the import path of the package that declares them.
+func schemasByPackage(t *testing.T) map[string][]attr.Type {
+	t.Helper()
+	ctx, plugin := t.Context(), provider.New("test")()
+	schemas := map[string][]attr.Type{}
+	add := func(declaring reflect.Type, schema attr.Type) {
+		at := declaring.Elem().PkgPath()
+		schemas[at] = append(schemas[at], schema)
 	}
+	var own framework.SchemaResponse
+	plugin.Schema(ctx, framework.SchemaRequest{}, &own)
+	add(reflect.TypeOf(plugin), own.Schema.Type())
+	for _, create := range plugin.Resources(ctx) {
+		var resp resource.SchemaResponse
+		create().Schema(ctx, resource.SchemaRequest{}, &resp)
+		add(reflect.TypeOf(create()), resp.Schema.Type())
+		if identified, hasIdentity := create().(resource.ResourceWithIdentity); hasIdentity {
+			var identity resource.IdentitySchemaResponse
+			identified.IdentitySchema(ctx, resource.IdentitySchemaRequest{}, &identity)
+			add(reflect.TypeOf(identified), identity.IdentitySchema.Type())
+		}
+		if kind, isObject := create().(*objects.Resource); isObject {
+			at := packageOf(t, kind.Kind)
+			listing := types.ObjectType{AttrTypes: map[string]attr.Type{kind.Kind.Plural: resp.Schema.Type()}}
+			schemas[at] = append(schemas[at], resp.Schema.Type(), listing)
+		}
+	}
+	for _, create := range plugin.DataSources(ctx) {
+		var resp datasource.SchemaResponse
+		create().Schema(ctx, datasource.SchemaRequest{}, &resp)
+		add(reflect.TypeOf(create()), resp.Schema.Type())
+	}
+	for _, create := range plugin.(framework.ProviderWithActions).Actions(ctx) {
+		var resp action.SchemaResponse
+		create().Schema(ctx, action.SchemaRequest{}, &resp)
+		add(reflect.TypeOf(create()), resp.Schema.Type())
+	}
+	for _, create := range plugin.(framework.ProviderWithEphemeralResources).EphemeralResources(ctx) {
+		var resp ephemeral.SchemaResponse
+		create().Schema(ctx, ephemeral.SchemaRequest{}, &resp)
+		add(reflect.TypeOf(create()), resp.Schema.Type())
+	}
+	for _, create := range plugin.(framework.ProviderWithListResources).ListResources(ctx) {
+		var resp list.ListResourceSchemaResponse
+		create().ListResourceConfigSchema(ctx, list.ListResourceSchemaRequest{}, &resp)
+		add(reflect.TypeOf(create()), resp.Schema.Type())
+	}
+	return schemas
+}
+
+// packageOf returns the import path of the package that declares a type of object.
+func packageOf(t *testing.T, kind *objects.Kind) string {
+	t.Helper()
+	for name, kinds := range map[string][]*objects.Kind{
+		"access": access.Kinds(), "datacenter": datacenter.Kinds(), "ha": ha.Kinds(), "mapping": mapping.Kinds(),
+		"network": network.Kinds(), "node": node.Kinds(), "sdn": sdn.Kinds(), "storage": storage.Kinds(),
+	} {
+		if slices.Contains(kinds, kind) {
+			return checkout.Module + "/internal/resources/" + name
+		}
+	}
+	t.Fatalf("add the package of proxmox_%s to packageOf", kind.Name)
 	return ""
-}
-
-func (f lookupFinder) lookupsIn(file *ast.File) (found []attributeLookup) {
-	add := func(e ast.Expr, mayBeNested bool) {
-		if literal, ok := e.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-			found = append(found, attributeLookup{literal, mayBeNested})
-		}
-	}
-	variables := map[string]bool{}
-	isFields := func(e ast.Expr) bool {
-		if _, isCall := e.(*ast.CallExpr); isCall {
-			return f.returnsFields[lastName(e)]
-		}
-		return variables[types.ExprString(e)]
-	}
-	ast.Inspect(file, func(node ast.Node) bool {
-		switch node := node.(type) {
-		case *ast.FuncDecl:
-			clear(variables)
-		case *ast.Field:
-			for _, name := range node.Names {
-				variables[name.Name] = types.ExprString(node.Type) == fieldsType
-			}
-		case *ast.AssignStmt:
-			for i, value := range node.Rhs {
-				variables[types.ExprString(node.Lhs[i])] = isFields(value)
-			}
-		case *ast.RangeStmt:
-			if node.Value != nil {
-				variables[types.ExprString(node.Value)] = lastName(node.X) == "Elements"
-			}
-		case *ast.IndexExpr:
-			if isDocument := lastName(node.X) == "Values"; isDocument || isFields(node.X) {
-				add(node.Index, !isDocument)
-			}
-		case *ast.BinaryExpr: // The name of a setting or of a group is that of its attribute.
-			if node.Op != token.ADD && slices.Contains([]string{"s.Name", "g.Name"}, types.ExprString(node.X)) {
-				add(node.Y, true)
-			}
-		case *ast.CallExpr:
-			mayBeNested := slices.Contains(takeAnyNames, lastName(node))
-			isAPICall := strings.Contains(types.ExprString(node.Fun), "Client.")
-			if takesNames := mayBeNested || slices.Contains(takeTopNames, lastName(node)); takesNames && !isAPICall {
-				for _, argument := range node.Args {
-					add(argument, mayBeNested)
-				}
-			}
-		}
-		return true
-	})
-	return found
 }
