@@ -114,8 +114,11 @@ func (k Table) TestKeys(t *testing.T) {
 				reason := k.reason(key.name, property)
 				reasons[key.name], reasons[key.name+"."+property], reasons["."+property] = true, true, true
 				ours := k.Otherwise[key.name] != "" || slices.ContainsFunc(all, func(p placed) bool { return p.is(key.name, property) })
-				if ours == (reason != "") {
-					t.Errorf("PVE %d: %s %s: is an attribute: %t, reason not to be one: %q", version.Major, key.name, property, ours, reason)
+				if ours && reason != "" {
+					t.Errorf("PVE %d: %s %s has an attribute: remove it from NotOurs in guide_test.go", version.Major, key.name, property)
+				}
+				if !ours && reason == "" {
+					t.Errorf("PVE %d: %s %s has no attribute: add a row, or a reason to NotOurs in guide_test.go", version.Major, key.name, property)
 				}
 			}
 		}

@@ -9,7 +9,7 @@
 //     set it.
 //  3. In the lab, follow "onboot" in pvelab/guest.go, and put the key under its privilege in
 //     pvelab/qemu_perm.go.
-//  4. If PVE applies the setting to a running VM, set Live in the row, and add the key to
+//  4. If PVE applies the setting to a running VM, set Live in the row's ForGuest, and add the key to
 //     pvelab/qemu_hotplug.go and predict/hotplug.go.
 //  5. Run `make docs`. The description gets its notes on restarts, root@pam and versions from the row.
 package vmsettings
