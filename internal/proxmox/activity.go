@@ -114,7 +114,9 @@ func (c *Client) Operations(ctx context.Context, node string) (Operations, error
 				return nil, fmt.Errorf("cannot read the log of the backup job on node %s: %w", node, err)
 			}
 		}
-		if had := all[vmid].what; op.what != "" && (had == "" || had == OperationStart || op.what == OperationBackup) {
+		had := all[vmid].what
+		takesPrecedence := had == "" || had == OperationStart || op.what == OperationBackup
+		if op.what != "" && takesPrecedence {
 			all[vmid] = op
 		}
 	}
@@ -283,7 +285,8 @@ func (c *Client) OwnPower(ctx context.Context, config *guestconfig.Config, liste
 		listed.Lock = config.Lock()
 	}
 	var operations Operations
-	if guest.Kind == guestconfig.KindContainer && !listed.Running() && last != StatusStopped && !IsOperationLock(listed.Lock) {
+	hasJustStopped := !listed.Running() && last != StatusStopped
+	if guest.Kind == guestconfig.KindContainer && hasJustStopped && !IsOperationLock(listed.Lock) {
 		key := viewKey[Operations]{viewID{what: "live", node: guest.Node, id: "operations"}}
 		// On error, the reported state is the best information available.
 		operations, _ = shared(ctx, c.View, key, func(ctx context.Context) (Operations, error) { return c.Operations(ctx, guest.Node) })

@@ -68,7 +68,7 @@ func (a *Allocator) pendingTargets(ctx context.Context, node string, kind guestc
 		if err != nil {
 			return nil, err
 		}
-		if vmid == 0 || a.c.options.VMIDRange.Contains(vmid) && !a.IsOurs(vmid) {
+		if vmid == 0 || (a.c.options.VMIDRange.Contains(vmid) && !a.IsOurs(vmid)) {
 			targets[vmid] = true
 		}
 	}
@@ -159,7 +159,8 @@ func (a *Allocator) LostCreation(ctx context.Context, node string, kind guestcon
 	tasks, err := a.c.Tasks.List(ctx, node, TaskFilter{Since: since})
 	for _, task := range tasks {
 		upid := task.UPID
-		if task.Status == "OK" || !slices.Contains(createTaskTypes[kind], upid.Type) || !a.c.Started(upid) || a.isOurTask(upid) {
+		isIncompleteCreation := task.Status != "OK" && slices.Contains(createTaskTypes[kind], upid.Type)
+		if !isIncompleteCreation || !a.c.Started(upid) || a.isOurTask(upid) {
 			continue
 		}
 		if target, err := a.target(ctx, upid); err == nil && target == vmid {

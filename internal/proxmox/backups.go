@@ -28,7 +28,8 @@ func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid
 		unfinished := strings.HasPrefix(v.Format, "pbs-") && v.Size <= 1
 		// PVE lists a renamed file under each VMID that occurs in its name.
 		owner := cmp.Or(BackupVMID(v.VolID), strconv.Itoa(int(v.VMID)))
-		return unfinished || vmid != 0 && owner != strconv.Itoa(vmid)
+		isOfOtherGuest := vmid != 0 && owner != strconv.Itoa(vmid)
+		return unfinished || isOfOtherGuest
 	}), err
 }
 
@@ -56,7 +57,8 @@ func (s *GuestService) RollbackBlock(ctx context.Context, config *guestconfig.Co
 		return RollbackBlock{}, nil
 	}
 	newer := SnapshotNames(slices.DeleteFunc(slices.Clone(all), func(each Snapshot) bool {
-		return each.Time < all[i].Time || each.Name == name || s.kind == guestconfig.KindContainer && each.Name == backupSnapshot
+		isOfBackup := s.kind == guestconfig.KindContainer && each.Name == backupSnapshot
+		return each.Time < all[i].Time || each.Name == name || isOfBackup
 	}))
 	if len(newer) == 0 {
 		return RollbackBlock{}, nil
@@ -70,7 +72,8 @@ func (s *GuestService) RollbackBlock(ctx context.Context, config *guestconfig.Co
 		storage, _, _ := codec.SplitVolID(volid)
 		blocking := slices.DeleteFunc(slices.Clone(newer), func(each string) bool { return !slices.Contains(byVolume[volid], each) })
 		isDisk := codec.VolumeOwner(volid) != 0 && !codec.Disk{Volume: volid}.IsCloudInit()
-		if linear[storage] && isDisk && slices.Contains(byVolume[volid], name) && len(blocking) > 0 {
+		isDiskInSnapshot := isDisk && slices.Contains(byVolume[volid], name)
+		if linear[storage] && isDiskInSnapshot && len(blocking) > 0 {
 			return RollbackBlock{Volume: volid, Newer: blocking}, nil
 		}
 	}

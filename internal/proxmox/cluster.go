@@ -50,12 +50,12 @@ func ParseVersion(s string) (Version, error) {
 
 // AtLeast reports whether the version is major.minor or newer.
 func (v Version) AtLeast(major, minor int) bool {
-	return v.Major > major || v.Major == major && v.Minor >= minor
+	return v.Major > major || (v.Major == major && v.Minor >= minor)
 }
 
 // AtLeastPatch reports whether the version is major.minor.patch or newer.
 func (v Version) AtLeastPatch(major, minor, patch int) bool {
-	return v.AtLeast(major, minor+1) || v.AtLeast(major, minor) && v.Patch >= patch
+	return v.AtLeast(major, minor+1) || (v.AtLeast(major, minor) && v.Patch >= patch)
 }
 
 func (v Version) String() string { return v.raw }

@@ -60,8 +60,8 @@ func (f *FenceNode) spend() (grant, error) {
 
 // isFenceCall reports whether a fence permission allows the call.
 func isFenceCall(method string, rest []string) bool {
-	return method == http.MethodPost && len(rest) == 2 && rest[0] == "status" &&
-		slices.Contains([]string{"start", "stop", "shutdown"}, rest[1])
+	isStatusCall := method == http.MethodPost && len(rest) == 2 && rest[0] == "status"
+	return isStatusCall && slices.Contains([]string{"start", "stop", "shutdown"}, rest[1])
 }
 
 // FenceTarget reads a guest in the fence scope, bypassing the cache, and permits one operation on

@@ -196,7 +196,8 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 		}
 		all = append(all, FirewallScope{Kind: FirewallNode, Node: each.Node})
 		// A node's status is unknown while its pvestatd does not report.
-		if each.Status == nodeOnline || online == "" && each.Status != nodeOffline {
+		isFallback := online == "" && each.Status != nodeOffline
+		if each.Status == nodeOnline || isFallback {
 			online = each.Node
 		}
 	}

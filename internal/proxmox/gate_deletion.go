@@ -51,7 +51,8 @@ func (list Deletions) Has(volid string) bool {
 func (list Deletions) Covers(slot, device string) bool {
 	found := DeletionOf(slot, device)
 	return slices.ContainsFunc(list, func(d Deletion) bool {
-		return d.Volume == found.Volume && (found.Slot == "" || d.Slot == found.Slot && d.Size == found.Size)
+		hasSameSlotAndSize := d.Slot == found.Slot && d.Size == found.Size
+		return d.Volume == found.Volume && (found.Slot == "" || hasSameSlotAndSize)
 	})
 }
 

@@ -18,7 +18,8 @@ const maxFindAttempts = 4
 // absence can be established.
 func (g *Gate) Observe(ctx context.Context, guest Guest) (Observation, error) {
 	s, err := g.find(ctx, guest)
-	if err == nil && (s.ownership == Unmanaged || s.ownership == Unreadable) && !g.c.wire.LastReadHadQuorum(ctx) {
+	mayBeOtherGuest := s.ownership == Unmanaged || s.ownership == Unreadable
+	if err == nil && mayBeOtherGuest && !g.c.wire.LastReadHadQuorum(ctx) {
 		// A node without quorum may list a different guest under the VMID, or none.
 		_, err = g.c.FindToChange(ctx, func(ctx context.Context) (there bool, err error) {
 			s, err = g.find(ctx, guest)
@@ -29,8 +30,9 @@ func (g *Gate) Observe(ctx context.Context, guest Guest) (Observation, error) {
 		return Observation{ownership: Unreachable, node: guest.Node, detail: err.Error(), noQuorum: err}, nil
 	}
 	s.read = g.c.Clock.Now()
-	lost := s.ownership == Gone || s.ownership == Unmanaged && guest.UID != ""
-	if proves := lost || s.config != nil && wire.NeedOf(ctx) != wire.NeedsNothing; err != nil || !proves {
+	lost := s.ownership == Gone || (s.ownership == Unmanaged && guest.UID != "")
+	needsProof := lost || (s.config != nil && wire.NeedOf(ctx) != wire.NeedsNothing)
+	if err != nil || !needsProof {
 		return s, err
 	}
 	if doubt, err := g.c.crossCheck(ctx, guest, s.node); err != nil || doubt != "" {

@@ -183,10 +183,11 @@ func classify(guest Guest, config *guestconfig.Config) Observation {
 		seen: grantFor(config),
 	}
 	marker, marked := config.Marker()
+	hasOurMarker := marked && guest.UID != "" && marker.UID == guest.UID
 	switch {
-	case marked && guest.UID != "" && marker.UID == guest.UID && marker.Creating:
+	case hasOurMarker && marker.Creating:
 		s.ownership = Unfinished
-	case marked && guest.UID != "" && marker.UID == guest.UID:
+	case hasOurMarker:
 		s.ownership = Ours
 	case marked:
 		s.ownership, s.detail = Unmanaged, "it has another guest's marker, uid "+marker.UID

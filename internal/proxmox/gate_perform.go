@@ -26,7 +26,8 @@ func (g *Gate) PerformAt(ctx context.Context, at limiter.Site, guest Guest, own 
 		err = g.c.RunHeavy(ctx, at, func(ctx context.Context) (err error) {
 			permit := own
 			own = nil // A permission is valid for one call.
-			if permit == nil || permit.config == nil || at.Node != "" && permit.expired(g.c.Clock.Now()) {
+			isMissing := permit == nil || permit.config == nil
+			if isMissing || (at.Node != "" && permit.expired(g.c.Clock.Now())) {
 				if permit, err = g.Own(ctx, guest); err != nil {
 					return err
 				}

@@ -365,7 +365,8 @@ func (s *GuestService) SnapshotVolumes(ctx context.Context, node string, vmid in
 	var volumes []string
 	for slot, raw := range values {
 		value, err := codec.Scalar(raw)
-		if volid := codec.VolumeIn(value); err == nil && volid != "" && (guestconfig.VolumeSlots.Has(slot) || guestconfig.IsMount(slot)) {
+		isVolumeSlot := guestconfig.VolumeSlots.Has(slot) || guestconfig.IsMount(slot)
+		if volid := codec.VolumeIn(value); err == nil && volid != "" && isVolumeSlot {
 			volumes = append(volumes, volid)
 		}
 	}

@@ -28,4 +28,7 @@ func (r Resource) IsUp() bool {
 
 // KeepsDown reports whether HA leaves a stopped guest stopped: it has done the stop, or has frozen the guest and
 // will not start it afterwards.
-func (r HAResource) KeepsDown() bool { return r.IsDown() || !r.WantsUp() && r.State == HAFreeze }
+func (r HAResource) KeepsDown() bool {
+	isFrozenDown := !r.WantsUp() && r.State == HAFreeze
+	return r.IsDown() || isFrozenDown
+}

@@ -53,7 +53,8 @@ func (rules HARules) ApartFrom(tied []int) []int {
 func (rules HARules) NodeRuleOf(vmid int, group string) HARule {
 	tied := rules.TiedTo(vmid)
 	for _, rule := range rules {
-		if rule.Priorities != nil && (rule.AppliesTo(tied) || group != "" && rule.Name == group) {
+		isOwnGroup := group != "" && rule.Name == group
+		if rule.Priorities != nil && (rule.AppliesTo(tied) || isOwnGroup) {
 			return rule
 		}
 	}

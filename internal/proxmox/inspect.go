@@ -153,7 +153,8 @@ func (s *search) read(ctx context.Context, r Resource) {
 		s.errs = append(s.errs, fmt.Errorf("cannot read %s: %w", r.Describe(), err))
 		return
 	}
-	if marker, ok := config.Marker(); ok && marker.UID == s.uid && (!config.Template() || s.c.managesTemplates) {
+	isManageable := !config.Template() || s.c.managesTemplates
+	if marker, ok := config.Marker(); ok && marker.UID == s.uid && isManageable {
 		s.found = append(s.found, Guest{
 			Kind: s.kind, VMID: r.VMID, Node: r.Node, UID: s.uid,
 			SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs(),

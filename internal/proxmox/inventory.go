@@ -164,7 +164,10 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 func (v *View) Offers(ctx context.Context, node, storage, content string) bool {
 	found, err := v.Inventory(IgnoringNewGuests(ctx))
 	contents, available := found.storages[nodeStorage{node, storage}]
-	return err == nil && available && AllowsContent(strings.Split(contents, ","), content) && !v.seesPlanned(StoragesPath, storage)
+	if err != nil || !available {
+		return false
+	}
+	return AllowsContent(strings.Split(contents, ","), content) && !v.seesPlanned(StoragesPath, storage)
 }
 
 // ListsRoom reports whether, according to the cluster's resource list, a storage has that much free space on a node.

@@ -149,7 +149,8 @@ func compareWithPlan(ctx context.Context, config *guestconfig.Config) error {
 func (g grant) record(ctx context.Context, w Write, err error) {
 	j, ok := ctx.Value(journalKey{}).(*Journal)
 	isDeniedAsAWhole := apierrors.IsPermission(err) && w.Op != OpConfigure
-	didNotBegin := apierrors.DidNotStart(err) || apierrors.IsDigestMismatch(err) || apierrors.IsNoWorker(err) || isDeniedAsAWhole
+	wasRejectedUpFront := apierrors.IsDigestMismatch(err) || apierrors.IsNoWorker(err) || isDeniedAsAWhole
+	didNotBegin := apierrors.DidNotStart(err) || wasRejectedUpFront
 	if !ok || didNotBegin {
 		return
 	}

@@ -57,7 +57,8 @@ func (v *View) LargestMTU(ctx context.Context, node, bridge string) int {
 			below = append(below, parent)
 		}
 		isScripted := strings.Contains(found["options"], "mtu")
-		if found == nil && !isVLAN || isScripted || v.ChangesInterface(node, names[i]) {
+		isUnknown := found == nil && !isVLAN
+		if isUnknown || isScripted || v.ChangesInterface(node, names[i]) {
 			return 0
 		}
 		largest = max(largest, cmp.Or(mtu, DefaultMTU))

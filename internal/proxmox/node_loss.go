@@ -50,7 +50,11 @@ func (c *Client) markRemoved(ctx context.Context, route wire.Route, err error) e
 // otherwise node.
 func (v *View) NodeWith(ctx context.Context, node, storage string) string {
 	found, err := v.Inventory(ctx)
-	if err != nil || found.nodes[node] == nodeOnline && !v.c.wire.IsUnresponsive(ctx, node) || !found.shared[storage] {
+	if err != nil {
+		return node
+	}
+	isResponding := found.nodes[node] == nodeOnline && !v.c.wire.IsUnresponsive(ctx, node)
+	if isResponding || !found.shared[storage] {
 		return node
 	}
 	for _, other := range slices.Sorted(maps.Keys(found.nodes)) {

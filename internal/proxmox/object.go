@@ -226,7 +226,9 @@ func (v *View) Listing(ctx context.Context, path ObjectPath, names map[string]st
 	}
 	key := viewKey[*Listing]{viewID{what: objectsRead, id: route.String() + "?" + params.Encode() + "&" + query.Encode(), ttl: runTTL}}
 	v.mu.Lock()
-	if entry, ok := v.entries[key]; ok && entry.Ended() && entry.Err == nil && entry.Value.(*Listing).outdated(v.c.Clock.Now()) {
+	entry, ok := v.entries[key]
+	isLoaded := ok && entry.Ended() && entry.Err == nil
+	if isLoaded && entry.Value.(*Listing).outdated(v.c.Clock.Now()) {
 		delete(v.entries, key)
 	}
 	v.mu.Unlock()

@@ -80,7 +80,8 @@ func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource
 	resources := make([]Resource, 0, len(entries))
 	for _, each := range entries {
 		isGuest := each.Type == string(guestconfig.KindVM) || each.Type == string(guestconfig.KindContainer)
-		if kind == "" || each.Type == kind || kind == "vm" && isGuest {
+		isOfKind := each.Type == kind || (kind == "vm" && isGuest)
+		if kind == "" || isOfKind {
 			each.name, each.template = each.Name, bool(each.Template)
 			resources = append(resources, each.Resource)
 		}

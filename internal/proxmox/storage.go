@@ -95,7 +95,9 @@ func (s NodeStorage) Allows(content string) bool { return AllowsContent(s.Conten
 // for the disks of VMs, and "ct-vol" for the volumes of containers.
 func AllowsContent(allowed []string, content string) bool {
 	return slices.ContainsFunc(allowed, func(each string) bool {
-		return each == content || each == "vm-vol" && content == "images" || each == "ct-vol" && content == "rootdir"
+		coversVMDisks := each == "vm-vol" && content == "images"
+		coversContainerVolumes := each == "ct-vol" && content == "rootdir"
+		return each == content || coversVMDisks || coversContainerVolumes
 	})
 }
 

@@ -49,5 +49,6 @@ func (s NodeStorage) CanSend(volid string, to NodeStorage) bool {
 		return isRawImage || !s.Features().Thick // LVM sends and receives only raw images.
 	}
 	areFiles := s.Features().Files && to.Features().Files
-	return !s.Features().ZFSStreams && !to.Features().ZFSStreams && (isRawImage || areFiles)
+	needsZFSStream := s.Features().ZFSStreams || to.Features().ZFSStreams
+	return !needsZFSStream && (isRawImage || areFiles)
 }

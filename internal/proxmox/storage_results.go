@@ -136,7 +136,7 @@ func (v *View) ShowsVolumes(ctx context.Context, storage string, vmid int, gone 
 		onGuest = granted.Below("/vms", "VM.Config.Disk")
 	}
 	onStorage := func(privilege string) bool { return granted.Holds("/storage/"+storage, privilege) }
-	return onStorage("Datastore.Allocate") || onGuest && onStorage("Datastore.Audit")
+	return onStorage("Datastore.Allocate") || (onGuest && onStorage("Datastore.Audit"))
 }
 
 // AllowsVolumesOf reports whether a storage allows the volumes of a kind of guest. If not, its

@@ -41,12 +41,16 @@ func (v *View) Written(ctx context.Context) Gauge {
 		isZvol := to.Type == "zfspool" && a.Kind == guestconfig.KindVM
 		reserves := isZvol && v.reservesZvols(ctx, to.Storage)
 		bringsReservation := isZvol && v.reservesZvols(ctx, a.SentFrom) // A ZFS stream has the properties of its source.
-		if to.Features().Thick || a.WritesZeros && to.Type == "lvmthin" || reserves && (a.SentFrom == "" || bringsReservation) {
+		fillsThinVolume := a.WritesZeros && to.Type == "lvmthin"
+		getsReservation := reserves && (a.SentFrom == "" || bringsReservation)
+		if to.Features().Thick || fillsThinVolume || getsReservation {
 			return a.Size, a.Size
 		}
 		source := v.usageOf(ctx, a.SourceNode, a.Source)
 		// The used space says too much of a preallocated image, and of a container's image with deleted files.
-		mayShrink := source.used >= a.Size || a.IsCloned && a.Kind == guestconfig.KindContainer || compresses(to) && a.SentFrom == ""
+		copiesFiles := a.IsCloned && a.Kind == guestconfig.KindContainer
+		isCompressedOnArrival := compresses(to) && a.SentFrom == ""
+		mayShrink := source.used >= a.Size || copiesFiles || isCompressedOnArrival
 		if !mayShrink {
 			least = source.used
 		}
@@ -74,7 +78,7 @@ func compresses(s NodeStorage) bool { return s.Type == "zfspool" || s.Type == "b
 // Reserves reports whether a storage is known to be thick for a kind of guest: each volume takes its full size at once.
 func (v *View) Reserves(ctx context.Context, storage NodeStorage, kind guestconfig.Kind) bool {
 	hasZvols := storage.Type == "zfspool" && kind == guestconfig.KindVM
-	return storage.Features().Thick || hasZvols && v.reservesZvols(ctx, storage.Storage)
+	return storage.Features().Thick || (hasZvols && v.reservesZvols(ctx, storage.Storage))
 }
 
 // reservesZvols reports whether a storage is known to be a ZFS pool without thin provisioning.

@@ -248,8 +248,11 @@ func (s *StorageService) IsCreatedBy(ctx context.Context, by codec.UPID, file Fi
 		return false, err
 	}
 	i := slices.IndexFunc(tasks, func(each Task) bool { return each.UPID.String() == by.String() })
+	if i < 0 || tasks[i].Status != "OK" {
+		return false, nil
+	}
 	written := time.Unix(int64(found.CTime), 0)
-	if i < 0 || tasks[i].Status != "OK" || written.Before(by.Start) || written.After(tasks[i].End) {
+	if written.Before(by.Start) || written.After(tasks[i].End) {
 		return false, nil
 	}
 	size := ""
@@ -351,7 +354,8 @@ func (s *StorageService) begin(ctx context.Context, to File, from Source, before
 
 // isOurs reports whether a task that started after our call was started by it.
 func (s *StorageService) isOurs(ctx context.Context, upid codec.UPID, to File) (bool, error) {
-	if upid.User != s.c.options.TokenID+s.c.options.Username || upid.ID != "" && upid.ID != to.Name {
+	namesOtherFile := upid.ID != "" && upid.ID != to.Name
+	if upid.User != s.c.options.TokenID+s.c.options.Username || namesOtherFile {
 		return false, nil
 	}
 	if upid.ID == "" { // This is an upload, whose log names the file late.

@@ -103,7 +103,10 @@ func (s *StorageService) store(ctx context.Context, u Upload, failed *StoreError
 			return ctx.Err() == nil && attempts < storeAttempts, err
 		}
 		firstLoss = cmp.Or(firstLoss, s.c.Clock.Now())
-		if ctx.Err() != nil || attempts >= storeAttempts && s.c.Clock.Now().Sub(firstLoss) >= s.c.wire.RetryLimit() {
+		if ctx.Err() != nil {
+			return false, err
+		}
+		if attempts >= storeAttempts && s.c.Clock.Now().Sub(firstLoss) >= s.c.wire.RetryLimit() {
 			return false, err
 		}
 		u.Node = s.resendNode(ctx, u.Node, u.Storage)
@@ -121,7 +124,8 @@ func (s *StorageService) upload(ctx context.Context, u Upload, failed *StoreErro
 	return s.c.RunHeavy(ctx, limiter.Site{Node: u.Node, Storages: []string{u.Storage}}, func(ctx context.Context) error {
 		upid, err := s.send(ctx, u)
 		_, responded := apierrors.AsResponse(err)
-		isRefused := responded && !apierrors.IsLostResponse(err) || apierrors.IsTooLargeForProxy(err)
+		isRefusedByPVE := responded && !apierrors.IsLostResponse(err)
+		isRefused := isRefusedByPVE || apierrors.IsTooLargeForProxy(err)
 		failed.Refused = failed.Refused && isRefused
 		if err == nil {
 			_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{Progress: u.Progress})

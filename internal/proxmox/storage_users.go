@@ -68,7 +68,8 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 		inventory.node = node
 	}
 	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
-		return guest.Type != string(guestconfig.KindVM) || !shared && guest.Node != node
+		reachesVolume := shared || guest.Node == node
+		return guest.Type != string(guestconfig.KindVM) || !reachesVolume
 	})
 	readEach(guests, func(guest Resource) { inventory.checkVM(ctx, guest) })
 	return inventory.result()
@@ -84,7 +85,8 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 		return nil, err
 	}
 	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
-		return guest.Type != string(guestconfig.KindVM) || !onAllNodes && guest.Node != node
+		reachesVolume := onAllNodes || guest.Node == node
+		return guest.Type != string(guestconfig.KindVM) || !reachesVolume
 	})
 	var (
 		mu    sync.Mutex
@@ -131,7 +133,8 @@ type volumeSearch struct {
 
 func (v *volumeSearch) checkVM(ctx context.Context, guest Resource) {
 	config, err := v.c.View.drives(ctx, guest.Node, guest.VMID)
-	if err == nil && config != nil && (config.Lock() != "" || config.SlotOf(v.volid) != "") {
+	wasRead := err == nil && config != nil
+	if wasRead && (config.Lock() != "" || config.SlotOf(v.volid) != "") {
 		config, err = v.c.readDrives(ctx, guest.Node, guest.VMID)
 	}
 	if apierrors.IsNotFound(err) {

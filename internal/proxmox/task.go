@@ -167,7 +167,9 @@ func (s *TaskService) WaitAll(ctx context.Context, kind string) error {
 			return err
 		}
 		for _, upid := range running {
-			if _, err := s.Wait(ctx, upid, WaitOptions{WhileOnline: true}); apierrors.IsUnavailable(err) && apierrors.OfflineNode(err) == "" || ctx.Err() != nil {
+			_, err := s.Wait(ctx, upid, WaitOptions{WhileOnline: true})
+			mayStillRun := apierrors.IsUnavailable(err) && apierrors.OfflineNode(err) == ""
+			if mayStillRun || ctx.Err() != nil {
 				return err
 			}
 		}

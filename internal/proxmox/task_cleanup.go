@@ -26,7 +26,9 @@ func (s *TaskService) recordStop(upid codec.UPID) {
 // shows it, so this waits for a fixed time. If a busy node needs longer, the next change is retried.
 func (s *TaskService) AwaitCleanup(ctx context.Context, vmid int) error {
 	stopped, found := s.c.watches.stops.Load(strconv.Itoa(vmid))
-	if version, seen := s.c.View.CachedVersion(); !found || seen && !version.AtLeast(9, 1) {
+	version, seen := s.c.View.CachedVersion()
+	predatesCleanupLock := seen && !version.AtLeast(9, 1)
+	if !found || predatesCleanupLock {
 		return nil
 	}
 	pause := s.c.Paced(cleanupTime)

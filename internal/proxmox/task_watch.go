@@ -81,7 +81,8 @@ func (t *taskWatch) listAfter(ctx context.Context, s *TaskService, node string, 
 	if len(t.watched) < minWatched {
 		return nil
 	}
-	if t.last == nil || t.last.Ended() && !t.last.Value.(runningTasks).at.After(after) {
+	isTooOld := t.last != nil && t.last.Ended() && !t.last.Value.(runningTasks).at.After(after)
+	if t.last == nil || isTooOld {
 		t.last = sharedread.Begin(ctx, nil, func(ctx context.Context) (runningTasks, error) { return s.readRunning(ctx, node), nil })
 	}
 	return t.last

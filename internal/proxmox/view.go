@@ -261,8 +261,10 @@ func (v *View) drop(node string, ofNewGuest bool) {
 	defer v.mu.Unlock()
 	for key, entry := range v.entries {
 		read := key.of()
-		ofNode := read.node == node && (read.what == "live" || read.what == "config") && v.sources[key] == 0
-		switch isList := read.what == "guests" || ofNode && read.what == "live"; {
+		isLiveOrConfig := read.what == "live" || read.what == "config"
+		ofNode := read.node == node && isLiveOrConfig && v.sources[key] == 0
+		isList := read.what == "guests" || (ofNode && read.what == "live")
+		switch {
 		case isList && keepsLists:
 			entry.isOutdated = true
 		case isList, ofNode, read.what == "ha", read.what == "replication":
@@ -347,7 +349,9 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	now := v.c.Clock.Now()
 	entry, ok := v.entries[key]
 	need := wire.NeedOf(ctx)
-	if !ok || !entry.fresh(key, now) || !entry.serves(ctx, now) || entry.Ended() && entry.Err != nil || entry.met < need {
+	isCurrent := ok && entry.fresh(key, now) && entry.serves(ctx, now)
+	hasFailed := isCurrent && entry.Ended() && entry.Err != nil
+	if !isCurrent || hasFailed || entry.met < need {
 		v.sweep(now)
 		entry = &viewEntry{Read: sharedread.Begin(ctx, nil, load), start: now, met: need}
 		v.entries[key] = entry

@@ -22,7 +22,10 @@ func IgnoringNewGuests(ctx context.Context) context.Context {
 
 // serves reports whether the entry has all of this process's changes that matter to a read.
 func (e *viewEntry) serves(ctx context.Context, now time.Time) bool {
-	return !e.isOutdated || ctx.Value(ignoresNewKey{}) != nil && now.Sub(e.start) < outdatedTTL
+	if !e.isOutdated {
+		return true
+	}
+	return ctx.Value(ignoresNewKey{}) != nil && now.Sub(e.start) < outdatedTTL
 }
 
 // dropFor is [View.Drop] after a call that creates or changes one guest.

@@ -142,7 +142,8 @@ func (v *View) withPlannedBridges(ctx context.Context, node string, bridges []In
 // mayBeOn reports whether a flag of a planned object is set, or is not known to be unset.
 func mayBeOn(planned runfacts.Object, key string) bool {
 	value, isPlanned := planned.Values[key]
-	return !isPlanned || !planned.IsOwn || value != "" && value != "0"
+	isSet := value != "" && value != "0"
+	return !isPlanned || !planned.IsOwn || isSet
 }
 
 // ChangesInterface reports whether the command creates or changes an interface of a node.

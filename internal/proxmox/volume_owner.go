@@ -19,7 +19,10 @@ type Owner struct {
 func (o Owner) MayBe(vmid int) bool { return o.Unknown || o.VMID == vmid }
 
 // MayBeOtherThan reports whether another guest is the owner, or could be.
-func (o Owner) MayBeOtherThan(vmid int) bool { return o.Unknown || o.VMID != 0 && o.VMID != vmid }
+func (o Owner) MayBeOtherThan(vmid int) bool {
+	isOtherGuest := o.VMID != 0 && o.VMID != vmid
+	return o.Unknown || isOtherGuest
+}
 
 func (o Owner) String() string {
 	if o.Unknown {

@@ -150,7 +150,11 @@ func matchesAny(texts []string, pattern *lazyregexp.Regexp) bool {
 // IsNotFound reports whether PVE said that something does not exist. That may be the object itself
 // or another one named in the call, but never an unrelated guest: see [IsAboutOtherGuest].
 func IsNotFound(err error) bool {
-	return HasStatus(err, http.StatusNotFound) || matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err) || isMissingCPUModel(err)
+	if HasStatus(err, http.StatusNotFound) {
+		return true
+	}
+	isWordedAsMissing := matchesAny(reasons(err), textNotFound) && !IsAboutOtherGuest(err)
+	return isWordedAsMissing || isMissingCPUModel(err)
 }
 
 // isMissingCPUModel counts only the calls for a model. A VM that refers to a missing one fails with the same text, but exists.
@@ -369,7 +373,12 @@ func MayHaveExecuted(err error) bool {
 	if e, ok := AsResponse(err); ok && hasForgottenUser(e) {
 		return false
 	}
-	return HasStatus(err, http.StatusInternalServerError) && !IsAgentUnavailable(err) && !IsAgentRefusal(err) && !IsNotFound(err) && !IsUnavailable(err)
+	if !HasStatus(err, http.StatusInternalServerError) {
+		return false
+	}
+	failedAtAgent := IsAgentUnavailable(err) || IsAgentRefusal(err)
+	missedGuest := IsNotFound(err) || IsUnavailable(err)
+	return !failedAtAgent && !missedGuest
 }
 
 // IsNoAgentFile reports whether the file that the agent was asked to read does not exist.

@@ -44,7 +44,10 @@ func DidNotStart(err error) bool {
 		return !connection.Sent
 	}
 	e, ok := AsResponse(err)
-	return ok && (e.Status == StatusNoConnection || IsLockTimeout(e) || hasForgottenUser(e))
+	if !ok {
+		return false
+	}
+	return e.Status == StatusNoConnection || IsLockTimeout(e) || hasForgottenUser(e)
 }
 
 // CanRetryRead reports whether a read may be sent again: there was no response, or one that
@@ -54,14 +57,22 @@ func CanRetryRead(err error) bool {
 	if errors.As(err, &tls) || errors.Is(err, context.Canceled) {
 		return false
 	}
+	if IsConnection(err) {
+		return true
+	}
 	e, ok := AsResponse(err)
-	return IsConnection(err) || ok && (IsGateway(e.Status) || IsLockTimeout(e) || IsAboutOtherGuest(e) || matchesAny(reasons(e), textInterrupted))
+	if !ok {
+		return false
+	}
+	wasCutShort := IsGateway(e.Status) || matchesAny(reasons(e), textInterrupted)
+	return wasCutShort || IsLockTimeout(e) || IsAboutOtherGuest(e)
 }
 
 // CanRetryChange reports whether a change failed for a temporary reason, or may not have
 // failed at all. Read the object first, then try again.
 func CanRetryChange(err error) bool {
-	return IsLocked(err) || IsLockTimeout(err) || CanResendChange(err) || IsNoWorker(err) || IsLostResponse(err)
+	isBusy := IsLocked(err) || IsLockTimeout(err) || IsNoWorker(err)
+	return isBusy || CanResendChange(err) || IsLostResponse(err)
 }
 
 // CanKeepPolling reports whether a wait may continue after a failed poll: the error says nothing

@@ -144,7 +144,8 @@ func SetNIC(s, model, mac string) (string, error) {
 		return "", err
 	}
 	isDevice := func(prop Prop) bool {
-		return prop.Key == "" || prop.Key == "model" || prop.Key == "macaddr" || slices.Contains(nicModels, prop.Key)
+		namesModel := prop.Key == "" || prop.Key == "model" || slices.Contains(nicModels, prop.Key)
+		return namesModel || prop.Key == "macaddr"
 	}
 	place := max(slices.IndexFunc(props.list, isDevice), 0)
 	props.list = slices.Insert(slices.DeleteFunc(props.list, isDevice), place, device)

@@ -31,7 +31,8 @@ func (e *PropError) Error() string {
 // equals sign, or it would be read as a key.
 func (p Prop) check() error {
 	bare := p.Key == "" && strings.Contains(p.Value, "=")
-	if bare || strings.ContainsAny(p.Key, ",=") || strings.Contains(p.Value, ",") || strings.ContainsFunc(p.String(), isControl) {
+	hasSeparator := strings.ContainsAny(p.Key, ",=") || strings.Contains(p.Value, ",")
+	if bare || hasSeparator || strings.ContainsFunc(p.String(), isControl) {
 		return &PropError{Value: p.Value}
 	}
 	return nil

@@ -18,7 +18,8 @@ var sizePattern = lazyregexp.New(`^(\d+)(\.\d+)?([KMGT])?(iB)?$`)
 // units are powers of 1024.
 func ParseSize(s string) (Size, error) {
 	parts := sizePattern.FindStringSubmatch(s)
-	if parts == nil || parts[4] != "" && parts[3] == "" {
+	isSize := parts != nil && (parts[3] != "" || parts[4] == "") // A suffix needs a unit before it.
+	if !isSize {
 		return 0, fmt.Errorf("%q is not a size such as 20G or 512M", s)
 	}
 	unit := unitOf(parts[3])

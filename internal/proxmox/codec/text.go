@@ -72,7 +72,8 @@ func asUTF8(value string) (text string, ok bool) {
 func PercentEncode(text string) string {
 	var encoded strings.Builder
 	for _, b := range []byte(text) {
-		if b < ' ' || b > '~' || b == ':' || b == '%' {
+		isPrintable := ' ' <= b && b <= '~'
+		if !isPrintable || b == ':' || b == '%' {
 			fmt.Fprintf(&encoded, "%%%02X", b)
 		} else {
 			encoded.WriteByte(b)

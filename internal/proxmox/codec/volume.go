@@ -11,7 +11,8 @@ import (
 // SplitVolID splits a volume ID: "seeds:iso/x.iso" is "iso/x.iso" on the storage "seeds".
 func SplitVolID(volid string) (storage, name string, err error) {
 	storage, name, found := strings.Cut(volid, ":")
-	if !found || storage == "" || name == "" || strings.Contains(storage, "/") {
+	isStorageID := storage != "" && !strings.Contains(storage, "/")
+	if !found || !isStorageID || name == "" {
 		return "", "", fmt.Errorf("%q is not a volume id such as seeds:iso/x.iso", volid)
 	}
 	return storage, name, nil
@@ -25,7 +26,8 @@ func VolumeIn(value string) string {
 		if !named {
 			volid = name
 		}
-		if _, _, err := SplitVolID(volid); err == nil && (!named || name == "file" || name == "volume") {
+		isVolumeProperty := !named || name == "file" || name == "volume"
+		if _, _, err := SplitVolID(volid); err == nil && isVolumeProperty {
 			return volid
 		}
 	}
@@ -54,7 +56,11 @@ var (
 // of a third-party storage plugin.
 func HidesOwner(volid string) bool {
 	_, name, err := SplitVolID(volid)
-	return err == nil && VolumeOwner(volid) == 0 && !ownerless.MatchString(name) && !IsLUN(volid) && !RequestsVolume(volid)
+	if err != nil || VolumeOwner(volid) != 0 {
+		return false
+	}
+	hasNoOwner := ownerless.MatchString(name) || IsLUN(volid) || RequestsVolume(volid)
+	return !hasNoOwner
 }
 
 // MayBelongTo reports whether a volume's name has the owner vmid, or hides its owner.

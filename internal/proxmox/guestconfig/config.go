@@ -168,7 +168,8 @@ func (c *Config) Lock() string { return c.Current["lock"] }
 // fails.
 func (c *Config) IsBlank() bool {
 	for key, value := range c.Current {
-		if isPlaceholder := key == "meta" || key == "memory" && value == "128"; !isPlaceholder {
+		isPlaceholder := key == "meta" || (key == "memory" && value == "128")
+		if !isPlaceholder {
 			return false
 		}
 	}
@@ -309,7 +310,8 @@ func (c *Config) UnfilteredNICs() []string {
 func (c *Config) Volumes() map[string]string {
 	volumes := map[string]string{}
 	for slot, value := range c.Current {
-		if volid := codec.VolumeIn(value); volid != "" && (VolumeSlots.Has(slot) || IsMount(slot) || UnusedSlots.Has(slot)) {
+		canHaveVolume := VolumeSlots.Has(slot) || IsMount(slot) || UnusedSlots.Has(slot)
+		if volid := codec.VolumeIn(value); volid != "" && canHaveVolume {
 			volumes[slot] = volid
 		}
 	}

@@ -43,7 +43,8 @@ func (s Slots) Has(key string) bool {
 func (s Slots) Accepts(slot string) bool {
 	name := slotName(slot)
 	number, err := strconv.Atoi(slot[len(name):])
-	return err == nil && slices.Contains(s, name) && number < slotCounts[name] && slot == name+strconv.Itoa(number)
+	isWellFormed := err == nil && slot == name+strconv.Itoa(number)
+	return isWellFormed && slices.Contains(s, name) && number < slotCounts[name]
 }
 
 // String describes the slots that PVE accepts.

@@ -149,7 +149,10 @@ func (f Found) fill(text, state string) string {
 }
 
 // MayEnd reports whether an apply waits for the state, at least for a time.
-func (j Judgment) MayEnd() bool { return j.Verdict == Wait || j.Verdict > Wait && j.Grace > 0 }
+func (j Judgment) MayEnd() bool {
+	waitsForGrace := j.Verdict > Wait && j.Grace > 0
+	return j.Verdict == Wait || waitsForGrace
+}
 
 // Refusal returns nil if the steps can go on or wait.
 func (j Judgment) Refusal() *RefusedError {

@@ -65,8 +65,10 @@ func (s Steps) DependOnQEMU(kind guestconfig.Kind) bool { return s.reach(Pending
 // reach reports whether a step gets at least a verdict in a state of a source that lets other operations go on.
 func (s Steps) reach(least Verdict, source Source, kind guestconfig.Kind) bool {
 	return slices.ContainsFunc(table, func(row Row) bool {
-		return row.Source == source && row.AppliesTo(kind) && row.otherwise == Proceed &&
-			slices.ContainsFunc(s.Operations, func(operation Operation) bool { return s.verdict(row, kind, operation) >= least })
+		if row.Source != source || !row.AppliesTo(kind) || row.otherwise != Proceed {
+			return false
+		}
+		return slices.ContainsFunc(s.Operations, func(operation Operation) bool { return s.verdict(row, kind, operation) >= least })
 	})
 }
 

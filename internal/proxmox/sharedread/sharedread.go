@@ -86,7 +86,8 @@ func Await[T any](ctx context.Context, read *Read) (value T, err error) {
 // neither that caller's deadline nor, if another has started it, its persistence.
 func AwaitOr[T any](ctx context.Context, read *Read, load func(context.Context) (T, error)) (T, error) {
 	value, err := Await[T](ctx, read)
-	endedEarly := apierrors.CanRetryRead(err) && !wire.IsFinalTimeout(err) || errors.Is(err, context.DeadlineExceeded)
+	isWorthRetrying := apierrors.CanRetryRead(err) && !wire.IsFinalTimeout(err)
+	endedEarly := isWorthRetrying || errors.Is(err, context.DeadlineExceeded)
 	if endedEarly && ctx.Err() == nil && wire.Persists(ctx, "") {
 		return load(ctx)
 	}

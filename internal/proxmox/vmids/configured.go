@@ -41,7 +41,7 @@ func (a *Allocator) isKept(vmid int) bool { return a.kept[vmid] }
 // isKeptOrNoted is like isKept, but includes what earlier plans have noted.
 func (a *Allocator) isKeptOrNoted(vmid int) bool {
 	notes := a.options.Notes
-	return a.kept[vmid] || notes != nil && notes.Has(vmid)
+	return a.kept[vmid] || (notes != nil && notes.Has(vmid))
 }
 
 // Outlook describes automatic allocation once the guests with configured VMIDs exist.

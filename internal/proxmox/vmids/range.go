@@ -31,7 +31,8 @@ func (r Range) Configured() bool { return r.First != 0 || r.Last != 0 }
 // Contains reports whether a VMID is in the range. An unconfigured range contains none.
 func (r Range) Contains(vmid int) bool {
 	_, excepted := slices.BinarySearch(r.Except, vmid)
-	return r.Configured() && r.First <= vmid && vmid <= r.Last && !excepted
+	isWithinBounds := r.First <= vmid && vmid <= r.Last
+	return r.Configured() && isWithinBounds && !excepted
 }
 
 // after returns the range's lowest VMID above vmid, or one above the range if there is none.

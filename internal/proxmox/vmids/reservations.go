@@ -146,7 +146,8 @@ func (l *reservations) reserve(ctx context.Context, vmid int, known []int) (book
 		return false, nil, &ReservationPoolError{Pool: l.pool, Hidden: true}
 	}
 	base := highest(known)
-	return vmid == highest(now) || base != 0 && slices.Contains(now, base), now, nil
+	isBaseStillListed := base != 0 && slices.Contains(now, base)
+	return vmid == highest(now) || isBaseStillListed, now, nil
 }
 
 // isRefusedByProxy reports whether a proxy keeps refusing entries, which would use up the whole range.

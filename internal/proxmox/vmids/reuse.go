@@ -30,7 +30,8 @@ func (a *Allocator) allowsReuse(ctx context.Context, found InUse) bool {
 // isTaken reports whether a VMID below the mark cannot be reused. The caller holds the lock.
 func (a *Allocator) isTaken(found InUse, vmid int) bool {
 	isListed := found.has(vmid) && !a.freed[vmid]
-	return isListed || a.ours[vmid] || a.unavailable[vmid] || a.leaving[vmid]
+	isUsedByThisRun := a.ours[vmid] || a.leaving[vmid]
+	return isListed || isUsedByThisRun || a.unavailable[vmid]
 }
 
 // countReusable counts the free VMIDs of the whole range, apart from the given ones. It returns 0 if none is reused.
@@ -54,7 +55,10 @@ func (a *Allocator) countReusable(found InUse, except ...int) int {
 // template cannot: see [Allocator.Retire].
 func (a *Allocator) Reuses(ctx context.Context, vmid int) bool {
 	found, err := a.inUse(ctx)
-	return err == nil && found.allowsReuse && !a.options.Reuse && a.options.Range.Contains(vmid)
+	if err != nil {
+		return false
+	}
+	return found.allowsReuse && !a.options.Reuse && a.options.Range.Contains(vmid)
 }
 
 // BeginDestroy keeps a VMID from being reused until [Allocator.EndDestroy], because the steps after a guest's destroy

@@ -88,13 +88,16 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 	seesAll := m.NoQuorum == nil && len(m.Offline) == 0
 	isNewer := seesAll && of.survey.checkedAt.Before(m.CheckedAt)
 	mayHaveHealed := isNewer && earlier != nil
-	if isNewer && mustKnow && m.HasOtherResponder && earlier == nil && len(of.survey.responders) > 0 {
+	hasCleanSurvey := earlier == nil && len(of.survey.responders) > 0
+	mustRecheck := isNewer && mustKnow && m.HasOtherResponder
+	if mustRecheck && hasCleanSurvey {
 		if of.survey.checkedAt = m.CheckedAt; isContradicted(ctx, m) {
 			of.survey = survey{}
 		}
 	}
+	isSingleHealthyNode := seesAll && !m.HasOtherResponder
 	switch {
-	case seesAll && !m.HasOtherResponder && (earlier == nil || mayHaveHealed):
+	case isSingleHealthyNode && (earlier == nil || mayHaveHealed):
 		if mayHaveHealed {
 			of.survey = survey{}
 		}
@@ -123,7 +126,8 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 // may have come from a node that is cut off. It takes no survey if the endpoint has lost node, which explains that response.
 func (s *memberships) doubtAt(ctx context.Context, host, node string) *apierrors.NoQuorumError {
 	m, err := s.since(ctx, host, s.clock.Now().Add(-membershipTTL))
-	if err != nil || m.NoQuorum == nil && !m.sees(node) {
+	hasLostNode := err == nil && m.NoQuorum == nil && !m.sees(node)
+	if err != nil || hasLostNode {
 		return nil //nolint:nilerr // A failed check raises no doubt.
 	}
 	if m, err = s.withDoubt(ctx, host, m, true); err != nil || m.doubt == nil || !m.sees(node) {

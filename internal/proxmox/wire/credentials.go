@@ -41,7 +41,10 @@ func (t *authTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return t.next.RoundTrip(req) // A login request carries only the password.
 	}
 	resp, used, err := t.send(req)
-	if err != nil || resp.StatusCode != http.StatusUnauthorized || !isRead(req) && !isFromPVE(resp) {
+	if err != nil || resp.StatusCode != http.StatusUnauthorized {
+		return resp, err
+	}
+	if !isRead(req) && !isFromPVE(resp) {
 		return resp, err
 	}
 	another, err := t.credentials.renew(req, t.next, used)

@@ -84,14 +84,16 @@ func (t *failoverTransport) mayNotKnow(req *http.Request, host string, err error
 	if apierrors.HasStatus(err, http.StatusForbidden) {
 		return !isRead(req) || strings.HasPrefix(apiPath(req), "/access/users/") || t.memberships.isSuspect(host)
 	}
-	return !isRead(req) && !IsForwarded(apiPath(req)) && apierrors.IsNotFound(err) && t.memberships.isSuspect(host)
+	isLocalChange := !isRead(req) && !IsForwarded(apiPath(req))
+	return isLocalChange && apierrors.IsNotFound(err) && t.memberships.isSuspect(host)
 }
 
 // isTargetHung reports whether an endpoint has timed out waiting for the node of a request, and is not cut off from it.
 // Each other endpoint would wait as long.
 func (t *failoverTransport) isTargetHung(req *http.Request, host string, err error) bool {
 	node := targetNode(req)
-	if node == "" || len(t.hosts) == 1 || !apierrors.IsProxyTimeout(err) || apierrors.IsConnection(err) {
+	endpointTimedOut := apierrors.IsProxyTimeout(err) && !apierrors.IsConnection(err)
+	if node == "" || len(t.hosts) == 1 || !endpointTimedOut {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(Nested(req.Context()), shortPatience)

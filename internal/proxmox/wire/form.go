@@ -47,7 +47,8 @@ func isFromPVE(resp *http.Response) bool {
 	case isAPIError(content):
 		return true
 	case status == http.StatusUnauthorized:
-		return len(content) == 0 && resp.Header.Get("WWW-Authenticate") == "" || apierrors.IsWordedByPVE(reasonOf(resp))
+		isBare := len(content) == 0 && resp.Header.Get("WWW-Authenticate") == ""
+		return isBare || apierrors.IsWordedByPVE(reasonOf(resp))
 	default:
 		return slices.Contains(serverStatuses, status) && (apierrors.IsWordedByPVE(reasonOf(resp)) || isServerRefusal(resp))
 	}
@@ -95,7 +96,7 @@ func isServerRefusal(resp *http.Response) bool {
 	header := resp.Header
 	hasCacheHeaders := slices.Contains(header.Values("Cache-Control"), "max-age=0") && slices.Contains(header.Values("Pragma"), "no-cache")
 	hasServerHeaders := hasCacheHeaders || strings.HasPrefix(header.Get("Server"), "pve-api-daemon/")
-	return isPlain(resp) && hasServerHeaders || apierrors.IsWordedByServer(string(contentOf(resp)))
+	return (isPlain(resp) && hasServerHeaders) || apierrors.IsWordedByServer(string(contentOf(resp)))
 }
 
 // isPlain reports whether a body is empty or plain text. PVE gives such a body no type, and a proxy may add one.

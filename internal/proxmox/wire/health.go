@@ -150,7 +150,9 @@ func (h *health) stallOf(host string) condition {
 
 // recordStall records a timeout of an endpoint. It keeps an earlier condition that tells more.
 func (h *health) recordStall(host string, found condition) {
-	if before := h.stallOf(host); before == balanced || before == silent && found == slow {
+	before := h.stallOf(host)
+	earlierTellsMore := before == balanced || (before == silent && found == slow)
+	if earlierTellsMore {
 		found = before
 	}
 	h.set(host, found)
@@ -253,5 +255,5 @@ func skipped(req *http.Request, endpoint string, cause error) error {
 // IsUnresponsive reports whether a read of a node would fail without being sent.
 func (c *Client) IsUnresponsive(ctx context.Context, node string) bool {
 	found := c.health.outageOf(node)
-	return found == offline || found.isHung() && !Persists(ctx, node)
+	return found == offline || (found.isHung() && !Persists(ctx, node))
 }

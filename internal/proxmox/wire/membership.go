@@ -171,7 +171,7 @@ func (s *memberships) isSuspect(host string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	doubtful, known := s.suspect[host]
-	return doubtful || !known && s.first
+	return doubtful || (!known && s.first)
 }
 
 // lastMembership is the result of an endpoint's last check. Only the holder of turn may run a check

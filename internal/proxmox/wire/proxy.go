@@ -34,7 +34,7 @@ func (o *Connection) headers(p *Problems) http.Header {
 		switch {
 		case !headerName.MatchString(name):
 			p.Add("Headers", "contains an invalid HTTP header name; names must not contain colons or spaces")
-		case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
+		case strings.ContainsFunc(value, isForbiddenInHeader):
 			p.Add("Headers", "has a line break or a control character in the value of "+name)
 		case slices.Contains(ownHeaders, name):
 			p.Add("Headers", "cannot set "+name+", which the provider sets itself")
@@ -48,6 +48,9 @@ func (o *Connection) headers(p *Problems) http.Header {
 	}
 	return headers
 }
+
+// isForbiddenInHeader reports whether r is a control character other than a tab.
+func isForbiddenInHeader(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f }
 
 // rewrite changes a shallow copy of a request.
 func (r reverseProxy) rewrite(req *http.Request) {
@@ -81,7 +84,8 @@ func (o *Connection) presentCertificate(config *tls.Config, p *Problems) {
 	if certificateField == "" && keyField != "" {
 		p.Add("ClientCertificateFile", "is missing: a client key is set, but no client certificate")
 	}
-	if !hasCertificate || keyField != "" && !hasKey {
+	isKeyUnusable := keyField != "" && !hasKey
+	if !hasCertificate || isKeyUnusable {
 		return
 	}
 	certificate, err := textfile.Certificates(content)

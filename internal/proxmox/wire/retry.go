@@ -43,7 +43,10 @@ func (t *retryTransport) isKnownOffline(req *http.Request, node string) bool {
 	if isGuarded(req.Context()) {
 		return false
 	}
-	return t.health.of(nodesPath+node).condition == offline || !isRead(req) && t.health.c.isOffline(req.Context(), node)
+	if t.health.of(nodesPath+node).condition == offline {
+		return true
+	}
+	return !isRead(req) && t.health.c.isOffline(req.Context(), node)
 }
 
 func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
@@ -57,8 +60,13 @@ func (t *retryTransport) retry(req *http.Request) (*http.Response, error) {
 		}
 		before = before.then(err, t.clock.Now())
 		pause, broken := t.policy.pause(attempt), t.isBroken(req, before)
-		isFinal := broken || before.isPermanent() && !isIndispensable(req, err) || before.isRefusedByProxy()
-		if err == nil || isFinal || !t.retryable(req, err) || t.clock.Now().Add(pause).After(end) || t.shouldGiveUp(req, err) {
+		isHopeless := before.isPermanent() && !isIndispensable(req, err)
+		isFinal := broken || isHopeless || before.isRefusedByProxy()
+		if err == nil || isFinal || !t.retryable(req, err) {
+			return resp, err
+		}
+		isOutOfTime := t.clock.Now().Add(pause).After(end)
+		if isOutOfTime || t.shouldGiveUp(req, err) {
 			return resp, err
 		}
 		if t.clock.Sleep(req.Context(), pause) != nil {
@@ -72,13 +80,19 @@ var guestOrTask = lazyregexp.New(`^/nodes/[^/]+/(qemu|lxc|tasks)`)
 // isIndispensable reports whether a call that keeps failing is retried for a guest that is down. What else a
 // responding node fails to deliver, such as its bridges, mostly serves a check, and must not keep the guest down.
 func isIndispensable(req *http.Request, err error) bool {
-	return persists(req) && apierrors.IsUnavailable(err) && (isNoConnection(err) || targetNode(req) == "" || guestOrTask.MatchString(apiPath(req)))
+	if !persists(req) || !apierrors.IsUnavailable(err) {
+		return false
+	}
+	return isNoConnection(err) || targetNode(req) == "" || guestOrTask.MatchString(apiPath(req))
 }
 
 // IsFinalTimeout reports whether a read has timed out as often as it would have for a guest that is down.
 func IsFinalTimeout(err error) bool {
 	e, ok := apierrors.AsResponse(err)
-	return ok && apierrors.IsProxyTimeout(e) && nodeOf(e.Path) != "" && !guestOrTask.MatchString(e.Path) && blockingTarget(e.Path) == ""
+	if !ok || !apierrors.IsProxyTimeout(e) {
+		return false
+	}
+	return nodeOf(e.Path) != "" && !guestOrTask.MatchString(e.Path) && blockingTarget(e.Path) == ""
 }
 
 // streak is a run of identical failures.
@@ -110,7 +124,11 @@ func (s streak) then(err error, now time.Time) streak {
 // other calls but keeps failing this one is not just restarting.
 func (s streak) isPermanent() bool {
 	e, responded := apierrors.AsResponse(s.err)
-	return responded && (apierrors.IsAboutOtherGuest(e) || e.Status >= apierrors.StatusNoConnection) && s.last.Sub(s.since) >= outageThreshold
+	if !responded {
+		return false
+	}
+	shouldBeBrief := apierrors.IsAboutOtherGuest(e) || e.Status >= apierrors.StatusNoConnection
+	return shouldBeBrief && s.last.Sub(s.since) >= outageThreshold
 }
 
 // isBroken reports whether a read keeps failing because of another guest, in this call or an earlier one.
@@ -211,7 +229,8 @@ func (t *retryTransport) retryable(req *http.Request, err error) bool {
 	case isRead(req):
 		return apierrors.CanRetryRead(err) && (!skipsTimeoutRetry(req.Context()) || !apierrors.IsProxyTimeout(err))
 	default:
-		return !isGuarded(req.Context()) && apierrors.DidNotStart(err) && (!skipsLockRetry(req.Context()) || !apierrors.IsLockTimeout(err))
+		isSkippedLockTimeout := skipsLockRetry(req.Context()) && apierrors.IsLockTimeout(err)
+		return !isGuarded(req.Context()) && apierrors.DidNotStart(err) && !isSkippedLockTimeout
 	}
 }
 

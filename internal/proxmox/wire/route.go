@@ -44,7 +44,8 @@ func At(segments ...string) Route {
 			return Route{err: &SegmentError{What: what, Text: segment}}
 		}
 		isLast := i == len(segments)-1
-		if !isSegment(segment) && (!isLast || !takesRest.MatchString(path.String()) || !isRest(segment)) {
+		isValidRest := func() bool { return isLast && takesRest.MatchString(path.String()) && isRest(segment) }
+		if !isSegment(segment) && !isValidRest() {
 			return Route{err: &SegmentError{What: "a valid name in the API path " + path.String() + "/", Text: segment}}
 		}
 		if bytes, ok := codec.Latin1Bytes(segment); ok {
@@ -76,7 +77,8 @@ func misspelled(parent []string, name string) string {
 // isSegment reports whether text arrives as one segment. PVE drops an empty segment and a final
 // line break, and finds no name with other whitespace. A reverse proxy resolves "." and "..".
 func isSegment(text string) bool {
-	return text != "" && text != "." && text != ".." && !strings.ContainsAny(text, "/ \t\n\v\f\r\x00")
+	isDotSegment := text == "." || text == ".."
+	return text != "" && !isDotSegment && !strings.ContainsAny(text, "/ \t\n\v\f\r\x00")
 }
 
 // isRest reports whether text arrives unchanged as the rest of a path. The name of a file may have

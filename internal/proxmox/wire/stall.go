@@ -41,14 +41,16 @@ func (t *stallTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	asked := clock.Now()
 	resp, err := send(req)
+	wasLostAfterSending := apierrors.IsConnection(err) && !unreached(err)
+	isEndpointRead := isRead(req) && targetNode(req) == ""
 	switch {
 	case err == nil || clock.Now().Sub(asked) < stallTime:
-	case apierrors.IsConnection(err) && !unreached(err) && before != balanced && t.hasSeveralNodes(req.Context(), host):
+	case wasLostAfterSending && before != balanced && t.hasSeveralNodes(req.Context(), host):
 		t.health.recordStall(host, balanced)
 	case apierrors.IsConnection(err):
 		t.health.recordStall(host, silent)
 	// A call for a node may be waiting for that node, and a change for its own work.
-	case isRead(req) && targetNode(req) == "" && (apierrors.IsProxyTimeout(err) || req.Context().Err() != nil):
+	case isEndpointRead && (apierrors.IsProxyTimeout(err) || req.Context().Err() != nil):
 		t.health.recordStall(host, slow)
 	}
 	return resp, err
@@ -146,5 +148,6 @@ func (t *stallTransport) sendIfConnected(req *http.Request, patience time.Durati
 		timer.Stop()
 	}}
 	resp, err := t.next.RoundTrip(current.WithContext(httptrace.WithClientTrace(ctx, trace)))
-	return resp, err != nil && ctx.Err() != nil && req.Context().Err() == nil && !isConnected.Load(), err
+	ranOutOfPatience := ctx.Err() != nil && req.Context().Err() == nil
+	return resp, err != nil && ranOutOfPatience && !isConnected.Load(), err
 }

@@ -45,7 +45,11 @@ func targetNode(req *http.Request) string {
 // cannot reach the node has responded, whatever happened to the other endpoints.
 func isUnanswered(path string, err error) bool {
 	e, ok := apierrors.AsResponse(err)
-	return ok && apierrors.IsGateway(e.Status) && (isNoConnection(e) && e.Path == path || !apierrors.IsConnection(err))
+	if !ok || !apierrors.IsGateway(e.Status) {
+		return false
+	}
+	cannotReachNode := isNoConnection(e) && e.Path == path
+	return cannotReachNode || !apierrors.IsConnection(err)
 }
 
 // isOffline reports whether the cluster lists a node as offline, or no longer lists it.
@@ -74,5 +78,6 @@ func IsNodeLost(err error) bool {
 	if errors.As(err, &skipped) && errors.Is(err, apierrors.ErrUnresponsive) {
 		return skipped.Endpoint == nodeOf(skipped.Path)
 	}
-	return apierrors.HasStatus(err, apierrors.StatusNoConnection) || apierrors.HasStatus(err, http.StatusInternalServerError) && apierrors.IsUnavailable(err)
+	isWordedAsUnavailable := apierrors.HasStatus(err, http.StatusInternalServerError) && apierrors.IsUnavailable(err)
+	return apierrors.HasStatus(err, apierrors.StatusNoConnection) || isWordedAsUnavailable
 }
