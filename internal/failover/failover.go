@@ -125,7 +125,8 @@ func (c *Cluster) Permitted(g Guest, rule proxmox.HARule) []string {
 	selected := rule.NodesAmong(c.nodes)
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(node string) bool {
 		_, isSelected := selected[node]
-		return node == g.Node || rule.Strict && !isSelected
+		isForbidden := rule.Strict && !isSelected
+		return node == g.Node || isForbidden
 	})
 }
 

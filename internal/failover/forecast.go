@@ -136,7 +136,11 @@ func (f *forecaster) checkService(guest proxmox.Resource) obstacle {
 func (f *forecaster) oldestReplica(ctx context.Context, g Guest, nodes []string) (oldest *time.Duration) {
 	for _, node := range g.Targets {
 		job, now, err := f.replicas.jobTo(ctx, g, node)
-		if age, exists := job.Lag(now); err == nil && exists && slices.Contains(nodes, node) && (oldest == nil || age > *oldest) {
+		age, exists := job.Lag(now)
+		if err != nil || !exists || !slices.Contains(nodes, node) {
+			continue
+		}
+		if oldest == nil || age > *oldest {
 			oldest = &age
 		}
 	}

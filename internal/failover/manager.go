@@ -59,7 +59,8 @@ func (m manager) limitsOf(g Guest) string {
 	var names []string
 	tied, own := m.rules.TiedTo(g.VMID), m.rules.NodeRuleOf(g.VMID, "")
 	for _, rule := range m.rules {
-		if rule.Name == own.Name || rule.Affinity == proxmox.HANegative && rule.AppliesTo(tied) {
+		keepsApart := rule.Affinity == proxmox.HANegative && rule.AppliesTo(tied)
+		if rule.Name == own.Name || keepsApart {
 			names = append(names, fmt.Sprintf("the HA rule %q", rule.Name))
 		}
 	}

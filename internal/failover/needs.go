@@ -130,7 +130,8 @@ func mtuOf(device *codec.Props) int {
 	_, isVirtIO := device.Get("virtio")
 	isInContainer := first(device, "name") != ""
 	mtu, _ := strconv.Atoi(first(device, "mtu"))
-	if mtu > 1 && (isInContainer || isVirtIO || first(device, "", "model") == "virtio") {
+	supportsMTU := isInContainer || isVirtIO || first(device, "", "model") == "virtio"
+	if mtu > 1 && supportsMTU {
 		return mtu
 	}
 	return 0

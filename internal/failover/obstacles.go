@@ -120,8 +120,9 @@ const SeedRecipe = `"Clusters without shared storage" in the guide "Cloud-init s
 // checkFile requires an ISO image or snippet. A VM keeps running without it, but does not start.
 func (c *Cluster) checkFile(ctx context.Context, n need, storage proxmox.StorageConfig, node string) obstacle {
 	_, isPlanned := c.client.View.PlannedFile(node, n.name)
+	needsNoListing := isPlanned || (bool(storage.Shared) && !c.isRefresh)
 	switch {
-	case c.replicas == nil && (isPlanned || bool(storage.Shared) && !c.isRefresh):
+	case c.replicas == nil && needsNoListing:
 		return obstacle{}
 	case n.key == SeedKey:
 		return problem("the seed is missing, because it is on the local storage %s. Set seed.storage to a shared storage, or see %s.", n.storage(), SeedRecipe)

@@ -54,7 +54,8 @@ func CheckReachable(ctx context.Context, c *proxmox.Client, f Request) *Unreacha
 // targets returns the listed guests that the fence applies to.
 func (e *UnreachableError) targets(f Request) []proxmox.Resource {
 	return slices.DeleteFunc(slices.Clone(e.guests), func(guest proxmox.Resource) bool {
-		return guest.Node != e.node || !f.Action.IsNodeAction() && guest.VMID != f.VMID
+		isTarget := f.Action.IsNodeAction() || guest.VMID == f.VMID
+		return guest.Node != e.node || !isTarget
 	})
 }
 

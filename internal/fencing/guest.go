@@ -53,10 +53,11 @@ func Fence(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before, er
 // the only possible state.
 func (f Request) checkProof(proof Proof) error {
 	bootsNothing, checked := proof.Checks[CheckOnBoot]
+	mayStartAtBoot := checked && !bootsNothing
 	switch {
 	case proof.State == Lapsed, proof.State == Unknown && f.Action != Shutdown:
 		return &UnverifiedError{Unmet: proof.Reasons}
-	case f.RequireDurable && (proof.State == Transient || checked && !bootsNothing):
+	case f.RequireDurable && (proof.State == Transient || mayStartAtBoot):
 		return &NotDurableError{Proof: proof}
 	}
 	return nil

@@ -28,7 +28,8 @@ func (n *nodeFence) checkGuests(ctx context.Context, guests []nodeGuest, ha prox
 		if check == "" && n.f.checksDurabilityFirst() && mayStart(g.activity) {
 			check, obstacle = CheckLock, fmt.Sprintf("require_durable is set, but %s", g.activity)
 		}
-		if check == "" && n.f.checksDurabilityFirst() && ha.DisarmMode == gueststate.DisarmIgnore && service.WantsUp() {
+		startsOnceArmed := ha.DisarmMode == gueststate.DisarmIgnore && service.WantsUp()
+		if check == "" && n.f.checksDurabilityFirst() && startsOnceArmed {
 			check, obstacle = CheckHA, fmt.Sprintf(msgStartsOnceArmed, g)
 		}
 		if check == "" {

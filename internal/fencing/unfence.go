@@ -67,7 +67,8 @@ func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Bef
 			refusal.NodeRemoved = true
 			return nil, err
 		}
-		if !starts || !apierrors.IsUnavailable(err) && !proxmox.HasOwnership(err, proxmox.Unreachable) {
+		isNodeUnreachable := apierrors.IsUnavailable(err) || proxmox.HasOwnership(err, proxmox.Unreachable)
+		if !starts || !isNodeUnreachable {
 			return permit, err
 		}
 		f.report("waiting for the node of VM %d to respond", f.VMID)
@@ -130,7 +131,8 @@ func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p
 			}
 			running, err := startOnce(ctx, c, kind, p, node, vmid)
 			if running || err != nil {
-				return !running && (apierrors.CanRetryChange(err) || apierrors.IsNoQuorum(err) || apierrors.IsUnavailable(err)), err
+				isTemporary := apierrors.CanRetryChange(err) || apierrors.IsNoQuorum(err) || apierrors.IsUnavailable(err)
+				return !running && isTemporary, err
 			}
 		}
 	})

@@ -97,7 +97,8 @@ const reasonSilentAgent = "the guest agent does not respond"
 func showsIllness(err error) bool {
 	var failed *proxmox.CloudInitError
 	var result *notReadyError
-	return errors.As(err, &failed) || errors.As(err, &result) && !result.unproven
+	isProvenNotReady := errors.As(err, &result) && !result.unproven
+	return errors.As(err, &failed) || isProvenNotReady
 }
 
 // run returns nil if the checks hold for a managed guest, a [*notReadyError] if they may still come

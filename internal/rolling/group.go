@@ -162,7 +162,8 @@ func (g *group) withTurn() []string {
 func (g *group) withoutTurn(obstacles []Obstacle, m *Member) []Obstacle {
 	return slices.DeleteFunc(slices.Clone(obstacles), func(o Obstacle) bool {
 		other := g.active[o.VMID]
-		return other == m || other != nil && other.phase == down
+		hasTurn := other != nil && other.phase == down
+		return other == m || hasTurn
 	})
 }
 

@@ -189,7 +189,10 @@ func (r Roster) Uncheckable(ctx context.Context, client *proxmox.Client, guest p
 			})
 			canRun[other.tags.Checks] = can
 		}
-		if !can && other.guest.VMID != guest.VMID && len(names) < limit && !IsCopy(ctx, client, other.guest) {
+		if can || other.guest.VMID == guest.VMID {
+			continue
+		}
+		if len(names) < limit && !IsCopy(ctx, client, other.guest) {
 			names = append(names, other.name)
 		}
 	}

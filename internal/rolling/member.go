@@ -128,7 +128,8 @@ func (m *Member) ask(ctx context.Context, takes bool) (stopped bool, _ error) {
 			}
 			return err
 		})
-		waits := takes && len(v.awaits) > 0 || len(v.obstacles) > 0
+		awaitsTurn := takes && len(v.awaits) > 0
+		waits := awaitsTurn || len(v.obstacles) > 0
 		if what := v.describe(); waits && what != logged {
 			logged = what
 			m.log(fmt.Sprintf("%s waits for %s in the group %q", m.name, what, m.Group))
@@ -264,8 +265,11 @@ func (m *Member) weigh(obstacles []Obstacle) verdict {
 	}
 	for _, obstacle := range obstacles {
 		other := g.active[obstacle.VMID]
+		if other == nil {
+			continue
+		}
 		// A member that waits has been checked itself, unless it is the one to try a source first.
-		if other != nil && (other.phase == working || !other.checked || m.follows(m.listed[obstacle.VMID], m.listed[m.guest.VMID])) {
+		if other.phase == working || !other.checked || m.follows(m.listed[obstacle.VMID], m.listed[m.guest.VMID]) {
 			turns = append(turns, other.name)
 		}
 	}

@@ -31,7 +31,8 @@ func (g *group) ahead(m *Member) (names []string) {
 		if slices.Contains(other.blockers, m.guest.VMID) {
 			return nil
 		}
-		if other.wantsTurn && (!other.isLate || other.phase == waiting) && m.comesAfter(other.Name, vmid) {
+		isQueued := other.wantsTurn && (!other.isLate || other.phase == waiting)
+		if isQueued && m.comesAfter(other.Name, vmid) {
 			names = append(names, other.name)
 		}
 	}

@@ -69,7 +69,8 @@ func (m *Member) survey(ctx context.Context, listed map[int]listing, whom scope)
 		known := m.group.recordOf(vmid)
 		isDeparting := known.isActive && !known.hasJoined
 		isTrusted := (known.isReady || known.hasServed) && !isDeparting
-		if vmid == m.guest.VMID || known.isCopy || whom == trusted && !isTrusted {
+		isOutOfScope := whom == trusted && !isTrusted
+		if vmid == m.guest.VMID || known.isCopy || isOutOfScope {
 			continue
 		}
 		all.Go(func() error {
@@ -98,12 +99,13 @@ func (m *Member) inspect(ctx context.Context, other, self listing, known record,
 	}
 	obstacle := Obstacle{VMID: other.guest.VMID, Name: other.name, Failed: other.tags.NotReady}
 	isUp := !other.stopped && !other.unreadable
+	isBeyondDoubt := known.isReady && isUp && !other.tags.InTurn
 	switch {
 	case other.tags.StandsFor != 0 && !known.hasTurn:
 		obstacle.Reason = "its reinstall is not finished"
 	case whom != trusted && m.follows(other, self) && !IsCopy(ctx, m.client, other.guest):
 		obstacle.Reason, obstacle.Failed = "its reinstall from the same source was rolled back, so it has to succeed there first", true
-	case known.hasTurn, whom == doubtful && known.isReady && isUp && !other.tags.InTurn:
+	case known.hasTurn, whom == doubtful && isBeyondDoubt:
 	case other.unreadable:
 		obstacle.Reason, obstacle.unreadable = reasonUnreadable, true
 	default:
@@ -121,7 +123,8 @@ func (m *Member) examine(ctx context.Context, other, self listing, known record)
 	}
 	// Of several members whose turns an earlier apply did not end, one has to go on.
 	isInTurn := other.tags.InTurn && (!self.tags.InTurn || !known.isActive)
-	needsPause := other.tags.NotReady && !known.isReady && !isInTurn && complete && m.Pause > 0
+	wasLeftNotReady := other.tags.NotReady && !known.isReady && !isInTurn
+	needsPause := wasLeftNotReady && complete && m.Pause > 0
 	err := m.checkOther(ctx, checks, other.guest, needsPause, known.hasServed)
 	obstacle := Obstacle{VMID: vmid, Name: other.name, Failed: other.tags.NotReady}
 	if known.hasServed && showsIllness(err) {
@@ -131,6 +134,7 @@ func (m *Member) examine(ctx context.Context, other, self listing, known record)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.ready, vmid)
+	failsItsChecks := err != nil && !other.stopped && !cannotCheck(err)
 	switch {
 	case errors.Is(err, errUnmanaged) && (!known.hasJoined || !known.isActive): // A container is missing during its reinstall.
 		g.unmanaged[vmid] = true
@@ -139,7 +143,7 @@ func (m *Member) examine(ctx context.Context, other, self listing, known record)
 		if err != nil {
 			obstacle.Reason = err.Error() + "; " + reasonInTurn
 		}
-	case err != nil && m.unhealthy && !obstacle.Failed && !other.stopped && !cannotCheck(err):
+	case failsItsChecks && m.unhealthy && !obstacle.Failed:
 		// The checks may be wrong for all, or all may be broken. Either way one has to go first.
 	case err != nil:
 		obstacle.Reason = err.Error()

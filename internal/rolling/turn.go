@@ -52,7 +52,8 @@ func (m *Member) confirm(ctx context.Context) error {
 		var others []Obstacle
 		for vmid, other := range tagged {
 			known := m.group.recordOf(vmid)
-			if other.tags.NotReady && other.tags != m.listed[vmid].tags && !known.hasJoined && !known.isCopy {
+			isNewlyTagged := other.tags.NotReady && other.tags != m.listed[vmid].tags
+			if isNewlyTagged && !known.hasJoined && !known.isCopy {
 				others = append(others, Obstacle{VMID: vmid, Name: other.name, Reason: "another apply is taking it down", Failed: true, inTurn: true})
 			}
 		}

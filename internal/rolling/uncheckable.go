@@ -28,7 +28,8 @@ func (e *UncheckableError) Error() string { return e.Cause.Error() }
 // cannotCheck reports whether an error of [Checks.run] would be the same for a healthy guest.
 func cannotCheck(err error) bool {
 	var result *notReadyError
-	return errors.As(err, &result) && result.blocked || apierrors.IsPermission(err)
+	isBlocked := errors.As(err, &result) && result.blocked
+	return isBlocked || apierrors.IsPermission(err)
 }
 
 // requestFailure returns the result of a request of the URL that got no response.
