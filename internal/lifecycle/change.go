@@ -60,7 +60,8 @@ func configure(
 		before = first
 	}
 	err = RevertRejected(ctx, c, guest, before, tried, err)
-	if len(imports) > 0 && first != nil && (err == nil || ctx.Err() == nil) { // PVE writes key by key, so a failed change may have imported them.
+	mayHaveImported := len(imports) > 0 && first != nil // PVE writes key by key, so a failed change may have imported them.
+	if mayHaveImported && (err == nil || ctx.Err() == nil) {
 		err = errors.Join(err, checkImports(ctx, c, guest, first, imports, began))
 	}
 	return before, t.CleanUp(ctx, err)
@@ -72,7 +73,9 @@ func ignoreRootBus(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 	if !apierrors.FailsOnlyToPlug(err, guestconfig.IsOnRootBus) {
 		return err
 	}
-	if own := config.Get("arch"); proxmox.ArchitectureNamed(own) == proxmox.ARM || own == "" && c.View.IsARMNode(ctx, config.Node) {
+	arch := config.Get("arch")
+	isARM := proxmox.ArchitectureNamed(arch) == proxmox.ARM || (arch == "" && c.View.IsARMNode(ctx, config.Node))
+	if isARM {
 		return nil
 	}
 	return err
@@ -84,9 +87,10 @@ func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Con
 	set, deleted := map[string]string{}, slices.Clone(retry.Delete)
 	for _, key := range config.PendingKeys() {
 		isDeleted := slices.Contains(config.PendingDelete, key)
+		needsProtectionOff := guestconfig.IsMount(key) || (guestconfig.IsDrive(key) && isDeleted)
 		switch {
 		case retry.Set[key] != "", slices.Contains(retry.Delete, key), slices.Contains(retry.Revert, key):
-		case IsProtected(config) && (guestconfig.IsMount(key) || guestconfig.IsDrive(key) && isDeleted): // PVE would reject the request.
+		case IsProtected(config) && needsProtectionOff: // PVE would reject the request.
 		case slices.Contains(tried.Delete, key) && isDeleted:
 			deleted = append(deleted, key)
 		case tried.Set[key] != "" && config.Pending[key] != "" && key != "cipassword": // PVE masks the password, and applies it unasked.
@@ -106,7 +110,8 @@ func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Con
 func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
-	if !errors.As(err, &refused) && !errors.As(err, &failed) || before == nil || ctx.Err() != nil {
+	wasRejected := errors.As(err, &refused) || errors.As(err, &failed)
+	if !wasRejected || before == nil || ctx.Err() != nil {
 		return err
 	}
 	return errors.Join(err, RevertPending(ctx, c, guest, before, tried))
@@ -212,7 +217,8 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 // HasSizeAlready reports whether a resize failed because the volume already has the size. On LVM it
 // can be larger than its size= option shows.
 func HasSizeAlready(err error, shown *codec.Size, size codec.Size) bool {
-	return apierrors.IsSameSize(err) || apierrors.IsShrinking(err) && shown != nil && shown.MayCover(size)
+	mayCoverSize := shown != nil && shown.MayCover(size)
+	return apierrors.IsSameSize(err) || (apierrors.IsShrinking(err) && mayCoverSize)
 }
 
 // RegenerateCloudInit rebuilds the image in a VM's cloud-init drive. See
@@ -231,7 +237,9 @@ func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 		if !pending || !guestconfig.DiskSlots.Has(key) || before.Get(key) != "" {
 			continue
 		}
-		if disk, err := codec.ParseDisk(value); err == nil && !disk.IsCDROM() && disk.Storage() != "" && !before.RefersTo(disk.Volume) {
+		disk, err := codec.ParseDisk(value)
+		isStorageDisk := err == nil && !disk.IsCDROM() && disk.Storage() != ""
+		if isStorageDisk && !before.RefersTo(disk.Volume) {
 			volumes = append(volumes, disk.Volume)
 		}
 	}

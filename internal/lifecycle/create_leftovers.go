@@ -66,7 +66,8 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	for _, guest := range s.scanned.Guests {
 		// The check has already read the VMs that may have the name of a new VM.
 		named := s.kind != guestconfig.KindVM && (guest.MayBeNamed(s.name) || IsUnnamed(guest))
-		if guest.Type != string(guestconfig.KindVM) || !named && guest.VMID != s.vmid || !s.c.VMIDRange().Contains(guest.VMID) || s.c.IDs.IsOurs(guest.VMID) {
+		mayBeHolder := guest.Type == string(guestconfig.KindVM) && (named || guest.VMID == s.vmid)
+		if !mayBeHolder || !s.c.VMIDRange().Contains(guest.VMID) || s.c.IDs.IsOurs(guest.VMID) {
 			continue
 		}
 		if config, err := s.c.VMs.Pending(ctx, guest.Node, guest.VMID); err == nil {

@@ -137,7 +137,8 @@ func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error
 // only for a client that creates templates.
 func MayBeNamed(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, name string) (bool, error) {
 	fits := func(guest proxmox.Resource) bool {
-		return (!guest.IsKnownTemplate() || c.ManagesTemplates()) && (IsUnnamed(guest) || guest.MayBeNamed(name))
+		isManageable := !guest.IsKnownTemplate() || c.ManagesTemplates()
+		return isManageable && (IsUnnamed(guest) || guest.MayBeNamed(name))
 	}
 	if fits(guest) {
 		return true, nil
@@ -221,9 +222,11 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	}
 	name := config.Name()
 	marker, marked := config.Marker()
-	isNamesake := name == s.name || s.name == "" && name == placeholder(config.Kind, config.VMID)
+	areBothUnnamed := s.name == "" && name == placeholder(config.Kind, config.VMID)
+	isNamesake := name == s.name || areBothUnnamed
 	isInState := marker.WasFinished() || marker.HasFailedSetup() // A failed setup is the last write of its apply.
-	if marked && marker.Creating && !isInState && isNamesake && !s.isOtherBuild(config) {
+	isUnfinished := marked && marker.Creating && !isInState
+	if isUnfinished && isNamesake && !s.isOtherBuild(config) {
 		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID, source: marker.Progress}
 	}
 	if marked && name == s.name && name != "" {

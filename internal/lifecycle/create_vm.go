@@ -66,7 +66,10 @@ func storagesOf(settings map[string]string) []string {
 			continue
 		}
 		disk, err := codec.ParseDisk(settings[slot])
-		if err == nil && disk.Storage() != "" && !disk.IsCDROM() && !disk.IsCloudInit() && !slices.Contains(storages, disk.Storage()) {
+		if err != nil || disk.IsCDROM() || disk.IsCloudInit() {
+			continue
+		}
+		if disk.Storage() != "" && !slices.Contains(storages, disk.Storage()) {
 			storages = append(storages, disk.Storage())
 		}
 	}

@@ -27,7 +27,11 @@ func WithCustomization(config *guestconfig.Config, guest proxmox.Guest, r record
 func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	found, ok := CustomizationOf(config)
 	own, _ := records.ParseCustomization(o.source)
-	return ok && found.Build != own.Build && (found.InState || found.Stage == records.CustomizeFailed || config.Node != o.node)
+	if !ok || found.Build == own.Build {
+		return false
+	}
+	isTainted := found.InState || found.Stage == records.CustomizeFailed
+	return isTainted || config.Node != o.node
 }
 
 // SameBuild returns the VM that kept [CreateVM] from creating a template, and its record, if it is

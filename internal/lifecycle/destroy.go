@@ -336,7 +336,10 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Progress: d.o.Progress,
 	})
 	var refused *proxmox.OwnershipError
-	if err == nil || errors.As(err, &refused) || apierrors.IsNotFound(err) && d.firstNotFound() {
+	if err == nil || errors.As(err, &refused) {
+		return true, running
+	}
+	if apierrors.IsNotFound(err) && d.firstNotFound() {
 		return true, running
 	}
 	return false, fmt.Errorf("cannot stop the guest: %w", err)

@@ -19,7 +19,9 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 	t.read(result.Log, false)
 	found := t.find(ctx, nil)
 	// PVE 8 ends the task OK in any case. A snapshot's memory, and unreferenced disks, can be on any storage.
-	mayHideFailure := config.Kind == guestconfig.KindVM && (config.Get("parent") != "" || found.partial || d.isOnLVMOfPVE8(ctx)) || d.o.DestroyUnreferencedDisks
+	mayHaveUnlistedVolumes := config.Get("parent") != "" || found.partial
+	vmMayHideFailure := config.Kind == guestconfig.KindVM && (mayHaveUnlistedVolumes || d.isOnLVMOfPVE8(ctx))
+	mayHideFailure := vmMayHideFailure || d.o.DestroyUnreferencedDisks
 	if result.Log == nil && (mayHideFailure || !found.isEmpty()) {
 		var err error
 		result.Log, err = d.c.Tasks.ReadLog(ctx, result.UPID)

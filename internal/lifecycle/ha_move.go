@@ -146,7 +146,8 @@ func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.G
 		}
 	}
 	preferred := slices.DeleteFunc(binding.Preferred(online), func(node string) bool { return len(m.affinity.Blockers[node]) > 0 })
-	if !started || !binding.Failback || len(preferred) == 0 || slices.Contains(preferred, target) {
+	prefersOtherNode := len(preferred) > 0 && !slices.Contains(preferred, target)
+	if !started || !binding.Failback || !prefersOtherNode {
 		return "", err
 	}
 	return fmt.Sprintf("HA prefers %s (%s), and would move it back. %s. Or turn off failback "+

@@ -155,6 +155,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 			return haWaiting, err
 		}
 		guest.Node, state = node, status.HA.State
+		hasPowerRequest := (state == proxmox.HAStarted && want == PowerRunning) || state == proxmox.HARequestStop
 		switch {
 		case state == proxmox.HAError && o.clearsHAError:
 		case want.isReached(status) && haKeeps(state, want):
@@ -168,7 +169,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 			return haActing, nil
 		case isHAMoving(state):
 			return haActing, ha.check(ctx, c, guest)
-		case (state == proxmox.HAStarted && want == PowerRunning || state == proxmox.HARequestStop) && agent.isWorking(ctx, guest, want):
+		case hasPowerRequest && agent.isWorking(ctx, guest, want):
 			return haActing, nil
 		}
 		return haWaiting, nil
@@ -204,7 +205,7 @@ func haKeeps(state string, power PowerState) bool {
 	if power == PowerRunning {
 		return state != proxmox.HARequestStop && state != proxmox.HAStopped
 	}
-	return state == "" || state == proxmox.HAStopped || state == proxmox.HAError || state == proxmox.HAFreeze
+	return slices.Contains([]string{"", proxmox.HAStopped, proxmox.HAError, proxmox.HAFreeze}, state)
 }
 
 // statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on

@@ -67,7 +67,8 @@ type idleWait struct {
 func hasPower(want PowerState) func(proxmox.Activity) bool {
 	return func(a proxmox.Activity) bool {
 		paused := want == PowerRunning && a.Status.Paused()
-		return a.Steady() && PowerState(a.Power) == want && !paused && !bool(a.Status.HA.Managed)
+		isInWantedState := a.Steady() && PowerState(a.Power) == want && !paused
+		return isInWantedState && !bool(a.Status.HA.Managed)
 	}
 }
 
@@ -79,7 +80,9 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	for pause := pollInterval / 4; ; pause = min(2*pause, maxIdlePollInterval) {
 		a, err := activityAnywhere(ctx, c, guest)
 		switch {
-		case err != nil && (busy.Operation == "" || ctx.Err() == nil && !apierrors.CanKeepPolling(err)):
+		case err != nil && busy.Operation == "":
+			return a, err
+		case err != nil && ctx.Err() == nil && !apierrors.CanKeepPolling(err):
 			return a, err
 		case err != nil:
 		case a.Operation != "" && w.stopEarly != nil && w.stopEarly(a):
@@ -111,7 +114,8 @@ func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 // isUnobservable reports whether an operation's end cannot be observed, because the token cannot see
 // its task or the task runs on the node that the guest has left.
 func isUnobservable(a proxmox.Activity) bool {
-	return a.TaskHidden || a.Operation == proxmox.OperationMigration && a.Task.IsZero()
+	isMigrationWithoutTask := a.Operation == proxmox.OperationMigration && a.Task.IsZero()
+	return a.TaskHidden || isMigrationWithoutTask
 }
 
 // activityAnywhere reads a guest's activity on its last known node, or else on its current one.
@@ -149,7 +153,8 @@ func (w idleWait) perform(
 			}
 			err := call(own)
 			// At the next attempt, the lock may be gone while its task still runs, or the call's own task may not have taken it yet.
-			w.tasks = apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err) || checksTasks && apierrors.IsLostResponse(err)
+			wasLocked := apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err)
+			w.tasks = wasLocked || (checksTasks && apierrors.IsLostResponse(err))
 			return err
 		})
 		if !errors.Is(err, errBusy) {

@@ -320,7 +320,8 @@ func (t *VolumeTracker) infer(storage string, refs references, unlisted error, f
 	if unlisted != nil || unnamed == len(others) {
 		f.left = append(f.left, others...)
 	}
-	if unnamed > 0 && unnamed != len(others) || t.gone {
+	hasUnidentified := unnamed > 0 && unnamed != len(others)
+	if hasUnidentified || t.gone {
 		f.unseen = append(f.unseen, storage)
 	}
 	f.err = errors.Join(f.err, unlisted)
@@ -366,7 +367,8 @@ func referencesOf(config *guestconfig.Config) references {
 	for _, values := range []map[string]string{config.Pending, config.Current} {
 		for slot, value := range values {
 			volid, isUnused := codec.VolumeIn(value), guestconfig.UnusedSlots.Has(slot)
-			if volid == "" || !isUnused && !guestconfig.VolumeSlots.Has(slot) && !guestconfig.IsMount(slot) && slot != "vmstate" {
+			isAttached := guestconfig.VolumeSlots.Has(slot) || guestconfig.IsMount(slot) || slot == "vmstate"
+			if volid == "" || (!isUnused && !isAttached) {
 				continue
 			}
 			if isUnused {

@@ -167,7 +167,8 @@ func (t *VolumeTracker) readLastDestroy(ctx context.Context) bool {
 	tasks, err := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID})
 	// After a later task that succeeded, the names in the log may be those of a later guest's volumes.
 	tasks = slices.DeleteFunc(tasks, func(task proxmox.Task) bool { return task.UPID.Type != destroyTask && task.Status != "OK" })
-	if err != nil || len(tasks) == 0 || tasks[0].UPID.Type != destroyTask || !t.c.Started(tasks[0].UPID) {
+	endsWithDestroy := err == nil && len(tasks) > 0 && tasks[0].UPID.Type == destroyTask
+	if !endsWithDestroy || !t.c.Started(tasks[0].UPID) {
 		return false
 	}
 	result, err := t.c.Tasks.Wait(ctx, tasks[0].UPID, proxmox.WaitOptions{ReadLog: true})

@@ -118,7 +118,8 @@ func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 // AwaitStart returns a guest's status once no start is under way, so the guest has either started or is down.
 func AwaitStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.GuestStatus, error) {
 	status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
-	for apierrors.CanKeepPolling(err) || err == nil && status.IsUp() && !status.HasStarted() {
+	isStarting := func() bool { return err == nil && status.IsUp() && !status.HasStarted() }
+	for apierrors.CanKeepPolling(err) || isStarting() {
 		if ended := c.Clock.Sleep(ctx, pollInterval); ended != nil {
 			return status, fmt.Errorf("%s has not responded since its start, so check its start task: %w", guest, errors.Join(ended, err))
 		}

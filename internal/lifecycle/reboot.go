@@ -47,7 +47,8 @@ func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Powe
 	if o.RestartOperation(guest.GuestKind()) == gueststate.Reboot {
 		_, err := Reboot(ctx, c, guest, nil, o)
 		var refused *gueststate.RefusedError
-		needsForce := apierrors.IsStillRunning(err) || errors.As(err, &refused) && refused.Verdict == gueststate.Force
+		isRefusedWithoutForce := errors.As(err, &refused) && refused.Verdict == gueststate.Force
+		needsForce := apierrors.IsStillRunning(err) || isRefusedWithoutForce
 		if !o.ForceStop || !needsForce {
 			return err
 		}

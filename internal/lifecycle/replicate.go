@@ -246,7 +246,8 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 		runs, err := c.Replication.OnNode(ctx, guest.Node, guest.VMID)
 		for _, run := range runs {
 			before, seen := failures[run.ID]
-			if err == nil && seen && isOne(run) && int64(run.FailCount) > before {
+			hasFailedAgain := seen && int64(run.FailCount) > before
+			if err == nil && isOne(run) && hasFailedAgain {
 				return fmt.Errorf("cannot remove the replication job %s and its replicas on %s yet (Proxmox VE retries every minute): %s", run.ID, run.Target, run.Error)
 			}
 			if !seen && run.Removing == "local" && run.PID != 0 {

@@ -60,6 +60,7 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		if needsStatus {
 			found, err = ReadState(ctx, c, own.Config())
 		}
+		isStoppedContainer := found.Kind == guestconfig.KindContainer && !found.IsUp
 		switch judged := found.Judge(steps); {
 		case apierrors.IsNotFound(err): // It has just moved.
 		case err != nil:
@@ -69,7 +70,7 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 				return nil, found, err
 			}
 			awaited = judged
-		case judged.Err() == nil && awaited.Source == gueststate.HA && found.Kind == guestconfig.KindContainer && !found.IsUp:
+		case judged.Err() == nil && awaited.Source == gueststate.HA && isStoppedContainer:
 			// HA starts a container that it has moved in a later round.
 			if err := AwaitHARestart(ctx, c, guest); err != nil {
 				return nil, found, err

@@ -42,8 +42,9 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 			converted[slot] = err == nil
 			return err
 		})
+		wasAlreadyConverted := done && !asked
 		switch {
-		case err != nil || done && !asked:
+		case err != nil || wasAlreadyConverted:
 			return err
 		case done:
 			return CheckVolumesExist(ctx, c, config, volumeSlots(config)...)

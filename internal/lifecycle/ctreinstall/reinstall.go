@@ -138,7 +138,8 @@ func (r *reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
 // isGone reports whether err means that the container no longer exists.
 func (r *reinstallation) isGone(err error) bool {
 	var refused *proxmox.OwnershipError
-	return apierrors.IsNotFound(err) || errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
+	isReportedGone := errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
+	return apierrors.IsNotFound(err) || isReportedGone
 }
 
 // resume performs the remaining steps, based on the state of the two containers.

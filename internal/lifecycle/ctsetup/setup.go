@@ -106,7 +106,8 @@ func (s Setup) await(ctx context.Context) error {
 	started := clock.Now()
 	for {
 		hasEnded, err := s.check(ctx)
-		if hasEnded || err != nil && ctx.Err() == nil && !apierrors.CanKeepPolling(err) {
+		hasPermanentError := err != nil && ctx.Err() == nil && !apierrors.CanKeepPolling(err)
+		if hasEnded || hasPermanentError {
 			return err
 		}
 		if clock.Now().Sub(started) >= s.Timeout {

@@ -31,7 +31,9 @@ func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config
 		if disk.Size == nil || sizeOf(slot) <= *disk.Size {
 			continue
 		}
-		if s, _, _ := c.View.StorageConfig(ctx, disk.Storage()); s.Type == "lvm" || s.Type == "zfspool" && !s.Sparse {
+		s, _, _ := c.View.StorageConfig(ctx, disk.Storage())
+		isThick := s.Type == "lvm" || (s.Type == "zfspool" && !s.Sparse)
+		if isThick {
 			growth[s.Storage] += sizeOf(slot) - *disk.Size
 		}
 	}

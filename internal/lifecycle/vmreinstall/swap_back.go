@@ -19,7 +19,8 @@ func (s Swap) CanReturn(config *guestconfig.Config) bool {
 	detached := false
 	for slot, volid := range s.Originals {
 		isUnused := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0
-		if !isUnused && codec.VolumeIn(config.Get(slot)) != volid || config.Get(slot) == "" {
+		isGone := !isUnused && codec.VolumeIn(config.Get(slot)) != volid
+		if isGone || config.Get(slot) == "" {
 			return false
 		}
 		detached = detached || isUnused

@@ -49,7 +49,8 @@ func Differing(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 func matches(ctx context.Context, reader *lifecycle.Fingerprinter, volid, recorded string) (bool, error) {
 	seen, err := reader.Read(ctx, volid)
 	if size, lacks := records.ParseSizeOnly(recorded); lacks { // What has kept the reinstall from reading it must not block every later apply.
-		return !seen.IsMissing && (size == 0 || seen.Size == 0 || size.MayCover(seen.Size)), nil
+		mayHaveSameSize := size == 0 || seen.Size == 0 || size.MayCover(seen.Size)
+		return !seen.IsMissing && mayHaveSameSize, nil
 	}
 	if seen.Fingerprint != recorded && seen.CTime != 0 && !reader.IsConstant(volid) { // See [Outgoing.IsProvisional].
 		seen, err = reader.ReadUsage(ctx, volid)

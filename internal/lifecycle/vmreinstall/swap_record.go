@@ -45,7 +45,8 @@ func (s Swap) isStillOld(config *guestconfig.Config, volid string) bool {
 	unused, home := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0, s.homeOf(volid)
 	switch {
 	case home != "":
-		return codec.VolumeIn(config.Get(home)) == volid || unused && !s.isUntouched()
+		wasDetachedBySwap := unused && !s.isUntouched()
+		return codec.VolumeIn(config.Get(home)) == volid || wasDetachedBySwap
 	case unused:
 		return true
 	}
@@ -136,7 +137,8 @@ func (s Swap) Update(guest proxmox.Guest, config *guestconfig.Config) (proxmox.C
 // Swapped reports whether the VM's new disks are in their final slots.
 func (s Swap) Swapped(config *guestconfig.Config) bool {
 	hasOldDisk := slices.ContainsFunc(s.Old, func(volid string) bool { return isAttached(config, volid) })
-	return s.Source != "" && s.Phase != records.SwapStaging && !hasOldDisk && !HasStaged(config)
+	isPastStaging := s.Source != "" && s.Phase != records.SwapStaging
+	return isPastStaging && !hasOldDisk && !HasStaged(config)
 }
 
 // Detached returns the old volumes that are unused, which [FinishSwap] would delete now.

@@ -62,15 +62,17 @@ func guardUpdate(ctx context.Context, c *proxmox.Client, v HeldVolume) (proxmox.
 	local, err := holdsLocal(ctx, c, v.config)
 	guarded := slices.IndexFunc(guardSlots, func(slot string) bool { return v.config.Wanted(slot) == guardDevice })
 	startable := v.config.Wanted("machine") != records.GuardMachine && !startsForBackups(v)
-	if err != nil || !startable && local == (guarded >= 0) {
+	hasRightGuards := !startable && local == (guarded >= 0)
+	if err != nil || hasRightGuards {
 		return update, err
 	}
 	machine, device, err := guardRights(ctx, c, proxmox.GuestACLPath(v.Holder.VMID))
 	if machine && startable {
 		update.Set["machine"] = records.GuardMachine
 	}
+	lacksDeviceGuard := local && guarded < 0
 	switch free := slices.IndexFunc(guardSlots, func(slot string) bool { return v.config.Wanted(slot) == "" }); {
-	case device && local && guarded < 0 && free >= 0:
+	case device && lacksDeviceGuard && free >= 0:
 		update.Set[guardSlots[free]] = guardDevice
 	case device && !local && guarded >= 0:
 		update.Delete = []string{guardSlots[guarded]}

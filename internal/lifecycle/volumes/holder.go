@@ -82,7 +82,9 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	holder := proxmox.Guest{
 		Kind: guestconfig.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(),
 	}
-	safe := marked && !marker.Creating && lifecycle.IsProtected(config) && config.Get("onboot") != "1" && config.Wanted("boot") == bootNetwork
+	isFinished := marked && !marker.Creating
+	neverBootsData := config.Get("onboot") != "1" && config.Wanted("boot") == bootNetwork
+	safe := isFinished && lifecycle.IsProtected(config) && neverBootsData
 	noted, disks := records.VolumesIn(config.Description()), config.Disks()
 	var volumes []HeldVolume
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
@@ -173,7 +175,8 @@ func withProperty(line, name, value string) string {
 func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		guards, err := guardUpdate(ctx, c, now)
-		if err != nil || now.Secured && now.Name == name {
+		needsOnlyGuards := now.Secured && now.Name == name
+		if err != nil || needsOnlyGuards {
 			return guards, err
 		}
 		renames := config.Name() == records.VolumeHolderName(now.Name) && now.Name != name

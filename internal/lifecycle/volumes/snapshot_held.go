@@ -55,7 +55,8 @@ func FindHeldSnapshots(ctx context.Context, c *proxmox.Client, config *guestconf
 		held, unread := heldAmong(ctx, c, config.VMID, []string{volid})
 		recorded := len(held) > 0 && len(held[0].recordedSnapshots(marker.UID)) > 0
 		mayBeHeld := len(held) > 0 || unread != nil
-		if recorded || mayBeHeld && len(snapshots[volid]) > 0 {
+		mayContainSnapshots := mayBeHeld && len(snapshots[volid]) > 0
+		if recorded || mayContainSnapshots {
 			s.volumes, s.names = append(s.volumes, volid), append(s.names, snapshots[volid]...)
 		}
 	}

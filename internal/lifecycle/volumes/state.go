@@ -42,7 +42,8 @@ func ReadVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (VolumeSta
 		status, err = c.LiveStatus(ctx, guestconfig.KindVM, v.Holder.Node, v.Holder.VMID)
 		s.Started = status.Running()
 	}
-	s.Secured = v.Secured && !s.Missing && !s.Started && lifecycle.IsEmptyUpdate(guards)
+	isStoppedAndGuarded := !s.Started && lifecycle.IsEmptyUpdate(guards)
+	s.Secured = v.Secured && !s.Missing && isStoppedAndGuarded
 	return s, errors.Join(unlisted, err)
 }
 

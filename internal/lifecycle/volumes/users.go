@@ -142,7 +142,10 @@ func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, rea
 		})
 	}
 	err = all.Wait()
-	users = slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == 0 || u.Slot == "" && len(u.Snapshots) == 0 })
+	users = slices.DeleteFunc(users, func(u VolumeUser) bool {
+		refersToVolume := u.Slot != "" || len(u.Snapshots) > 0
+		return u.Guest.VMID == 0 || !refersToVolume
+	})
 	return users, cmp.Or(err, cmp.Or(unchecked...))
 }
 

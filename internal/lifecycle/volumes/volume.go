@@ -153,8 +153,10 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 
 // fits reports whether a volume is what the request would create.
 func (s VolumeSpec) fits(v HeldVolume) bool {
-	return v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage && v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size) &&
-		(s.Format == "" || v.Disk.VolumeFormat() == s.Format)
+	isInPlace := v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage
+	hasSize := v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size)
+	hasFormat := s.Format == "" || v.Disk.VolumeFormat() == s.Format
+	return isInPlace && hasSize && hasFormat
 }
 
 // takeOverHolder takes over the holder of an interrupted creation if its volume is unused. If the
@@ -169,7 +171,9 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 	before, _ := v.config.Marker()
 	uid, wasCreating := records.NewUID(), before.Creating
 	build := func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
-		if marker, _ := config.Marker(); now.user != records.NeverAttached || wasCreating && !marker.Creating {
+		marker, _ := config.Marker()
+		wasFinishedMeanwhile := wasCreating && !marker.Creating
+		if now.user != records.NeverAttached || wasFinishedMeanwhile {
 			return proxmox.ConfigUpdate{}, fmt.Errorf("another run finished or attached %s in the meantime: apply again", now.ID())
 		}
 		guards, err := guardUpdate(ctx, c, now)
