@@ -10,18 +10,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// BackUp backs up a guest and returns the backup's volume ID, or "" if the storage does not list it
-// to this token. PVE runs the backups of a node one at a time. progress also gets the backups that were pruned.
+// BackUp backs up a guest and returns the backup's volume ID, or "" if the storage does not list the backup to this
+// token. PVE runs the backups of a node one at a time. progress receives the task log, and a line for each older
+// backup that was pruned.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
 	var node string
 	var older []proxmox.Volume
 	if !r.SkipsPruning && progress != nil {
-		older, _ = c.Storage.Backups(ctx, guest.Node, r.Storage, guest.VMID) // The backup reports what is wrong with the storage.
+		// If the storage is broken, the backup itself reports that.
+		older, _ = c.Storage.Backups(ctx, guest.Node, r.Storage, guest.VMID)
 	}
 	_, err := PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: []string{r.Storage}}, guest, nil, func(own *proxmox.Owned) error {
 		node = own.Node()
-		if err := admit(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Copy)); err != nil {
-			return err // Only the log of the failed task would name the lock.
+		if err := checkStateAllows(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Copy)); err != nil {
+			return err // PVE would name the lock only in the log of the failed task.
 		}
 		return RunOnce(ctx, c, own, "vzdump", progress, func(own *proxmox.Owned) (codec.UPID, error) {
 			return c.Guests(guest.GuestKind()).BackUp(ctx, own, r)

@@ -13,16 +13,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Configure changes a guest's configuration. build receives the configuration that the gate read
-// and returns the update; it is called again after each concurrent modification. An empty update
-// sends no request. PVE leaves a change pending even if it rejects it on a running guest, so
-// Configure reverts it. It deletes an imported disk that may be damaged. It returns the configuration from before the change.
+// Configure changes a guest's configuration, and returns the configuration from before the change. build receives the
+// configuration that the ownership check has read, and returns the update. It is called again after each concurrent
+// modification. An empty update sends no request.
+//
+// If PVE rejects a change to a running guest, it still leaves the change pending, so Configure reverts the change.
+// Configure also deletes an imported disk that may be damaged.
 func Configure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	return configure(ctx, c, guest, own, build, false)
 }
 
-// ConfigureForRestart is [Configure] for a caller that restarts the guest if changes are pending. A
-// change that the running VM refuses and a restart applies is no error, and stays pending.
+// ConfigureForRestart is [Configure] for a caller that restarts the guest if changes are pending. If PVE cannot apply
+// a change to the running VM but a restart would apply it, the change stays pending and no error is returned.
 func ConfigureForRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) (*guestconfig.Config, error) {
 	return configure(ctx, c, guest, own, build, true)
 }
@@ -31,13 +33,13 @@ func configure(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error), restarts bool,
 ) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
-	var first *guestconfig.Config // It precedes the first attempt that may have had an effect.
+	var first *guestconfig.Config // The configuration before the first attempt that may have had an effect.
 	imports, began := map[string]string{}, c.Clock.Now()
 	t := NewVolumeTracker(c, guest)
 	before, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		update, err := build(own.Config())
-		if keys := outlivingDeletion(own.Config(), update); err == nil && len(keys) > 0 {
-			if own, err = withdraw(ctx, c, guest, own, keys); err != nil {
+		if keys := deletedKeysWithPendingValue(own.Config(), update); err == nil && len(keys) > 0 {
+			if own, err = deleteWithPendingValues(ctx, c, guest, own, keys); err != nil {
 				return err
 			}
 			update, err = build(own.Config())
@@ -51,7 +53,7 @@ func configure(
 		if first == nil && !apierrors.IsDigestMismatch(err) {
 			first = own.Config()
 		}
-		return ignoreRootBus(ctx, c, own.Config(), err)
+		return ignoreRootBusError(ctx, c, own.Config(), err)
 	})
 	if restarts && apierrors.NeedsRestart(err) {
 		err = nil
@@ -67,9 +69,10 @@ func configure(
 	return before, t.CleanUp(ctx, err)
 }
 
-// ignoreRootBus drops the error for devices that a running ARM VM can neither add nor remove. PVE tries that anyway,
-// and then leaves them pending, like any other change that needs a restart.
-func ignoreRootBus(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, err error) error {
+// ignoreRootBusError returns nil if err only says that a device on the root bus of a running ARM VM could not be
+// hot-plugged or unplugged. PVE tries that although it cannot work, and then leaves the change pending, like any
+// other change that needs a restart.
+func ignoreRootBusError(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, err error) error {
 	if !apierrors.FailsOnlyToPlug(err, guestconfig.IsOnRootBus) {
 		return err
 	}
@@ -81,8 +84,8 @@ func ignoreRootBus(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 	return err
 }
 
-// withStillPending adds to a retry what its failed attempt has left pending. PVE applies to a running guest only the
-// keys that a request names.
+// withStillPending returns the update of a retry, extended by the keys that the failed attempt (tried) has left
+// pending. They must be sent again, because PVE applies to a running guest only the keys that a request names.
 func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Config) proxmox.ConfigUpdate {
 	set, deleted := map[string]string{}, slices.Clone(retry.Delete)
 	for _, key := range config.PendingKeys() {
@@ -93,11 +96,13 @@ func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Con
 		case IsProtected(config) && needsProtectionOff: // PVE would reject the request.
 		case slices.Contains(tried.Delete, key) && isDeleted:
 			deleted = append(deleted, key)
-		case tried.Set[key] != "" && config.Pending[key] != "" && key != "cipassword": // PVE masks the password, and applies it unasked.
+		case tried.Set[key] != "" && config.Pending[key] != "" && key != "cipassword":
+			// PVE masks the pending password, and applies it even if the request omits it.
 			set[key] = config.Pending[key]
 		}
 	}
-	// For a deleted device, PVE derives the pending boot order from the current one again.
+	// When a request deletes a device, PVE recomputes the pending boot order from the current boot order. So the
+	// pending order is sent again.
 	if order := config.Pending["boot"]; order != "" && len(deleted) > len(retry.Delete) && !slices.Contains(deleted, "boot") {
 		set["boot"] = order
 	}
@@ -106,7 +111,8 @@ func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Con
 	return retry
 }
 
-// RevertRejected reverts what a rejected change left pending, and returns the change's error.
+// RevertRejected reverts the values that a rejected update (tried) has left pending. It returns err, the error of the
+// update, together with any error of the revert.
 func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
@@ -117,8 +123,9 @@ func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return errors.Join(err, RevertPending(ctx, c, guest, before, tried))
 }
 
-// WriteTracked applies one update. An update that creates or deletes a VM's volume runs as a task: outside
-// a task, ZFS times out after 10 seconds and the API after 30.
+// WriteTracked sends one configuration update, and records in t the volumes that the update may leave behind. An
+// update that creates or deletes a VM's volume runs as a task, because outside a task ZFS times out after 10 seconds
+// and the API after 30.
 func WriteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 	c, guest := t.c, t.guest
 	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
@@ -147,7 +154,8 @@ func needsStorage(config *guestconfig.Config, u proxmox.ConfigUpdate) bool {
 	return len(DeletedBy(config, u)) > 0
 }
 
-// DeletedBy returns the volume of a cloud-init drive that a change removes or replaces, which deletes it.
+// DeletedBy returns the volumes of the cloud-init drives that an update removes or replaces. PVE deletes these
+// volumes as part of the update.
 func DeletedBy(config *guestconfig.Config, u proxmox.ConfigUpdate) (volids []string) {
 	for slot, drive := range config.CDROMs() {
 		if _, set := u.Set[slot]; drive.IsCloudInit() && (set || slices.Contains(u.Delete, slot)) {
@@ -162,7 +170,8 @@ func IsEmptyUpdate(u proxmox.ConfigUpdate) bool {
 	return len(u.Set) == 0 && len(u.Delete) == 0 && len(u.Revert) == 0
 }
 
-// RevertPending drops the pending values that a change has added to the configuration before it.
+// RevertPending reverts the pending values that an update (tried) has added, and deletes the volumes that PVE created
+// for them. before is the configuration from before the update.
 func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
 	ctx = proxmox.Recovering(ctx)
 	var left, made []string
@@ -214,8 +223,8 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	})
 }
 
-// HasSizeAlready reports whether a resize failed because the volume already has the size. On LVM it
-// can be larger than its size= option shows.
+// HasSizeAlready reports whether a resize failed because the volume already has the requested size. On LVM, a volume
+// can be larger than shown, the value of its size= option.
 func HasSizeAlready(err error, shown *codec.Size, size codec.Size) bool {
 	mayCoverSize := shown != nil && shown.MayCover(size)
 	return apierrors.IsSameSize(err) || (apierrors.IsShrinking(err) && mayCoverSize)
@@ -228,8 +237,8 @@ func RegenerateCloudInit(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	return err
 }
 
-// newVolumes returns the volumes that a rejected change just created: those of pending disks that
-// before does not reference.
+// newVolumes returns the volumes that a rejected update has just created: the volumes of the pending disks in keys to
+// which the earlier configuration (before) does not refer.
 func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 	var volumes []string
 	for _, key := range keys {

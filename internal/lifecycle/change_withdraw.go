@@ -8,20 +8,23 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// When a key of a container is deleted, PVE keeps its pending value, and the next start applies that. Only a revert
-// drops the value, and one request cannot both revert and delete a key. A VM drops the value by itself.
+// When a key of a container is deleted, PVE keeps the key's pending value, and applies it at the next start. Only a
+// revert drops the pending value, and one request cannot both revert and delete a key. For a VM, PVE drops the
+// pending value by itself.
 
-// outlivingDeletion returns the keys that an update deletes, and whose pending values would stay.
-func outlivingDeletion(config *guestconfig.Config, update proxmox.ConfigUpdate) []string {
+// deletedKeysWithPendingValue returns the keys of a container that an update deletes, and whose pending values PVE
+// would keep.
+func deletedKeysWithPendingValue(config *guestconfig.Config, update proxmox.ConfigUpdate) []string {
 	if config.Kind != guestconfig.KindContainer {
 		return nil
 	}
 	return keysIn(config.Pending, update.Delete)
 }
 
-// withdraw deletes keys of a container with their pending values, and returns a permission for the next change.
-// The deletion has a request of its own, so that no other key's rejection leaves it half done.
-func withdraw(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, keys []string) (*proxmox.Owned, error) {
+// deleteWithPendingValues reverts the pending values of a container's keys, and then deletes the keys. It returns a
+// permission for the next change. The deletion is a separate request, so that it is not left half done if PVE rejects
+// another key.
+func deleteWithPendingValues(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, keys []string) (*proxmox.Owned, error) {
 	send := func(own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 		if IsEmptyUpdate(update) {
 			return nil
@@ -43,7 +46,7 @@ func withdraw(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 	return c.Gate.Own(ctx, guest)
 }
 
-// keysIn returns those of some keys that have a value.
+// keysIn returns the keys that have a non-empty value in values.
 func keysIn(values map[string]string, keys []string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return values[key] == "" })
 }

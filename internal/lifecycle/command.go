@@ -51,7 +51,7 @@ type PowerCommand struct {
 	PowerOptions
 }
 
-// guest returns the target VM.
+// guest returns the identity of the VM that the command is for.
 func (p PowerCommand) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, UID: p.UID}
 }
@@ -118,9 +118,8 @@ func Command(ctx context.Context, c *proxmox.Client, p PowerCommand) error {
 	return nil
 }
 
-// awaitIdle waits for a backup, migration or rollback of the guest. It returns the running
-// operation without waiting if the guest is already in the requested power state and will stay in
-// it.
+// awaitIdle waits for a backup, migration or rollback of the guest to end. If the guest is already in the requested
+// power state and will stay in it, awaitIdle does not wait, and returns the operation that is still running.
 func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	want := map[PowerVerb]PowerState{VerbStart: PowerRunning, VerbStop: PowerStopped, VerbShutdown: PowerStopped}[p.Verb]
 	a, err := idleWait{stopEarly: hasPower(want), progress: p.Progress}.await(ctx, c, guest)
@@ -130,8 +129,8 @@ func (p PowerCommand) awaitIdle(ctx context.Context, c *proxmox.Client, guest pr
 	return a, err
 }
 
-// checkState returns a [*NotPossibleError] if the guest's state does not allow the command. It waits for a state
-// of a managed guest that ends by itself.
+// checkState returns a [*NotPossibleError] if the guest's state does not allow the command. If a managed guest is in
+// a temporary state, such as a lock, checkState waits for that state to end.
 func (p PowerCommand) checkState(ctx context.Context, c *proxmox.Client, a proxmox.Activity) error {
 	status := a.Status
 	unfit := func(reason string) error {
@@ -158,7 +157,7 @@ func (p PowerCommand) checkState(ctx context.Context, c *proxmox.Client, a proxm
 	return nil
 }
 
-// steps returns what the command does to the guest.
+// steps returns the operations that the command performs, by which package gueststate judges whether it may run.
 func (p PowerCommand) steps() gueststate.Steps {
 	switch p.Verb {
 	case VerbStart, VerbResume:

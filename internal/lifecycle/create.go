@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Creation never adopts an existing guest, apart from [TakeOver], and never loses track of a new one.
+// Creation never adopts an existing guest, apart from [TakeOver], and never loses track of a new guest.
 //
 // The marker is sent in the clone request. PVE writes the clone's configuration, including the
 // marker, once a disk is copied; until then there is only a stub with "lock: clone". This has three
@@ -29,8 +29,8 @@ import (
 //   - Before cloning, every guest in the range that could turn out to be an unfinished guest
 //     with this name must be checked.
 
-// callGrace is how long a clone request may continue after the creation is canceled, so that its
-// response, the task to save, is not lost.
+// callGrace is how long a clone request may continue after the creation is canceled. The response has the ID of the
+// clone task, which must be saved and would otherwise be lost.
 const callGrace = 30 * time.Second
 
 // pollInterval is the interval between polls of an operation that PVE is still running.
@@ -47,27 +47,28 @@ type CloneSpec struct {
 	// Node is the target node, or "" for the template's node. Any other node requires the template
 	// to be on shared storage.
 	Node string
-	// Linked requests a linked clone, whose disks are based on the template's. It has no storage of
-	// its own.
+	// Linked requests a linked clone, whose disks are based on the template's disks. A linked clone cannot be given
+	// another storage.
 	Linked bool
 	// Storage, Format and Pool default to the template's storages and formats, and no pool.
 	Storage, Format, Pool string
 	Name                  string
-	// Description is the user's text, without a marker.
+	// Description is the user's text for the guest's notes, without the ownership marker.
 	Description string
-	// UID is the marker's UID. See [records.NewUID].
+	// UID is the unique ID in the new guest's ownership marker. See [records.NewUID].
 	UID string
-	// Source is the marker's progress, or "".
+	// Source is written to the Progress field of the ownership marker. It may be "".
 	Source string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
-	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's own.
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's default.
 	LimitKiB int
 	// Progress receives status messages and the lines of the clone's log. It may be nil.
 	Progress func(line string)
 }
 
-// target returns the request's target node. PVE expects none for the template's own node.
+// target returns the target parameter of the clone request. PVE expects it to be empty for a clone on the template's
+// own node.
 func (s CloneSpec) target() string {
 	if s.Node == s.TemplateNode {
 		return ""
@@ -80,24 +81,23 @@ type Created struct {
 	// Guest has a VMID whenever a managed guest exists or may still appear, even if an error is
 	// returned. The caller must save it, or the guest is orphaned.
 	Guest proxmox.Guest
-	// Own is the permission for the first change, granted by the read that verified the clone. It
-	// is nil on error.
+	// Own is the permission for the first change to the new guest. It was granted by the read that verified the
+	// guest's ownership marker. It is nil on error.
 	Own *proxmox.Owned
-	// Warnings are for the user: PVE's warnings, and checks that could not be completed.
+	// Warnings are to be shown to the user. They are PVE's warnings, and name the checks that could not be completed.
 	Warnings []string
-	// SameName lists the finished managed guests that have the same name as the new one, each with
-	// its UID.
+	// SameName describes the other finished, managed guests that have the new guest's name, each with its UID.
 	SameName []string
 }
 
-// UnfinishedError reports that an earlier run started creating a guest with this name and did not
-// finish. Creating a second one would orphan the first.
+// UnfinishedError reports that an earlier run started creating a guest with this name and did not finish. Creating a
+// second guest would orphan the first.
 type UnfinishedError struct {
 	Kind       guestconfig.Kind
 	VMID       int
 	Node, Name string
 	UID        string
-	// source is the marker's.
+	// source is the Progress field of the unfinished guest's ownership marker.
 	source string
 }
 
@@ -106,10 +106,10 @@ func (e *UnfinishedError) Error() string {
 		proxmox.NameGuest(e.Kind, e.VMID, e.Name, e.Node), e.UID)
 }
 
-// CreateClone creates a guest from a template. It waits for clones in the range that could turn out
-// to be this guest, and returns an [*UnfinishedError] rather than create a duplicate. It then
-// allocates a VMID, clones, waits and verifies the marker, which contains "creating" until the
-// caller's last configuration write.
+// CreateClone creates a guest from a template. It first waits for the running clones in the VMID range, because one
+// of them may be an earlier run's attempt at the same guest, and returns an [*UnfinishedError] rather than create a
+// duplicate. It then allocates a VMID, clones the template, waits for the task and verifies the ownership marker. The
+// marker contains "creating" until the caller's last configuration write.
 //
 // If the context ends midway, the error is an [*apierrors.InterruptedError] and Created.Guest is
 // set; [ResumeClone] continues from there. After any other error, Created.Guest is set if a managed
@@ -152,18 +152,18 @@ type ContainerSpec struct {
 	Node string
 	// Template is a volume of content type "vztmpl" that the node can read.
 	Template string
-	// Settings are configuration keys, including volumes: "rootfs", "mp0", "net0" and so on. With a
-	// pool, "tags" is left to the caller's first write, because PVE checks that privilege only on
+	// Settings are PVE's configuration keys, including volumes: "rootfs", "mp0", "net0" and so on. If Pool is set,
+	// "tags" is not sent and the caller has to write it afterwards, because PVE checks the privilege for tags only on
 	// the guest, which is not in the pool yet.
 	Settings map[string]string
 	Pool     string
 	// Name is the hostname, or "" for PVE's default.
 	Name string
-	// Description is the user's text, without a marker.
+	// Description is the user's text for the container's notes, without the ownership marker.
 	Description string
-	// UID and Source go into the marker. See [records.NewUID].
+	// UID and Source are written to the container's ownership marker. See [records.NewUID].
 	UID, Source string
-	// Stopped also goes into the marker.
+	// Stopped records in the ownership marker that the container is to stay stopped.
 	Stopped bool
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
@@ -217,21 +217,23 @@ type createRequest struct {
 	// storages are the storages that the task writes to.
 	storages               []string
 	name, description, uid string
-	// pool is "" for none. It does not have to be listed in scope.
+	// pool is the pool to create the guest in, or "". [createGuest] adds it to scope.
 	pool string
-	// source and stopped go into the marker.
+	// source and stopped are written to the guest's ownership marker.
 	source  string
 	stopped bool
-	// filled returns the storages on which the task has filled the new guest's volumes with data. It is nil for a linked clone.
+	// filled returns the storages to which the create task has copied data, so that the copies can be checked for
+	// damage. It is nil for a linked clone.
 	filled func(*guestconfig.Config) []string
 	// restores is set if the guest is restored from a backup.
 	restores bool
-	// vmid is 0 to allocate one.
+	// vmid is the VMID to use, or 0 to allocate one.
 	vmid     int
 	progress func(line string)
 	// operation names the operation in errors, before the guest's name: "clone template 9000 to".
 	operation string
-	// capability is what the token needs, and scope lists the objects that it needs it on.
+	// capability names the feature whose privileges the token needs, and scope lists the objects that the token needs
+	// them on. Both serve to explain a permission error.
 	capability string
 	scope      privileges.Scope
 	// call sends the create request, with the marker in the description.
@@ -258,7 +260,7 @@ func checkCreateRequest(c *proxmox.Client, o createRequest) error {
 	return err
 }
 
-// marker returns the marker that the guest has under vmid until it is finished.
+// marker returns the ownership marker that the new guest has under vmid until its creation is finished.
 func (o createRequest) marker(vmid int) records.Marker {
 	return records.Marker{UID: o.uid, VMID: vmid, Creating: true, Progress: o.source, Stopped: o.stopped}
 }

@@ -25,21 +25,21 @@ type creator struct {
 	c         *proxmox.Client
 	inventory proxmox.Inventory
 	warnings  []string
-	// sameName are the finished managed guests that have the same name.
+	// sameName describes the finished, managed guests that have the same name as the new guest.
 	sameName []string
 
 	// candidate is the VMID currently being tried.
 	candidate int
-	// responseLost is set if the response to a request for this VMID was lost. That clone may be finished,
-	// may be running, or may even start later.
+	// responseLost is set if the response to a create request for the candidate VMID was lost. The task of that
+	// request may be finished, may be running, or may even start later.
 	responseLost bool
-	// started is set while a clone for this VMID is known to have started.
+	// started is set while a create task for the candidate VMID is known to have started.
 	started bool
-	// conflict is why the last VMID was unavailable. That VMID was not listed, so the lists do not
-	// tell which ones are available.
+	// conflict is the error with which PVE rejected the last VMID. That VMID was not in the guest lists, so the lists
+	// cannot be trusted to show which VMIDs are free.
 	conflict error
-	// tracker has the volumes that failed attempts may have left under this VMID. sent is the time of
-	// the first request whose response was lost, or else of the last one.
+	// tracker has the volumes that failed attempts may have left under the candidate VMID. sent is the time of the
+	// first request whose response was lost, or else the time of the last request.
 	tracker *VolumeTracker
 	sent    time.Time
 }
@@ -48,11 +48,11 @@ type creator struct {
 type outcome int
 
 const (
-	// outcomeCreated: the guest exists and has our marker.
+	// outcomeCreated means that the guest exists and has our ownership marker.
 	outcomeCreated outcome = iota + 1
-	// outcomeTaken: the VMID is in use by another guest, or the cluster forbids an allocated one.
+	// outcomeTaken means that another guest has the VMID, or that the cluster forbids the VMID that was allocated.
 	outcomeTaken
-	// outcomeRetry: nothing exists, so the same request may be sent again.
+	// outcomeRetry means that no guest was created, so the same request may be sent again.
 	outcomeRetry
 )
 
@@ -82,8 +82,8 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 	}
 }
 
-// takeVMID allocates a VMID. It passes over a reused one under which the guest's storages still have volumes, because
-// PVE would count those as the new guest's.
+// takeVMID allocates a VMID. It skips a previously used VMID if the new guest's storages still have volumes with that
+// VMID, because PVE would treat those volumes as the new guest's.
 func (k *creator) takeVMID(ctx context.Context) (int, error) {
 	var strays []string
 	for {
@@ -103,12 +103,13 @@ func (k *creator) takeVMID(ctx context.Context) (int, error) {
 	}
 }
 
-// likelyStorages returns the storages that the request names. If it leaves them to its source, they are all that the node has for guests.
+// likelyStorages returns the storages that the create request names. If the request leaves the choice to its template
+// or backup, the result is all active storages of the node that accept guest volumes.
 func (k *creator) likelyStorages(ctx context.Context) (names []string) {
 	if len(k.storages) > 0 && !slices.Contains(k.storages, "") {
 		return k.storages
 	}
-	storages, _ := k.c.View.Storages(ctx, k.node) // What cannot be listed shows no volume.
+	storages, _ := k.c.View.Storages(ctx, k.node) // A storage that cannot be listed is not searched for volumes.
 	for _, each := range storages {
 		if bool(each.Active) && (each.Allows("images") || each.Allows("rootdir")) {
 			names = append(names, each.Storage)
@@ -132,7 +133,7 @@ func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 		result, err = k.decide(ctx, failure)
 		again := err == nil && result == outcomeRetry
 		if again && apierrors.IsProxyRefusal(failure) {
-			err = failure // It ends the retries if it persists.
+			err = failure // If the proxy keeps rejecting the request, this error ends the retries.
 		}
 		return again, err
 	})
@@ -188,8 +189,8 @@ func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// decide determines the outcome of an attempt that ended with err. The error alone is enough only
-// if the creation is known not to have started; otherwise the guest is read.
+// decide determines the outcome of a create attempt that ended with err. The error alone is enough only if the create
+// task is known not to have started. Otherwise the guest is read.
 func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 	var interrupted *apierrors.InterruptedError
 	switch {
@@ -209,7 +210,8 @@ func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 	}
 }
 
-// isConflict reports whether the VMID is taken, or is forbidden while another one may be chosen.
+// isConflict reports whether err means that the VMID is taken, or that the cluster forbids the VMID and the provider
+// is free to choose another.
 func (k *creator) isConflict(err error) bool {
 	if apierrors.IsVMIDForbidden(err) {
 		return k.vmid == 0
@@ -217,8 +219,9 @@ func (k *creator) isConflict(err error) bool {
 	return apierrors.IsExists(err)
 }
 
-// isDeniedAsTaken reports whether a creation was denied because another guest took the VMID first. Since PVE 9.3,
-// the privileges of a pool do not count for such a VMID, and are checked before it.
+// isDeniedAsTaken reports whether PVE denied a creation because another guest took the VMID first. Since PVE 9.3,
+// privileges granted through a pool do not count for a VMID that is taken, and PVE checks the privileges before it
+// reports that the VMID exists.
 func (k *creator) isDeniedAsTaken(ctx context.Context, cause error) bool {
 	if k.pool == "" || !apierrors.IsPermission(cause) {
 		return false
@@ -227,10 +230,9 @@ func (k *creator) isDeniedAsTaken(ctx context.Context, cause error) bool {
 	return err == nil && !isFree
 }
 
-// resolve reads the guest after an attempt that started, or may have. PVE rolls back a failed
-// clone. If nothing exists, the request is repeated unless the error is permanent. This is safe: if
-// a lost request arrives late, it has the same VMID and marker, and only one of the two creates a
-// guest.
+// resolve reads the guest to find the outcome of an attempt whose task started, or may have started. PVE rolls back a
+// failed clone. If no guest exists, the request is repeated unless the error is permanent. This is safe: if a lost
+// request arrives late, it has the same VMID and marker, and only one of the two requests creates a guest.
 func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	guest := k.guest()
 	guest.Node = k.taskNode
@@ -239,19 +241,19 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 		return 0, errors.Join(cause, err)
 	}
 	if left := apierrors.LeftByCreation(cause); left != "" && IsUnsettled(s) && !s.Ownership().Owned() {
-		k.responseLost, k.started = false, false // No token can remove it, so it stays out of the state.
+		k.responseLost, k.started = false, false // No token can remove the locked guest, so it is kept out of the state.
 		return 0, fmt.Errorf("%w\n\n%s", cause, k.remainderRemedy(left))
 	}
 	s = k.removeFailedRestore(ctx, s, cause)
-	passing := apierrors.CanRetryChange(cause) || k.isConflict(cause)
+	isRetryable := apierrors.CanRetryChange(cause) || k.isConflict(cause)
 	var failed *apierrors.TaskError
 	switch {
-	case s.Ownership().Owned() && IsUnsettled(s): // No task is running.
+	case s.Ownership().Owned() && IsUnsettled(s): // The guest is locked, but no task is running.
 		left := fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
 		return 0, &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), IsIncomplete: true, Err: left}
 	case s.Ownership().Owned() && s.Config().Lock() != "":
 		return 0, fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
-	case s.Ownership().Owned() && !passing && errors.As(cause, &failed):
+	case s.Ownership().Owned() && !isRetryable && errors.As(cause, &failed):
 		return 0, fmt.Errorf("%w; the guest was left behind", cause)
 	case s.Ownership().Owned():
 		return outcomeCreated, nil
@@ -261,7 +263,7 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	k.started = k.started && !s.Ownership().Lost()
 	if s.Ownership() == proxmox.Stub && apierrors.IsNoWorker(cause) {
 		if k.vmid != 0 {
-			k.responseLost, k.started = false, false // The stub is all there is.
+			k.responseLost, k.started = false, false // Only PVE's empty, locked entry exists, so there is no guest to save.
 			return 0, errors.New(k.stubWarning(s) + ", and apply again")
 		}
 		k.warnings = append(k.warnings, k.stubWarning(s))
@@ -272,21 +274,22 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 		}
 	}
 	switch {
-	case !passing:
+	case !isRetryable:
 		return 0, cause
 	case s.Ownership() == proxmox.Gone && !k.isConflict(cause):
 		return outcomeRetry, nil
 	case s.Ownership() == proxmox.Gone && strings.Contains(cause.Error(), fmt.Sprintf("vm-%d-", k.candidate)):
-		return k.leftover(cause)
+		return k.handleVolumeInTheWay(cause)
 	default:
 		k.conflict = cause
 		return outcomeTaken, nil
 	}
 }
 
-// leftover handles a volume that an earlier guest with this VMID left on a storage, when PVE needs
-// the same volume name, as for a cloud-init drive. Automatic allocation skips the VMID.
-func (k *creator) leftover(cause error) (outcome, error) {
+// handleVolumeInTheWay handles a creation that failed because an earlier guest with this VMID left a volume whose
+// name PVE needs again, as for a cloud-init drive. An allocated VMID is skipped with a warning. For a configured
+// VMID, the creation fails.
+func (k *creator) handleVolumeInTheWay(cause error) (outcome, error) {
 	err := &VolumeInTheWayError{VMID: k.candidate, Err: cause}
 	if k.vmid != 0 {
 		return 0, err
@@ -295,20 +298,22 @@ func (k *creator) leftover(cause error) (outcome, error) {
 	return outcomeTaken, nil
 }
 
-// stubWarning returns the warning about the stub that PVE writes before it starts the worker, and never
-// removes if the worker fails to start. Its lock prevents any token from destroying it.
+// stubWarning returns the warning about a stub: the empty, locked guest that PVE writes before it starts the task's
+// worker, and never removes if the worker fails to start. The lock prevents any token from destroying the stub.
 func (k *creator) stubWarning(s proxmox.Observation) string {
 	return fmt.Sprintf("Proxmox VE failed to create %[1]s %[2]d and left an empty, locked entry behind: to remove it, run \"%[3]s unlock "+
 		"%[2]d && %[3]s destroy %[2]d\" on node %[4]s", k.kind, k.candidate, k.kind.Tool(), s.Node())
 }
 
-// remainderRemedy explains how to remove the empty, locked guest by which PVE reserves the VMID of leftover volumes.
+// remainderRemedy explains how to remove the empty, locked guest that PVE keeps after a failed creation, to reserve
+// the VMID of the volumes that it could not delete.
 func (k *creator) remainderRemedy(left string) string {
 	return fmt.Sprintf("Proxmox VE could not delete %[1]s, and keeps %[2]s %[3]d as an empty, locked entry. On node %[4]s, delete the volumes that the task's log "+
 		"names with \"pvesm free\", run \"%[5]s unlock %[3]d && %[5]s destroy %[3]d\", and apply again", left, k.kind, k.candidate, k.taskNode, k.kind.Tool())
 }
 
-// failed returns the error, together with the guest if one exists or may exist.
+// failed returns the result of a creation that ended with err. The result includes the guest if it exists or may
+// exist.
 func (k *creator) failed(ctx context.Context, err error) (Created, error) {
 	k.warnUnproven()
 	k.c.IDs.Release(k.candidate)
@@ -337,7 +342,8 @@ func (k *creator) guest() proxmox.Guest {
 	return proxmox.Guest{Kind: k.kind, VMID: k.candidate, Node: k.node, UID: k.uid}
 }
 
-// verify reads the new guest and checks that it is on the requested node, has our marker, and is not damaged.
+// verify reads the new guest, and checks that it is on the requested node, has our ownership marker, and has no
+// damaged volume.
 func (k *creator) verify(ctx context.Context) (Created, error) {
 	k.started = true
 	if err := k.freeThroughGuest(ctx); err != nil {

@@ -10,11 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// clockSkew is how far a node's clock may be behind when a task is searched for by its time.
+// clockSkew is how far a node's clock may be behind the local clock when a task is searched for by its start time.
 const clockSkew = time.Minute
 
-// VolumeInTheWayError reports that a guest cannot be created because a volume that is not proven to
-// be ours has the name that one of its own needs.
+// VolumeInTheWayError reports that a guest cannot be created because it needs a volume name that an existing volume
+// has, and nothing proves that the provider created the existing volume.
 type VolumeInTheWayError struct {
 	VMID int
 	Err  error
@@ -27,23 +27,23 @@ func (e *VolumeInTheWayError) Error() string {
 // Unwrap returns Err.
 func (e *VolumeInTheWayError) Unwrap() error { return e.Err }
 
-// freeFailedAttempt deletes the volumes that a failed creation left, while no guest has the VMID.
-// They would otherwise stay for good, and a cloud-init drive would fail the next attempt.
+// freeFailedAttempt deletes the volumes that a failed creation has left, while no guest has the VMID. The volumes
+// would otherwise stay forever, and a leftover cloud-init drive would make the next attempt fail.
 func (k *creator) freeFailedAttempt(ctx context.Context) error {
 	t := k.tracker
 	if k.responseLost {
 		upid, err := k.c.IDs.LostCreation(ctx, k.taskNode, k.kind, k.candidate, k.sent.Add(-clockSkew))
 		if err == nil && !upid.IsZero() {
 			k.c.IDs.TrackClone(upid)
-			_, _ = t.wait(ctx, upid, proxmox.WaitOptions{}) // Only its log matters.
+			_, _ = t.wait(ctx, upid, proxmox.WaitOptions{}) // Only the task's log matters, which the tracker reads.
 		}
 	}
 	t.guest.Node, t.gone = k.taskNode, true
 	return t.freeOrphans(ctx, t.find(ctx, nil), k.name, k.pool)
 }
 
-// freeThroughGuest deletes what failed attempts left and only the new guest can show: a storage
-// that allows only containers lists a volume only while a container has its VMID.
+// freeThroughGuest deletes, once the new guest exists, the remaining volumes of failed attempts. Some of them cannot
+// be seen earlier: a storage that allows only containers lists a volume only while a container has the volume's VMID.
 func (k *creator) freeThroughGuest(ctx context.Context) error {
 	t := k.tracker
 	t.guest, t.gone = k.guest(), false
@@ -53,18 +53,19 @@ func (k *creator) freeThroughGuest(ctx context.Context) error {
 	return t.free(ctx)
 }
 
-// warnUnproven warns of leftovers under the current VMID that could not be identified.
+// warnUnproven adds a warning if a failed attempt has left volumes under the candidate VMID that could not be
+// identified.
 func (k *creator) warnUnproven() {
-	if err := k.tracker.doubt(); err != nil {
+	if err := k.tracker.unprovenError(); err != nil {
 		k.warnings = appendNew(k.warnings, err.Error())
 	}
 }
 
-// finishHolders deletes the leftovers of an earlier run's failed attempt to create the same guest,
-// and those under its configured VMID.
+// finishHolders deletes the volumes that an earlier run's failed attempt to create the same guest has left, or that
+// were left under the guest's configured VMID. It also destroys the holder VMs that own these volumes.
 func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	for _, guest := range s.scanned.Guests {
-		// The check has already read the VMs that may have the name of a new VM.
+		// If the new guest is a VM, the check for unfinished guests has already read the VMs that may have its name.
 		named := s.kind != guestconfig.KindVM && (guest.MayBeNamed(s.name) || IsUnnamed(guest))
 		mayBeHolder := guest.Type == string(guestconfig.KindVM) && (named || guest.VMID == s.vmid)
 		if !mayBeHolder || !s.c.VMIDRange().Contains(guest.VMID) || s.c.IDs.IsOurs(guest.VMID) {
@@ -81,8 +82,9 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// FinishFailedAttempt deletes the leftovers of an earlier attempt to recreate a guest under its
-// VMID, if cause is that their holder has this VMID. It reports whether that was so.
+// FinishFailedAttempt cleans up after an earlier attempt to recreate a guest under its own VMID. If cause says that
+// another guest has the VMID, and that guest is the holder VM of the attempt's leftover volumes, it deletes the
+// volumes and the holder. found reports whether there was such a holder.
 func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
 	var refused *proxmox.OwnershipError
 	if !errors.As(cause, &refused) || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {
@@ -95,7 +97,8 @@ func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	return true, finishHolder(ctx, c, holder)
 }
 
-// rememberHolder reports whether a VM holds leftovers, and remembers it if they concern the new guest.
+// rememberHolder reports whether a VM is the holder of leftover volumes. If the VM also has the name or the VMID of
+// the new guest, it is remembered for [unfinishedCheck.finishHolders].
 func (s *unfinishedCheck) rememberHolder(config *guestconfig.Config) bool {
 	if !HoldsLeftovers(config) {
 		return false

@@ -21,20 +21,20 @@ type RestoreSpec struct {
 	// Storage receives all volumes. If it is "", a VM's volumes go to the storages recorded in the
 	// backup.
 	Storage, Pool, Name string
-	// Description is the user's text, without a marker.
+	// Description is the user's text for the guest's notes, without the ownership marker.
 	Description string
-	// UID is the marker's UID. See [records.NewUID].
+	// UID is the unique ID in the new guest's ownership marker. See [records.NewUID].
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
-	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's own.
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's default.
 	LimitKiB int
 	// Progress receives status messages and the lines of the task log. It may be nil.
 	Progress func(line string)
 }
 
-// Restore creates a guest from a backup. Its marker replaces the one in the backup and, as with
-// [CreateClone], contains "creating" until the caller's last configuration write.
+// Restore creates a guest from a backup. The new guest's ownership marker replaces the marker in the backup and, as
+// with [CreateClone], contains "creating" until the caller's last configuration write.
 func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, error) {
 	o := createRequest{
 		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true, filled: StoragesOfVolumes,
@@ -61,9 +61,9 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 }
 
 // removeFailedRestore removes the empty, unmarked VM that PVE leaves behind after a failed restore. Our own task
-// created it, so it is marked first and then destroyed like any managed guest. If the token cannot
-// access it, because privileges granted through a pool do not cover it, a warning is added. The
-// function returns the resulting observation.
+// created the VM, so it gets an ownership marker and is then destroyed like any managed guest. If the token cannot
+// access the VM, because privileges granted through a pool do not cover it, a warning is added. The function returns
+// what the VMID shows afterwards.
 func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
 	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || (s.Ownership() == proxmox.Stub && s.Config().IsBlank())

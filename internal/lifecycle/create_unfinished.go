@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// checkUnfinished waits for other processes' clones in the range that have no name yet, then checks for an
-// unfinished guest with this name. A provider that is killed during a clone leaves such a guest,
-// because PVE continues the clone.
+// checkUnfinished returns an [*UnfinishedError] if an earlier run has left an unfinished guest with the requested
+// name. That happens if the provider is killed during a clone, because PVE continues the clone. It first waits for
+// the clones of other processes in the VMID range, because a guest has no name while it is being cloned.
 func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*unfinishedCheck, error) {
 	s := &unfinishedCheck{c: c, createRequest: o, holders: map[int]*guestconfig.Config{}}
 	for first := true; ; first = false {
@@ -37,7 +37,7 @@ func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*
 	}
 }
 
-// unfinishedCheck repeatedly checks the guests that could be an unfinished guest.
+// unfinishedCheck is the state of one [checkUnfinished] call, which reads the possible unfinished guests in rounds.
 type unfinishedCheck struct {
 	createRequest
 
@@ -45,12 +45,13 @@ type unfinishedCheck struct {
 	scanned proxmox.Scan
 	// tasksSkipped is set if the running clone tasks were not listed.
 	tasksSkipped bool
-	// undecided are the VMIDs that the last round left undecided.
+	// undecided are the VMIDs of the guests that, as of the last round, may still turn out to be the unfinished
+	// guest.
 	undecided map[int]bool
 	warnings  []string
-	// sameName are the finished managed guests that have the same name as the new one.
+	// sameName describes the finished, managed guests that have the same name as the new guest.
 	sameName []string
-	// holders have the leftovers of earlier attempts to create the guest, by VMID.
+	// holders are the VMs, by VMID, that own the leftover volumes of earlier attempts to create the guest.
 	holders map[int]*guestconfig.Config
 }
 
@@ -90,10 +91,10 @@ func (s *unfinishedCheck) round(ctx context.Context, first bool) error {
 	return nil
 }
 
-// scan lists the guests and running clones. PVE writes the stub before it starts cloning, so a
-// token that sees all guests sees a clone from the start. For such a token, the first round reuses
-// the list that found the template, and running tasks are listed only if there is a stub. With
-// privileges through a pool, a clone is visible only once it is done.
+// scan lists the guests and the running clone tasks. PVE writes an empty, locked guest (the stub) before it starts
+// cloning, so a token that sees all guests sees a clone from the start. For such a token, the first round reuses the
+// guest list in which the template was found, and running tasks are listed only if there is a stub. A token with
+// privileges through a pool sees a clone only once it is done.
 func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, error) {
 	s.tasksSkipped = false
 	if !first {
@@ -108,9 +109,9 @@ func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, e
 	return proxmox.Scan{Inventory: found}, err
 }
 
-// candidates returns the VMIDs to check, with their nodes: running clones, and guests with this
-// name or no name. A new guest is listed without a name for up to ten seconds, and so is a guest
-// whose node has been down for some minutes.
+// candidates returns the VMIDs that may be the unfinished guest, with their nodes: the targets of running clones, and
+// the guests that have the requested name or no name. A new guest is listed without a name for up to ten seconds, and
+// so is a guest whose node has been down for some minutes.
 func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error) {
 	ctx = proxmox.IgnoringNewGuests(ctx)
 	nodes := map[int]string{}
@@ -157,8 +158,8 @@ func IsUnnamed(guest proxmox.Resource) bool {
 	return guest.MayBeNamed(placeholder(guestconfig.Kind(guest.Type), guest.VMID))
 }
 
-// examine checks one candidate. It is undecided while a running clone could still turn it into the
-// unfinished guest.
+// examine checks whether the guest with a VMID is the unfinished guest, and returns an [*UnfinishedError] if so.
+// undecided is true while a running clone could still turn it into that guest.
 func (s *unfinishedCheck) examine(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	if vmid == 0 {
 		return true, nil
@@ -198,7 +199,9 @@ func (s *unfinishedCheck) examineElsewhere(ctx context.Context, vmid int, node s
 	return s.examineConfig(config)
 }
 
-// warnUnreachable warns that a candidate could not be checked, unless it merely has no name, like all guests of a node that is off.
+// warnUnreachable warns that a possible unfinished guest could not be checked because its node does not respond.
+// There is no warning for a guest that merely has no name in the list, which is true of all guests of a node that is
+// off.
 func (s *unfinishedCheck) warnUnreachable(vmid int, node string) {
 	if listed, _ := s.scanned.Guest(vmid); !listed.IsKnownAs(s.name) && !s.scanned.Cloning[vmid] {
 		return
@@ -224,7 +227,8 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	marker, marked := config.Marker()
 	areBothUnnamed := s.name == "" && name == placeholder(config.Kind, config.VMID)
 	isNamesake := name == s.name || areBothUnnamed
-	isInState := marker.WasFinished() || marker.HasFailedSetup() // A failed setup is the last write of its apply.
+	// The apply that records a failed setup also saves the guest in the state.
+	isInState := marker.WasFinished() || marker.HasFailedSetup()
 	isUnfinished := marked && marker.Creating && !isInState
 	if isUnfinished && isNamesake && !s.isOtherBuild(config) {
 		return false, &UnfinishedError{Kind: config.Kind, VMID: config.VMID, Node: config.Node, Name: name, UID: marker.UID, source: marker.Progress}
@@ -235,7 +239,7 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	if name != "" || config.Lock() == "destroyed" || !proxmox.IsStub(proxmox.Guest{}, config) {
 		return false, nil
 	}
-	// If no clone is running for a stub, either it just ended, or its worker was killed and the
-	// stub will never have an owner.
+	// The guest is an empty, locked stub. If no clone is running for it, either the clone has just ended, or its
+	// worker was killed and the stub will never get an owner. One more round shows which.
 	return s.tasksSkipped || s.scanned.Cloning[config.VMID] || !s.undecided[config.VMID], nil
 }

@@ -14,17 +14,17 @@ import (
 // VMSpec describes a VM to create without a template.
 type VMSpec struct {
 	Node string
-	// Settings are configuration keys, including volumes: "scsi0", "ide2", "net0" and so on. With a
-	// pool, "tags" is left to the caller's first write, because PVE checks that privilege only on
+	// Settings are PVE's configuration keys, including volumes: "scsi0", "ide2", "net0" and so on. If Pool is set,
+	// "tags" is not sent and the caller has to write it afterwards, because PVE checks the privilege for tags only on
 	// the guest, which is not in the pool yet.
 	Settings map[string]string
 	Pool     string
 	Name     string
-	// Description is the user's text, without a marker.
+	// Description is the user's text for the VM's notes, without the ownership marker.
 	Description string
-	// UID is the marker's UID. See [records.NewUID].
+	// UID is the unique ID in the new VM's ownership marker. See [records.NewUID].
 	UID string
-	// Source goes into the marker. It may be empty.
+	// Source is written to the Progress field of the ownership marker. It may be empty.
 	Source string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int

@@ -10,20 +10,22 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// CustomizationOf returns the record in a VM's marker, if it has one.
+// CustomizationOf returns the record of a template's customization from a VM's ownership marker, and whether the
+// marker has such a record.
 func CustomizationOf(config *guestconfig.Config) (records.Customization, bool) {
 	marker, _ := config.Marker()
 	return records.ParseCustomization(marker.Progress)
 }
 
-// WithCustomization returns a VM's description with a record in its marker.
+// WithCustomization returns a VM's description with the customization record r in its ownership marker.
 func WithCustomization(config *guestconfig.Config, guest proxmox.Guest, r records.Customization) (string, error) {
 	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: r.Encode()}
 	return records.JoinDescription(records.SplitDescription(config.Description()), marker)
 }
 
-// isOtherBuild reports whether an unfinished VM with the name of a new one is the customization of
-// another template: one that is tainted in a state, as every failed one is, or one on another node.
+// isOtherBuild reports whether an unfinished VM that has the new VM's name belongs to the customization of a
+// different template, and so must not block the creation. That is the case if its build differs, and it is either
+// tainted in a Terraform state, as every failed customization is, or on another node.
 func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	found, ok := CustomizationOf(config)
 	own, _ := records.ParseCustomization(o.source)
@@ -34,8 +36,8 @@ func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	return isTainted || config.Node != o.node
 }
 
-// SameBuild returns the VM that kept [CreateVM] from creating a template, and its record, if it is
-// an earlier attempt at exactly that template.
+// SameBuild inspects an error of [CreateVM]. If an unfinished VM has blocked the creation, and that VM is an earlier
+// attempt at exactly the template that own describes, it returns the VM, its customization record and true.
 func SameBuild(err error, own records.Customization) (proxmox.Guest, records.Customization, bool) {
 	var left *UnfinishedError
 	if !errors.As(err, &left) {
@@ -45,9 +47,9 @@ func SameBuild(err error, own records.Customization) (proxmox.Guest, records.Cus
 	return proxmox.Guest{Kind: left.Kind, VMID: left.VMID, Node: left.Node, UID: left.UID}, found, ok && found.Build == own.Build
 }
 
-// TakeOver continues with the VM of a killed run. It gives the VM a new UID, because a state may
-// have it after all, as a tainted or deposed object, whose destroy must not reach the finished
-// template. Created.Guest is empty if the VM has gone, or someone else was first.
+// TakeOver adopts the unfinished VM that a killed run has left. It gives the VM a new UID, because a Terraform state
+// may have the old UID after all, as a tainted or deposed object, and the destroy of that object must not reach the
+// finished template. Created.Guest is empty if the VM is gone, or another run has adopted it first.
 func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Created, error) {
 	if !c.IDs.Adopt(left.VMID) {
 		return Created{}, nil
@@ -59,24 +61,25 @@ func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Creat
 		_, err = Configure(ctx, c, left, settled.Own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			record, unfinished := CustomizationOf(config)
 			if !unfinished {
-				return proxmox.ConfigUpdate{}, nil // A run that is still alive has finished it.
+				return proxmox.ConfigUpdate{}, nil // A run that is still alive has finished the VM.
 			}
 			record.InState = false // No state has the new UID.
 			description, err := WithCustomization(config, guest, record)
 			return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 		})
 	}
-	// After a lost response, the retry finds the new UID.
-	if err != nil && !isLost(err) {
+	// If the response to the write was lost, the retry finds the new UID and reports the VM as unmanaged. That is no
+	// failure.
+	if err != nil && !isGoneOrUnmanaged(err) {
 		return Created{}, err
 	}
 	created, err := ResumeClone(ctx, c, guest, codec.UPID{})
-	if isLost(err) {
+	if isGoneOrUnmanaged(err) {
 		return Created{}, nil
 	}
 	return created, err
 }
 
-func isLost(err error) bool {
+func isGoneOrUnmanaged(err error) bool {
 	return proxmox.HasOwnership(err, proxmox.Unmanaged) || proxmox.HasOwnership(err, proxmox.Gone)
 }

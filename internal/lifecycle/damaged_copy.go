@@ -14,10 +14,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// [proxmox.Client.ProveCopy] finds a copy that may be damaged. Such a copy is deleted at once. That frees the pool for
-// its other guests, and no later apply could tell the copy from a good one once the pool has room again.
+// [proxmox.Client.ProveCopy] detects a copy of a disk that may be damaged because its thin pool was full. Such a copy
+// is deleted at once. That frees the pool for its other guests, and once the pool has room again, no later apply
+// could distinguish the damaged copy from a good copy.
 
-// StoragesOfVolumes returns the storages of the guest's own volumes that are attached.
+// StoragesOfVolumes returns the storages of the volumes that a guest owns and has attached.
 func StoragesOfVolumes(config *guestconfig.Config) []string {
 	var volids []string
 	for slot, volid := range config.Volumes() {
@@ -31,7 +32,7 @@ func StoragesOfVolumes(config *guestconfig.Config) []string {
 // discardDamaged destroys a new guest whose volumes may be damaged.
 func (k *creator) discardDamaged(ctx context.Context, config *guestconfig.Config, cause error) (Created, error) {
 	defer k.c.IDs.Release(k.candidate)
-	// A restore adds the older volumes with its VMID as unused ones, and the destroy would delete them.
+	// A restore adds any older volumes with the guest's VMID as unused volumes, and the destroy would delete them.
 	if older := slices.Sorted(maps.Keys(config.Unused())); len(older) > 0 {
 		err := fmt.Errorf("%w. The %s was kept, because it also has volumes that are older than it (%s)", cause, k.kind, strings.Join(older, ", "))
 		return Created{Guest: k.guest(), Warnings: k.warnings}, k.wrapError(err)
@@ -49,14 +50,15 @@ func (k *creator) discardDamaged(ctx context.Context, config *guestconfig.Config
 	return Created{Warnings: k.warnings}, k.wrapError(fmt.Errorf("%w. The copy was deleted with %s %d", cause, k.kind, k.candidate))
 }
 
-// importsIn returns those of a request's settings that import a disk.
+// importsIn returns the settings that import a disk with import-from.
 func importsIn(settings map[string]string) map[string]string {
 	imports := maps.Clone(settings)
 	maps.DeleteFunc(imports, func(slot, value string) bool { return importSource(slot, value) == "" })
 	return imports
 }
 
-// checkImports deletes the disks that a change has imported, if they may be damaged. before precedes the change.
+// checkImports checks the disks that an update has imported, and deletes them if they may be damaged. before is the
+// configuration from before the update.
 func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, imports map[string]string, began time.Time) error {
 	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began})
 	if !proxmox.IsDamagedCopy(cause) {
@@ -80,13 +82,15 @@ func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, b
 	return fmt.Errorf("%w. The new disk (%s) was deleted", cause, slots)
 }
 
-// deleteDespiteProtection deletes a damaged copy, or the source of a good one. PVE's own move does the latter on a
-// protected guest too, but no other call does, so the protection is off meanwhile.
+// deleteDespiteProtection deletes a damaged copy of a volume, or the source of a good copy, even if the guest is
+// protected. PVE's own move deletes its source on a protected guest too, but no other API call does, so the
+// protection is turned off meanwhile.
 func deleteDespiteProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, list proxmox.Deletions) error {
 	return withoutProtection(ctx, c, guest, own, func(own *proxmox.Owned) error { return DeleteVolumes(ctx, c, guest, own, list) })
 }
 
-// withoutProtection calls work while a guest's protection is off. work gets own if that is still valid, and otherwise nil.
+// withoutProtection turns a guest's protection off, calls work, and turns the protection on again. If the guest is
+// not protected, work receives the permission own. Otherwise it receives nil, because the change has made own stale.
 func withoutProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, work func(*proxmox.Owned) error) error {
 	if !IsProtected(own.Config()) {
 		return work(own)

@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// DeleteVolumes removes the listed volumes from a guest and deletes them. It passes over those that
-// the guest no longer has, and sends no request if that is all of them. A volume that was detached
-// and could not be deleted is reported in a [*LeftoverError].
+// DeleteVolumes removes the listed volumes from a guest and deletes them. It skips the volumes that the guest no
+// longer has, and sends no request if none is left. A volume that was detached and could not be deleted is reported
+// in a [*LeftoverError].
 func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, list proxmox.Deletions) (err error) {
 	if own.Config() == nil {
 		if own, err = c.Gate.Own(ctx, guest); err != nil {
@@ -24,7 +24,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	var detached []string
 	if len(slotsToDetach(own.Config(), list)) > 0 {
 		switch detached, err = detach(ctx, c, guest, own, list); {
-		case isCutOff(ctx, err) && len(detached) > 0:
+		case wasInterrupted(ctx, err) && len(detached) > 0:
 			return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: true, Err: err}
 		case err != nil:
 			return withDetached(ctx, c, guest, detached, err)
@@ -38,17 +38,17 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		if len(tried.Delete) == 0 {
 			return nil
 		}
-		return ignoreRootBus(ctx, c, own.Config(), DeleteTracked(ctx, t, own, list, tried))
+		return ignoreRootBusError(ctx, c, own.Config(), DeleteTracked(ctx, t, own, list, tried))
 	})
 	err = t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
 	if left := new(LeftoverError); err != nil && len(detached) > 0 && !errors.As(err, &left) {
-		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: isCutOff(ctx, err), Err: err}
+		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: wasInterrupted(ctx, err), Err: err}
 	}
 	return err
 }
 
-// withDetached returns the error of a write that was to detach volumes, as a [*LeftoverError] if the write
-// has taken effect nevertheless.
+// withDetached returns cause, the error of a write that was to detach volids. If the write has detached some of them
+// despite the error, cause is wrapped in a [*LeftoverError] that names these volumes.
 func withDetached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string, cause error) error {
 	isFromPVE := errors.As(cause, new(*apierrors.Error)) && !apierrors.IsDigestMismatch(cause)
 	if len(volids) == 0 || !isFromPVE {
@@ -56,7 +56,7 @@ func withDetached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, v
 	}
 	own, err := c.Gate.Own(proxmox.Recovering(ctx), guest)
 	if err != nil {
-		return cause // The next refresh names them.
+		return cause // The next refresh reports the detached volumes.
 	}
 	volids = slices.DeleteFunc(volids, func(volid string) bool { return len(UnusedSlotsOf(volid)(own.Config())) == 0 })
 	if len(volids) == 0 {
@@ -65,8 +65,8 @@ func withDetached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, v
 	return &LeftoverError{VMID: guest.VMID, Volumes: volids, Err: cause}
 }
 
-// slotsToDetach returns the slots of the listed volumes that PVE deletes only as unused volumes: those
-// of a container, and those that are pending.
+// slotsToDetach returns the slots of the listed volumes that must be detached first, because PVE deletes them only as
+// unused volumes. That applies to all volumes of a container, and to pending volumes.
 func slotsToDetach(config *guestconfig.Config, list proxmox.Deletions) (slots []string) {
 	for _, d := range list {
 		isPending := codec.VolumeIn(config.Get(d.Slot)) != d.Volume
@@ -77,7 +77,7 @@ func slotsToDetach(config *guestconfig.Config, list proxmox.Deletions) (slots []
 	return slots
 }
 
-// detach turns the volumes of [slotsToDetach] into unused ones, and returns their IDs.
+// detach turns the volumes in the [slotsToDetach] into unused volumes, and returns their IDs.
 func detach(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, list proxmox.Deletions) (volids []string, _ error) {
 	_, err := Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		slots := slotsToDetach(config, list)
@@ -92,7 +92,7 @@ func detach(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 	return slices.Compact(slices.Sorted(slices.Values(volids))), err
 }
 
-// slotsToDelete returns the slots that contain the listed volumes: the unused ones, and a VM's drives.
+// slotsToDelete returns the slots whose removal deletes the listed volumes: unused slots, and the drives of a VM.
 func slotsToDelete(config *guestconfig.Config, list proxmox.Deletions) []string {
 	slots := UnusedSlotsOf(list.Volumes()...)(config)
 	for _, d := range list {
@@ -103,7 +103,8 @@ func slotsToDelete(config *guestconfig.Config, list proxmox.Deletions) []string 
 	return slots
 }
 
-// DeleteTracked applies an update whose deleted keys are volumes in list, and waits for its task.
+// DeleteTracked sends an update that deletes volumes, waits for its task, and records in t the volumes that may be
+// left behind. Each slot that the update deletes must contain a volume in list.
 func DeleteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, list proxmox.Deletions, update proxmox.ConfigUpdate) error {
 	volumes, err := t.c.Gate.PermitDeletion(ctx, own, list, update.Delete...)
 	if err != nil {
@@ -119,7 +120,8 @@ func DeleteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, li
 	return t.delete(ctx, own, volids, nil, func() (codec.UPID, error) { return t.c.VMs.DeleteVolumes(ctx, volumes, update.Set) })
 }
 
-// DeletionsIn names the volumes in slots of a guest, for an operation that has created or verified them.
+// DeletionsIn returns the list that permits deleting the volumes in the given slots of a guest. Only an operation
+// that has created or verified these volumes may use it.
 func DeletionsIn(config *guestconfig.Config, slots ...string) proxmox.Deletions {
 	var list proxmox.Deletions
 	for _, slot := range slots {

@@ -30,10 +30,10 @@ type DestroyOptions struct {
 	// Task is a clone task that may still be running, if any. The incomplete guest is destroyed
 	// once the task ends.
 	Task codec.UPID
-	// Check is called right before each destroy request, with the configuration that the gate read.
+	// Check is called right before each destroy request, with the configuration that the ownership check has read.
 	// An error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
-	// BeforeDelete may be nil.
+	// BeforeDelete is a step to run on the stopped guest before it is destroyed. It may be nil.
 	BeforeDelete Preparation
 	// Progress receives the lines of the task logs. It may be nil.
 	Progress func(line string)
@@ -44,7 +44,7 @@ type Destroyed struct {
 	// Unmanaged is set if the guest was already gone and another guest had its VMID. That guest was
 	// left untouched.
 	Unmanaged *proxmox.OwnershipError
-	// WasGone is set if no guest had the VMID before any request to destroy it.
+	// WasGone is set if the guest was already gone before any destroy request was sent.
 	WasGone bool
 	// Warnings come from PVE, for example about a storage that no longer exists.
 	Warnings []string
@@ -57,9 +57,9 @@ var ErrProtected = errors.New("the guest is protected: turn off protection first
 // change its volumes.
 func IsProtected(c *guestconfig.Config) bool { return c.Get("protection") == "1" }
 
-// Destroy destroys a managed guest and its disks, stopping it if necessary. It succeeds if the
-// guest turns out to be gone at any step, or if another guest has its VMID; that guest is left
-// untouched. It waits for locks until the context ends.
+// Destroy destroys a managed guest and its disks, stopping it if necessary. It also succeeds if the guest turns out
+// to be gone at any step, or if another guest has its VMID. That other guest is left untouched. Destroy waits for
+// locks until the context ends.
 //
 // The destroy request is sent before the stop. PVE rejects it for a running guest, but checks
 // protection and HA first. So a guest is never stopped unless it can be destroyed, and a stopped
@@ -84,7 +84,7 @@ func newDestruction(c *proxmox.Client, guest proxmox.Guest, o DestroyOptions) *d
 	return &destruction{c: c, guest: guest, o: o, tracker: t}
 }
 
-// run destroys the guest itself.
+// run destroys the guest, but does not delete the volumes that PVE leaves behind.
 func (d *destruction) run(ctx context.Context) error {
 	if err := d.awaitTask(ctx); err != nil {
 		return err
@@ -108,18 +108,18 @@ type destruction struct {
 	guest  proxmox.Guest
 	o      DestroyOptions
 	result Destroyed
-	// site is where the destroy task runs.
+	// site has the node and the storages whose concurrency limits apply to the destroy task.
 	site limiter.Site
-	// tracker has the volumes that were to be deleted. found is what is left of them, or nil if the
-	// task's end was not seen.
+	// tracker has the volumes that the destroy task was to delete. found has those that still exist, or is nil if the
+	// end of the task was not observed.
 	tracker *VolumeTracker
 	found   *findings
 	locks   lockWatch
 	// requested is set once a destroy request has, or may have, been accepted.
 	requested bool
-	// released is set once HA and replication are removed.
+	// released is set once the guest has been removed from HA and its replication jobs are gone.
 	released bool
-	// awaitedJobs is set once the destroy has waited for jobs that were being removed.
+	// awaitedJobs is set once the destroy has waited for replication jobs that PVE was already removing.
 	awaitedJobs bool
 	// sawNotFound is set once PVE has reported the guest, or a part of it, as not found.
 	sawNotFound bool
@@ -137,10 +137,10 @@ func (d *destruction) awaitTask(ctx context.Context) error {
 	return nil
 }
 
-// queuedAfter is the wait for the limiter after which the guest is read again.
+// queuedAfter is how long a destroy may wait for the concurrency limiter before it has to read the guest again.
 const queuedAfter = 250 * time.Millisecond
 
-// try makes one attempt, as soon as the limits of the guest's node and storages allow.
+// try makes one attempt to destroy the guest, as soon as the concurrency limits of its node and storages allow.
 func (d *destruction) try(ctx context.Context) error {
 	own, err := d.c.Gate.Own(ctx, d.guest)
 	if err != nil {
@@ -207,7 +207,8 @@ func (d *destruction) checkDestroyable(config *guestconfig.Config) error {
 	return d.o.Check(config)
 }
 
-// handle reports whether to retry after an error, and prepares the retry.
+// handle reports whether to retry the destroy after err. It first removes the obstacle if it can, for example by
+// stopping the guest.
 func (d *destruction) handle(ctx context.Context, err error) (again bool, _ error) {
 	var refused *proxmox.OwnershipError
 	var locked *proxmox.LockedError
@@ -234,7 +235,7 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 		return d.awaitJobRemovals(ctx, err)
 	case errors.Is(err, errUnprepared):
 		return d.prepare(ctx)
-	case d.replaceDeleted(ctx, err):
+	case d.recreateDeletedVolume(ctx, err):
 		return true, err
 	case apierrors.IsNotFound(err):
 		return d.firstNotFound(), err
@@ -267,8 +268,8 @@ func (d *destruction) release(ctx context.Context) error {
 	return err
 }
 
-// awaitJobRemovals waits for the guest's replication jobs that PVE is already removing. Any other job
-// keeps the guest.
+// awaitJobRemovals waits for the guest's replication jobs that PVE is already removing. If the guest has any other
+// job, the destroy fails with cause.
 func (d *destruction) awaitJobRemovals(ctx context.Context, cause error) (again bool, _ error) {
 	jobs, err := d.c.Replication.Jobs(ctx)
 	if err != nil || d.awaitedJobs {
@@ -293,13 +294,13 @@ func (d *destruction) awaitJobRemovals(ctx context.Context, cause error) (again 
 
 // Preparation is a step that some guests need before they are destroyed.
 type Preparation interface {
-	// IsDue reports whether the guest needs the step. It changes nothing.
+	// IsDue reports whether the guest needs the preparation step. It changes nothing.
 	IsDue(ctx context.Context, config *guestconfig.Config) bool
 	// Run is called once, when the guest has passed the checks and is stopped.
 	Run(ctx context.Context, guest proxmox.Guest)
 }
 
-// errUnprepared reports that [DestroyOptions.BeforeDelete] is still due.
+// errUnprepared reports that [DestroyOptions.BeforeDelete] has yet to run.
 var errUnprepared = errors.New("the guest is not prepared for its deletion")
 
 // prepare stops the guest and then calls [DestroyOptions.BeforeDelete], so that a shutdown that
@@ -330,7 +331,7 @@ func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error)
 	return true, cause
 }
 
-// stop stops the guest before the next attempt.
+// stop stops the guest before the next attempt to destroy it.
 func (d *destruction) stop(ctx context.Context, running error) (again bool, _ error) {
 	_, err := Stop(ctx, d.c, d.guest, nil, PowerOptions{
 		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Progress: d.o.Progress,
@@ -345,8 +346,8 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 	return false, fmt.Errorf("cannot stop the guest: %w", err)
 }
 
-// firstNotFound records a "does not exist" error and reports whether it is the first, which is worth another
-// read of the guest.
+// firstNotFound records that PVE has responded with "does not exist", and reports whether this is the first time. The
+// first such error is worth another read of the guest.
 func (d *destruction) firstNotFound() bool {
 	first := !d.sawNotFound
 	d.sawNotFound = true

@@ -12,13 +12,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// readResult finds out what a destroy task that succeeded has left. config is the guest's last
-// configuration. The log is read only if the storages' lists do not suffice.
+// readResult finds the volumes that a successful destroy task has left behind. config is the guest's last
+// configuration. The task's log is read only if the storages' volume lists do not suffice.
 func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config, result proxmox.TaskResult) {
 	t := d.tracker
 	t.read(result.Log, false)
 	found := t.find(ctx, nil)
-	// PVE 8 ends the task OK in any case. A snapshot's memory, and unreferenced disks, can be on any storage.
+	// PVE 8 ends the task with OK even if it could not delete a volume. The saved memory of a snapshot, and
+	// unreferenced disks, can be on any storage, so only the log would show that they are left.
 	mayHaveUnlistedVolumes := config.Get("parent") != "" || found.partial
 	vmMayHideFailure := config.Kind == guestconfig.KindVM && (mayHaveUnlistedVolumes || d.isOnLVMOfPVE8(ctx))
 	mayHideFailure := vmMayHideFailure || d.o.DestroyUnreferencedDisks
@@ -26,8 +27,8 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 		var err error
 		result.Log, err = d.c.Tasks.ReadLog(ctx, result.UPID)
 		t.read(result.Log, false)
-		t.troubled = t.troubled || err != nil
-		if t.troubled {
+		t.hadErrors = t.hadErrors || err != nil
+		if t.hadErrors {
 			found = t.find(ctx, nil)
 		}
 	}
@@ -39,7 +40,8 @@ func (d *destruction) readResult(ctx context.Context, config *guestconfig.Config
 	d.result.Warnings = append(d.result.Warnings, slices.DeleteFunc(warningsOf(result), proxmox.IsAboutLeftover)...)
 }
 
-// isOnLVMOfPVE8 reports whether neither the task's status nor a storage's list shows that a volume group was missing.
+// isOnLVMOfPVE8 reports whether the cluster runs PVE 8 and the guest may have had a volume on LVM. If the volume
+// group was missing there, neither the task's status nor the storage's volume list shows that a deletion failed.
 func (d *destruction) isOnLVMOfPVE8(ctx context.Context) bool {
 	if version, seen := d.c.View.CachedVersion(); !seen || version.Major >= 9 {
 		return false
@@ -50,7 +52,7 @@ func (d *destruction) isOnLVMOfPVE8(ctx context.Context) bool {
 	})
 }
 
-// freeLeftovers deletes what is left of the guest, which no longer exists.
+// freeLeftovers deletes the volumes that are left of the destroyed guest.
 func (d *destruction) freeLeftovers(ctx context.Context) error {
 	t := d.tracker
 	if d.result.Unmanaged != nil {
@@ -64,23 +66,23 @@ func (d *destruction) freeLeftovers(ctx context.Context) error {
 	if d.found == nil { // The task's end was not seen.
 		d.result.WasGone = !d.requested
 		if !t.readLastDestroy(ctx) && d.requested && d.guest.GuestKind() == guestconfig.KindVM {
-			t.troubled = true
+			t.hadErrors = true
 		}
 		d.found = new(t.find(ctx, nil))
 	}
 	if err := t.freeOrphans(ctx, *d.found, "", ""); err != nil {
 		return err
 	}
-	if err := t.doubt(); err != nil {
+	if err := t.unprovenError(); err != nil {
 		d.result.Warnings = append(d.result.Warnings, err.Error())
 	}
 	return ctx.Err()
 }
 
-// replaceDeleted prepares the retry of a container's destroy, and reports whether it did. A task
-// that fails halfway leaves the container with volumes that no longer exist. On Ceph and LVM every
-// later task then fails to delete those, so empty ones are created under their names.
-func (d *destruction) replaceDeleted(ctx context.Context, cause error) (replaced bool) {
+// recreateDeletedVolume prepares the retry of a container's destroy, and reports whether it changed anything. A
+// destroy task that fails halfway leaves the container referring to volumes that no longer exist. On Ceph and LVM,
+// every later task then fails to delete those volumes, so an empty volume is created under the missing volume's name.
+func (d *destruction) recreateDeletedVolume(ctx context.Context, cause error) (replaced bool) {
 	var failed *apierrors.TaskError
 	if d.guest.GuestKind() != guestconfig.KindContainer || !errors.As(cause, &failed) {
 		return false

@@ -10,11 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// PVE 9 destroys a VM even if a storage of its volumes was deleted, and nothing then refers
-// to those volumes.
+// PVE 9 destroys a VM even if the storage of some of its volumes was removed from the cluster. Nothing refers to
+// those volumes afterwards.
 
-// MissingStorageError reports a guest that was not destroyed because its volumes could not be
-// deleted with it.
+// MissingStorageError reports that a guest was not destroyed, because a storage was removed and the guest's volumes
+// on it would be left behind.
 type MissingStorageError struct{ Storage string }
 
 func (e *MissingStorageError) Error() string {
@@ -23,20 +23,21 @@ func (e *MissingStorageError) Error() string {
 		"If the storage is gone for good, detach the volumes in Proxmox VE", e.Storage)
 }
 
-// deletedStorage has the storages that this run deletes.
+// deletedStorage is the set of the storages that this run deletes.
 var deletedStorage runfacts.Set[string]
 
 // RecordStorageDeleted records that this run deletes a storage, so that [Destroy] checks whether it
 // still exists.
 func RecordStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.Add(c.Facts, storage) }
 
-// CheckStorages returns a [*MissingStorageError] if a storage of the guest's volumes is missing. It
-// asks the node only about storages that the cluster does not list, because an offline one is slow to fail.
+// CheckStorages returns a [*MissingStorageError] if a storage of the guest's volumes no longer exists. It asks the
+// node only about storages that the cluster does not list, because a request for an offline storage is slow to fail.
 func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
 	for _, storage := range ownStorages(config) {
-		// The refresh before a destroy, in another process, plans storages that are never created.
+		// Only a storage that this process has planned counts as added. The refresh before a destroy, which runs in
+		// another process, plans storages that are never created.
 		isAdded := c.Facts.Objects(string(proxmox.StoragesPath))[storage].IsOwn
-		_, isListed, _ := c.View.StorageConfig(ctx, storage) // After an error, the node is asked.
+		_, isListed, _ := c.View.StorageConfig(ctx, storage) // After an error, the storage counts as unlisted.
 		if isListed || isAdded {
 			continue
 		}
@@ -47,7 +48,8 @@ func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 	return nil
 }
 
-// checkDeletedStorages is like [CheckStorages], for the storages that this run deletes.
+// checkDeletedStorages is like [CheckStorages], but checks only the storages that this run deletes, and bypasses the
+// cache.
 func checkDeletedStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
 	for _, storage := range ownStorages(config) {
 		if !deletedStorage.Has(c.Facts, storage) {

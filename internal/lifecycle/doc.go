@@ -8,27 +8,27 @@
 //
 // # Unfinished guests
 //
-// The call that creates a guest writes the marker with the word "creating", and the last call of the
-// creation removes that word. If an unfinished guest is in the state, the next apply finishes it. After
-// a kill it is in no state, so the next create finds it by name, and asks the user to import or destroy
-// it.
+// The API call that creates a guest writes the ownership marker with the word "creating", and the last call of the
+// creation removes that word. Until then the guest is unfinished. If an unfinished guest is in the Terraform state,
+// the next apply finishes it. After the provider was killed, the guest is in no state, so the next create finds it by
+// name, and asks the user to import or destroy it.
 //
-// A create takes over only two kinds of guest by itself: the VM of the same customized template
-// ([TakeOver]), and the holder of a volume that was never attached (package volumes).
+// A create adopts only two kinds of unfinished guest by itself: the VM in which the same template was being
+// customized ([TakeOver]), and the holder VM of a volume that was never attached (package volumes).
 //
 // # Leftovers
 //
-// A task can end with OK and still leave a volume behind. So each operation looks for such leftovers,
-// and deletes those that are provably ours. leftovers.go has the proofs. The HA resources, jobs and
-// replicas of a removed node's guests have no such proof: see [Remains].
+// A task can end with OK and still leave a volume behind. So each operation checks for such leftover volumes, and
+// deletes those that provably belong to its guest. leftovers.go explains what counts as proof. There is no such proof
+// for the HA resources, replication jobs and replicas of a removed node's guests: see [Remains].
 //
 // # States
 //
-// Package gueststate says what an operation does with a guest that is locked, frozen or halted. states.go waits
-// or refuses accordingly, and stale_lock.go finds the locks that no task holds.
+// Package gueststate defines what an operation does with a guest that is locked, frozen or halted. states.go waits or
+// fails accordingly, and stale_lock.go detects the locks that no task holds.
 //
 // # Backups
 //
-// A backup starts and stops guests, so a change waits for it before it trusts the power state: see
-// [AwaitIdle].
+// A backup starts and stops guests, so an operation waits for the backup to end before it trusts a guest's power
+// state: see [AwaitIdle].
 package lifecycle

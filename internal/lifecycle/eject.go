@@ -8,10 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Eject removes a volume from the CD-ROM drives of a managed guest. A drive that contains it stays,
-// empty, and a pending change that would insert it is reverted. The gate rejects an unmanaged
-// guest. Eject fails if the guest is running and QEMU does not release the volume, which is then
-// still in use.
+// Eject removes a volume from the CD-ROM drives of a managed guest. The drives stay, without a medium, and a pending
+// change that would insert the volume is reverted. Eject fails for an unmanaged guest. It also fails if the guest is
+// running and QEMU does not release the volume, which is then still in use.
 func Eject(ctx context.Context, c *proxmox.Client, user proxmox.VolumeUser, volid string) error {
 	guest := proxmox.Guest{Kind: guestconfig.KindVM, VMID: user.VMID, Node: user.Node, UID: user.UID}
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

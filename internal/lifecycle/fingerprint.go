@@ -11,15 +11,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Fingerprint returns what tells one of a guest's idle volumes from a later one with its name, or "" if the volume
-// is missing or its storage shows nothing of the kind. That is its size with its ctime, which LVM sets when it
-// creates the volume and a file system with each write. ZFS and RBD have none, and report the used space instead.
+// Fingerprint returns a value that distinguishes an idle volume of a guest from a later volume with the same name. It
+// returns "" if the volume is missing, or if its storage reports nothing suitable.
+//
+// The fingerprint consists of the volume's size and its ctime. LVM sets the ctime when it creates the volume, and a
+// file system sets it with each write. ZFS and RBD report no ctime, so the used space takes its place.
 func Fingerprint(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
 	seen, err := NewFingerprinter(ctx, c, config).Read(ctx, volid)
 	return seen.Fingerprint, err
 }
 
-// SeenVolume is what a storage reports of an idle volume.
+// SeenVolume is what a storage reports about a volume that no running guest writes to.
 type SeenVolume struct {
 	Listing
 	// Fingerprint is "" if the volume has none.
@@ -34,7 +36,8 @@ type Fingerprinter struct {
 	lists    map[string]*volumeList
 }
 
-// NewFingerprinter reads the types of the storages. One whose type is unknown is listed.
+// NewFingerprinter returns a Fingerprinter for the guest that config belongs to. It reads the types of the storages.
+// If a storage's type is unknown, its fingerprints are taken from its volume list.
 func NewFingerprinter(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) *Fingerprinter {
 	storages, _ := c.View.StorageConfigs(ctx)
 	return &Fingerprinter{c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, storages, map[string]*volumeList{}}
@@ -46,17 +49,19 @@ func (f *Fingerprinter) isOn(volid string, types ...string) bool {
 	})
 }
 
-// IsConstant reports whether writes leave a volume's fingerprint as it is.
+// IsConstant reports whether a volume's fingerprint stays the same when the guest writes to the volume.
 func (f *Fingerprinter) IsConstant(volid string) bool { return f.isOn(volid, "lvm", "lvmthin") }
 
-// LacksCTime reports whether [Fingerprinter.ReadUsage] returns the best fingerprint that a volume has.
+// LacksCTime reports whether a volume's storage reports no ctime. [Fingerprinter.ReadUsage] then returns the best
+// fingerprint that the volume has.
 func (f *Fingerprinter) LacksCTime(volid string) bool { return f.isOn(volid, "zfspool", "rbd") }
 
-// Read returns a volume with its [Fingerprint].
+// Read returns what the storage reports about a volume, including its [Fingerprint].
 func (f *Fingerprinter) Read(ctx context.Context, volid string) (seen SeenVolume, err error) {
 	var unread error
 	if f.LacksCTime(volid) {
-		if seen, unread = f.ReadUsage(ctx, volid); unread == nil { // Only the list proves that a volume is missing.
+		// After an error, only the storage's list can prove that the volume is missing.
+		if seen, unread = f.ReadUsage(ctx, volid); unread == nil {
 			return seen, nil
 		}
 	}
@@ -65,7 +70,8 @@ func (f *Fingerprinter) Read(ctx context.Context, volid string) (seen SeenVolume
 		f.lists[disk.Storage()] = listVolumes(ctx, f.c, f.guest, disk.Storage())
 	}
 	switch seen.Listing, err = f.lists[disk.Storage()].lookUp(volid); {
-	case seen.CTime != 0 && disk.IsQcow2OnBlockDevice(): // Its size is listed only while it is active.
+	case seen.CTime != 0 && disk.IsQcow2OnBlockDevice():
+		// The storage lists the size of such a volume only while it is active.
 		seen.Fingerprint = records.Fingerprint(fmt.Sprint(0, seen.CTime))
 	case seen.CTime != 0:
 		seen.Fingerprint = records.Fingerprint(fmt.Sprint(int64(seen.Size), seen.CTime))
@@ -85,7 +91,8 @@ func (f *Fingerprinter) ReadUsage(ctx context.Context, volid string) (SeenVolume
 	switch {
 	case err != nil, size == 0:
 	case used == size, used > size && !f.LacksCTime(volid): // All full volumes look alike.
-	case used == 0 && !f.isOn(volid, "rbd"): // RBD reports that until the first write after a snapshot, and many plugins always.
+	case used == 0 && !f.isOn(volid, "rbd"):
+		// RBD reports 0 until the first write after a snapshot, and many plugins always do.
 	default:
 		seen.Fingerprint = records.Fingerprint(fmt.Sprintf("%d used %d", size, used))
 	}

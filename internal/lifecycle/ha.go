@@ -36,8 +36,8 @@ func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build fu
 	return awaitRequestedState(ctx, c, guest, o)
 }
 
-// ClearHAError takes a guest out of HA's error state, in which HA rejects every start. The guest is stopped afterwards.
-// It does nothing in any other state.
+// ClearHAError takes a guest out of HA's error state, in which HA rejects every start. It does so by disabling the HA
+// resource, so the guest is stopped afterwards. It does nothing if the guest is in any other HA state.
 func ClearHAError(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	status, _, err := statusAnywhere(ctx, c, guest)
 	if err != nil || status.HA.State != proxmox.HAError {
@@ -104,7 +104,7 @@ func releaseHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, remo
 		}
 		return haDone, nil
 	}
-	// A timeout is not an error. If the manager is not running, the guest is still safe: no agent
-	// starts or stops a resource that is no longer configured.
+	// A timeout is not an error. If the HA manager is not running, the guest is still safe: no node's HA agent starts
+	// or stops a resource that is no longer configured.
 	return pollHA(ctx, c, proxmox.HARetryInterval, read, nil)
 }

@@ -15,18 +15,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// HAMove is what the HA rules make of the migration of an HA guest.
+// HAMove describes how the HA rules affect the migration of an HA-managed guest.
 type HAMove struct {
-	// Along are the managed guests that HA migrates with it.
+	// Along are the other managed guests that HA migrates together with the guest.
 	Along []proxmox.Guest
-	// Refusal is why the migration must not be requested, or "".
+	// Refusal is the reason why the migration must not be requested, or "" if it may be.
 	Refusal string
 
 	affinity proxmox.HAAffinity
 }
 
-// CheckHAMove checks the migration of an HA guest against the resource affinity rules. It is
-// refused if HA would also migrate a guest that is not provably managed.
+// CheckHAMove checks the migration of an HA-managed guest against the resource affinity rules. Among other reasons,
+// it sets [HAMove.Refusal] if HA would also migrate a guest that the provider cannot prove it manages.
 func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) (HAMove, error) {
 	affinity, err := c.HA.Affinity(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 	move := HAMove{affinity: affinity}
@@ -80,7 +80,8 @@ func (m HAMove) rejectionOf(ctx context.Context, c *proxmox.Client, guest proxmo
 	return ""
 }
 
-// JudgeTarget returns what the mode of a node means for the migration of an HA guest to it.
+// JudgeTarget returns whether an HA-managed guest can be migrated to a node, which depends on whether the node is in
+// maintenance mode.
 func JudgeTarget(ctx context.Context, c *proxmox.Client, target string) gueststate.Judgment {
 	var found gueststate.Found
 	if slices.Contains(c.View.NodesInMaintenance(ctx), target) {
@@ -89,11 +90,12 @@ func JudgeTarget(ctx context.Context, c *proxmox.Client, target string) gueststa
 	return found.Judge(gueststate.Only(gueststate.Migrate))
 }
 
-// IsTied reports whether a positive rule ties the guest to others, wherever they are.
+// IsTied reports whether a positive affinity rule ties the guest to other guests, whichever nodes they are on.
 func (m HAMove) IsTied() bool { return len(m.affinity.Dependents) > 0 }
 
-// runningContainers returns the containers that run now, among the guest and those that go along. HA
-// stops them for the migration, and starts them in a later round.
+// runningContainers returns the running containers among the guest and the guests that HA migrates with it. HA stops
+// these containers for the migration, and starts them again in a later round of its manager. runs is whether the
+// guest itself is running.
 func (m HAMove) runningContainers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, runs bool) ([]proxmox.Guest, error) {
 	var running []proxmox.Guest
 	if runs && guest.GuestKind() == guestconfig.KindContainer {
@@ -114,7 +116,7 @@ func (m HAMove) runningContainers(ctx context.Context, c *proxmox.Client, guest 
 	return running, nil
 }
 
-// AlongNames names the guests that HA migrates too.
+// AlongNames returns the names of the guests in [HAMove.Along], separated by commas.
 func (m HAMove) AlongNames() string {
 	names := make([]string, len(m.Along))
 	for i, guest := range m.Along {
@@ -123,9 +125,9 @@ func (m HAMove) AlongNames() string {
 	return strings.Join(names, ", ")
 }
 
-// Reversal returns why HA would move the guest away from target again, or "". PVE may allow such a
-// migration. Without Sys.Audit on /, the rules are unknown and the result is "". started reports
-// whether the guest will be running.
+// Reversal returns why HA would move the guest away from target again after a migration, or "" if it would not. PVE
+// may allow such a migration anyway. Without Sys.Audit on /, the HA rules are unknown and the result is "". started
+// is whether the guest will be running.
 func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, started bool) (string, error) {
 	binding, err := c.HA.Binding(ctx, guest.GuestKind(), guest.VMID)
 	if apierrors.IsPermission(err) {
@@ -154,8 +156,8 @@ func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.G
 		"(ha.failback; on PVE 8, the group's nofailback) in a separate apply first", strings.Join(preferred, ", "), binding.Name, howToMoveWith(binding)), nil
 }
 
-// howToMoveWith returns the ways to move a guest together with its rule or group. A guest refers to its group, but a rule
-// to its guests, so the CLI gets to a rule only after them.
+// howToMoveWith returns advice on how to move a guest together with its HA rule or group. The advice differs, because
+// a guest refers to its group, but a rule refers to its guests, so Terraform updates a rule only after its guests.
 func howToMoveWith(binding proxmox.HABinding) string {
 	if binding.IsGroup {
 		return fmt.Sprintf("To move it, change the nodes of the HA group %s too, and let ha.group refer to that resource. "+

@@ -9,17 +9,21 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// haTakeover is how long HA may be silent. Another node's manager takes over after two minutes.
+// haTakeover is how long an HA service may be inactive before a wait for it fails. If the HA manager fails, another
+// node's manager takes over after two minutes.
 const haTakeover = 150 * time.Second
 
-// haWatch finds out whether a wait for HA to move, start or stop a guest is in vain, because HA does not work.
+// haWatch detects that a wait for HA to move, start or stop a guest cannot succeed, because an HA service is not
+// working.
 type haWatch struct {
-	// asked is the time of the last read, and silentSince that of the first of the latest reads that found HA silent.
+	// asked is when HA's status was last read. silentSince is since when every read has found an HA service inactive,
+	// or zero.
 	asked, silentSince time.Time
 }
 
-// check is called at each poll. It returns an error once the manager, or the agent of the guest's node, has been silent
-// for [haTakeover]. A short wait costs no call, and a token that cannot read HA's status has no such proof.
+// check is called at each poll. It returns an error once the HA manager, or the HA agent of the guest's node, has
+// been inactive for [haTakeover]. It makes no API call during a short wait, and never fails for a token that cannot
+// read HA's status.
 func (w *haWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
 	now := c.Clock.Now()
 	if w.asked.IsZero() {
@@ -29,7 +33,7 @@ func (w *haWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 		return nil
 	}
 	w.asked = now
-	status, _ := c.View.HA(ctx) // What cannot be read is not silent.
+	status, _ := c.View.HA(ctx) // If the status cannot be read, HA is not treated as inactive.
 	service := status.Service(guest.VMID)
 	daemon, node := "pve-ha-crm", status.SilentManager
 	if node == "" && slices.Contains(status.SilentAgents, service.Node) {

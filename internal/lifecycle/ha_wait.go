@@ -36,8 +36,8 @@ const (
 	haDone
 )
 
-// pollHA polls until HA has completed a request. It returns late if HA is inactive for longer than
-// patience. Transient poll errors are retried.
+// pollHA calls read until HA has completed a request. It returns the error late if HA shows no activity for longer
+// than patience. Transient errors of read are retried.
 func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read func() (haProgress, error), late error) error {
 	since := c.Clock.Now()
 	for {
@@ -60,8 +60,9 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read
 	}
 }
 
-// awaitMove waits until HA has migrated a guest from its node, as the task request has asked. It returns the error
-// of a migration that has failed. A node migrates only a few HA guests at a time; the others wait without a lock.
+// awaitMove waits until HA has migrated a guest to target. request is the task that asked HA for the migration. If
+// the migration fails, its error is returned. A node migrates only a few HA-managed guests at a time, and the others
+// wait without a lock.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, request codec.UPID) error {
 	source := guest
 	var ha haWatch
@@ -102,7 +103,7 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 		}
 		err = pollHA(ctx, c, proxmox.HARetryInterval, arrive, late)
 	}
-	if err == nil { // The manager discards a request that it gets before it has ended the migration.
+	if err == nil { // The manager discards any request that it gets before it has left the migrate state.
 		err = pollHA(ctx, c, proxmox.HARetryInterval, leaveState, nil)
 	}
 	if err != nil {
@@ -111,7 +112,7 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	return lastFailure(ctx, c, source, migrationTasks, request.Start)
 }
 
-// isHAMoving reports whether an HA state is that of a guest on its way to another node.
+// isHAMoving reports whether an HA state means that the guest is on its way to another node.
 func isHAMoving(state string) bool {
 	return state == proxmox.HAMigrate || state == proxmox.HARelocate || state == proxmox.HARebalance
 }
@@ -126,8 +127,8 @@ func awaitHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid c
 	return awaitHAPower(ctx, c, guest, want, o)
 }
 
-// AwaitHARestart waits until a container runs that HA has stopped in order to move it. It returns at once if HA does
-// not intend to start the container.
+// AwaitHARestart waits until a container is running again after HA has stopped it for a migration. It returns at once
+// if HA does not intend to start the container.
 func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Guest) error {
 	status, _, err := statusAnywhere(ctx, c, container)
 	if err != nil || status.HasStarted() {
@@ -139,15 +140,16 @@ func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Gu
 	return awaitHAPower(ctx, c, container, PowerRunning, PowerOptions{})
 }
 
-// InHAError is the part of an error's text that is true only until [ClearHAError].
+// InHAError is the end of the error message about a guest in HA's error state. That part of the message is no longer
+// true after [ClearHAError].
 const InHAError = `, and its HA state is now "error". ` + gueststate.HAErrorRemedy
 
-// awaitHAPower waits until HA has started or stopped a guest on any node, and no longer works against that. It fails
-// if HA reports an error or takes too long, and then quotes the task that has failed.
+// awaitHAPower waits until HA has started or stopped a guest, on whichever node, and is not about to undo that. It
+// fails if HA reports an error or takes too long. The error then quotes the last task that has failed.
 func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, want PowerState, o PowerOptions) error {
 	var state string
 	var ha haWatch
-	agent, patience := haAgent{c: c, looked: c.Clock.Now()}, haPowerTimeout+o.ShutdownTimeout
+	agent, patience := haAgent{c: c, lastChecked: c.Clock.Now()}, haPowerTimeout+o.ShutdownTimeout
 	gaveUp, late := errors.New("HA gave up"), errors.New("HA is late")
 	read := func() (haProgress, error) {
 		status, node, err := statusAnywhere(ctx, c, guest)
@@ -181,7 +183,8 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	switch {
 	case errors.Is(err, gaveUp):
 		err = fmt.Errorf("the HA manager failed to bring %s to the state %s%s", guest, want, InHAError)
-	case errors.Is(err, late) && state == proxmox.HAFreeze: // That is waited for, because an update of its node ends it soon.
+	case errors.Is(err, late) && state == proxmox.HAFreeze:
+		// A frozen guest was waited for, because the freeze during a node's update is short.
 		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
 		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)
 	case errors.Is(err, late):
@@ -199,8 +202,8 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	return err
 }
 
-// haKeeps reports whether HA leaves a guest in a power state while the manager has it in a state. A guest that is
-// down may be between two attempts to start it.
+// haKeeps reports whether HA will leave a guest in the given power state while the manager has the guest in the given
+// HA state. For example, a guest that is down may only be between two of HA's attempts to start it.
 func haKeeps(state string, power PowerState) bool {
 	if power == PowerRunning {
 		return state != proxmox.HARequestStop && state != proxmox.HAStopped
@@ -216,7 +219,7 @@ func statusAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest)
 		return proxmox.GuestStatus{}, "", err
 	}
 	status, err := c.Guests(guest.GuestKind()).Status(ctx, s.Node(), guest.VMID)
-	if apierrors.IsNotFound(err) { // It has just moved.
+	if apierrors.IsNotFound(err) { // The guest has just moved to another node.
 		return proxmox.GuestStatus{}, "", nil
 	}
 	return status, s.Node(), err

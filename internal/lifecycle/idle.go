@@ -15,8 +15,8 @@ import (
 const (
 	// maxIdlePollInterval is the maximum interval between polls of an operation, which may take hours.
 	maxIdlePollInterval = 5 * time.Second
-	// restartGrace is how long to watch an unlocked guest if the task that may still start it is
-	// not visible.
+	// restartGrace is how long to keep watching a stopped guest after an operation has unlocked it, if the
+	// operation's task is not visible and may still start the guest.
 	restartGrace = 10 * time.Second
 )
 
@@ -46,24 +46,26 @@ func AwaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, prog
 	return a.Status, err
 }
 
-// SteadyPower returns a guest's own power state, running or stopped. It waits while that state is
-// unknown, and while a backup is about to stop and restart the guest.
+// SteadyPower returns a guest's power state, running or stopped, apart from the temporary effects of a backup,
+// migration or rollback. It waits while that state is unknown, and while a backup is about to stop and restart the
+// guest.
 func SteadyPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(string)) (PowerState, error) {
 	a, err := idleWait{progress: progress, stopEarly: proxmox.Activity.Steady}.await(ctx, c, guest)
 	return PowerState(a.Power), err
 }
 
-// idleWait configures waiting for the operations on a guest.
+// idleWait configures the wait for a backup, migration or rollback of a guest to end.
 type idleWait struct {
-	// tasks makes a change check for an operation's task even if the guest is not locked.
+	// tasks is set if the node's running tasks are checked for such an operation even if the guest is not locked.
 	tasks bool
-	// stopEarly ends the wait before the operation ends. It may be nil.
+	// stopEarly ends the wait, although the operation is still running, if it returns true. It may be nil.
 	stopEarly func(proxmox.Activity) bool
 	progress  func(string)
 }
 
-// hasPower returns an [idleWait.stopEarly] function that accepts a guest already in the wanted state.
-// It never accepts an HA-managed guest, because the call also sets HA's requested state.
+// hasPower returns an [idleWait.stopEarly] function that ends the wait if the guest is already in the wanted power
+// state. It never ends the wait for an HA-managed guest, because the power request is still needed to set HA's
+// requested state.
 func hasPower(want PowerState) func(proxmox.Activity) bool {
 	return func(a proxmox.Activity) bool {
 		paused := want == PowerRunning && a.Status.Paused()
@@ -72,7 +74,7 @@ func hasPower(want PowerState) func(proxmox.Activity) bool {
 	}
 }
 
-// await returns the guest's activity once no operation is running, or stopEarly accepts it.
+// await returns the guest's activity once no operation is running on the guest, or stopEarly returns true.
 func (w idleWait) await(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	var busy proxmox.Activity
 	var busyAt time.Time
@@ -118,7 +120,8 @@ func isUnobservable(a proxmox.Activity) bool {
 	return a.TaskHidden || isMigrationWithoutTask
 }
 
-// activityAnywhere reads a guest's activity on its last known node, or else on its current one.
+// activityAnywhere reads a guest's status and running operation from its last known node. If the guest is not there,
+// it finds the guest's current node first.
 func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (proxmox.Activity, error) {
 	if guest.Node != "" {
 		a, err := c.Activity(ctx, guest)
@@ -140,8 +143,8 @@ func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 // errBusy aborts an attempt at a change that must wait for an operation.
 var errBusy = errors.New("another operation is running on the guest")
 
-// perform is [proxmox.Gate.PerformAt] for a change that depends on the guest's power state. It
-// waits for operations first, and skips the call if [idleWait.stopEarly] ends the wait.
+// perform is [proxmox.Gate.PerformAt] for a change that depends on the guest's power state. It first waits for any
+// backup, migration or rollback, and skips the call if [idleWait.stopEarly] ends the wait.
 func (w idleWait) perform(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
@@ -152,7 +155,9 @@ func (w idleWait) perform(
 				return err
 			}
 			err := call(own)
-			// At the next attempt, the lock may be gone while its task still runs, or the call's own task may not have taken it yet.
+			// In two cases the next attempt must check the running tasks, because the guest's lock would not show
+			// them: an operation has released the lock but still runs, or the task of this call has not taken the
+			// lock yet.
 			wasLocked := apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err)
 			w.tasks = wasLocked || (checksTasks && apierrors.IsLostResponse(err))
 			return err
@@ -168,8 +173,8 @@ func (w idleWait) perform(
 	}
 }
 
-// checkIdle returns errBusy if an operation has locked the guest or, if tasks is set, has a running
-// task.
+// checkIdle returns errBusy if a backup, migration or rollback has locked the guest. If tasks is set, it also checks
+// the node's running tasks for such an operation.
 func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, tasks bool) (err error) {
 	var operations proxmox.Operations
 	if tasks && !proxmox.IsOperationLock(config.Lock()) {

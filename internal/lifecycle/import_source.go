@@ -14,7 +14,7 @@ import (
 // ImportSourceError reports why a disk cannot be copied from another VM.
 type ImportSourceError struct {
 	Volume string
-	// Cause completes "its owner, VM 100,"; Remedy is a sentence.
+	// Cause continues the phrase "its owner, VM 100,". Remedy is a whole sentence.
 	Cause, Remedy string
 }
 
@@ -22,7 +22,7 @@ func (e *ImportSourceError) Error() string {
 	return fmt.Sprintf("%s cannot be copied: its owner, VM %d, %s", e.Volume, codec.VolumeOwner(e.Volume), e.Cause)
 }
 
-// CheckImportSource checks the owner of a volume that is to be copied to a disk on a node.
+// CheckImportSource checks whether the VM that owns a volume allows importing the volume as a disk on a node.
 //
 // PVE locks a running source VM for the whole copy. At the end it freezes the VM's file systems, or
 // suspends and resumes it, even if it was paused. A running source is therefore rejected with an

@@ -11,11 +11,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VolumeLister lists a storage of a node, from the view or anew.
+// VolumeLister lists the volumes on a storage of a node, either from the cache or with a new request.
 type VolumeLister func(ctx context.Context, node, storage, content string) ([]proxmox.Volume, error)
 
-// MissingVolumes returns the attached, replicated volumes that a guest's node provably lacks. HA recovers a guest
-// on a node whether or not that has its replicas.
+// MissingVolumes returns the attached, replicated volumes of a guest that provably do not exist on the guest's node.
+// That can happen because HA recovers a guest on a node whether or not the node has the guest's replicas.
 func MissingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) ([]string, error) {
 	var missing []string
 	replicated := ReplicatedVolumes(ctx, c, config)
@@ -42,7 +42,7 @@ func MissingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	return missing, nil
 }
 
-// DescribeMoveToReplicas returns the steps that bring a guest to a node with its volumes.
+// DescribeMoveToReplicas returns instructions for moving a guest to a node that has its volumes.
 func DescribeMoveToReplicas(config *guestconfig.Config) string {
 	directory := map[guestconfig.Kind]string{guestconfig.KindVM: "qemu-server", guestconfig.KindContainer: "lxc"}[config.Kind]
 	return fmt.Sprintf("Apply ha = { state = \"disabled\" }. Then run this as root, where NODE is a replication target or the guest's former node:\n"+
@@ -51,8 +51,8 @@ func DescribeMoveToReplicas(config *guestconfig.Config) string {
 		config.Node, directory, config.VMID)
 }
 
-// RequireOriginals returns an error if a guest's replicas, which the removal of a job deletes, may be the last
-// copy of a volume.
+// RequireOriginals returns an error if a guest's replicas may be the last copy of one of its volumes. Call it before
+// removing a replication job, which deletes the replicas.
 func RequireOriginals(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
 	missing, err := MissingVolumes(ctx, c, config, list)
 	switch {

@@ -16,27 +16,28 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A task's result proves nothing about volumes. If PVE cannot delete one, usually because the
-// storage's lock timed out, it logs that and goes on. So the storage is listed afterwards, and what
-// is left over is deleted.
+// A task's result proves nothing about volumes. If PVE cannot delete a volume, usually because the storage's lock
+// timed out, it logs the failure and goes on. So the provider lists the storage afterwards, and deletes the leftover
+// volumes.
 //
 // A VMID in a volume's name does not make it ours: the VMID may have been used before. A leftover
 // is ours only if
-//   - the guest had it when the gate read it, right before the task that was to delete it;
+//   - the guest had the volume at the ownership check, right before the task that was to delete it;
 //   - the log of our own task names it, as created or as not deleted; or
 //   - that log counts as many failed deletions on a storage as there are unreferenced volumes with
 //     the VMID.
 
-// LeftoverError reports volumes that should have been deleted and still exist, or may.
+// LeftoverError reports volumes that should have been deleted, but still exist or may still exist.
 type LeftoverError struct {
 	VMID int
-	// Volumes are the IDs of those that are proven to be ours.
+	// Volumes are the IDs of the leftover volumes that provably belong to our guest.
 	Volumes []string
-	// Orphaned is set if their guest no longer exists. Held is then set if a holder has them.
+	// Orphaned is set if the volumes' guest no longer exists. Held is set in addition if a temporary holder VM owns
+	// them now.
 	Orphaned, Held bool
 	// Unchecked is set if the operation's context ended before the storage was listed.
 	Unchecked bool
-	// Err is why they were not deleted.
+	// Err is the reason why the volumes were not deleted.
 	Err error
 }
 
@@ -57,7 +58,8 @@ func (e *LeftoverError) Unwrap() error { return e.Err }
 // UnprovenLeftoverError reports that our task left a volume behind that cannot be identified.
 type UnprovenLeftoverError struct {
 	VMID int
-	// Volumes are the candidates. Storages are those whose volumes the token cannot list.
+	// Volumes are the volumes that may be the leftover. Storages are the storages that may have it, but whose volumes
+	// the token cannot list.
 	Volumes, Storages []string
 }
 
@@ -81,37 +83,39 @@ func keyOf(volid string) volumeName {
 	return volumeName{storage, path.Base(name)}
 }
 
-// VolumeTracker knows the volumes that our tasks may have left under one VMID.
+// VolumeTracker keeps track of the volumes that the provider's tasks may have left behind under one VMID.
 type VolumeTracker struct {
 	c *proxmox.Client
-	// guest has the VMID, or had it if gone is set.
+	// guest is the guest whose VMID is tracked. gone is set if that guest does not exist any more.
 	guest proxmox.Guest
 	gone  bool
-	// target is the only storage that the tasks create disks on, if there is one.
+	// target is the storage on which the tasks create disks, or "" if there is not exactly one such storage.
 	target string
-	// unwanted are our volumes that must not exist, unless the guest has them attached. The value is
-	// the volume's ID, or "" if only its name is known.
+	// unwanted are the guest's volumes that must not exist after the operation, unless the guest has them attached.
+	// The value is the volume's ID, or "" if only its name is known.
 	unwanted map[volumeName]string
 	// all is set if every volume with the VMID is unwanted.
 	all bool
-	// reported are the unwanted volumes that a log names as not deleted.
+	// reported are the unwanted volumes that a task's log names as not deleted.
 	reported map[volumeName]bool
-	// timedOut counts the other deletions that failed, by storage.
+	// timedOut counts, by storage, the deletions that timed out without the log naming their volume.
 	timedOut map[string]int
-	// troubled is set if a task went on after an error, or its log could not be read.
-	troubled bool
-	// unproven are volumes of which some are ours.
+	// hadErrors is set if a task went on after an error, or if its log could not be read.
+	hadErrors bool
+	// unproven are volumes of which some, but not necessarily all, were left by our tasks.
 	unproven []string
-	// replacedIn is the slot whose volume must exist before the unwanted ones are deleted, if any.
+	// replacedIn is the slot of the volume that replaces the unwanted volumes, or "". They are deleted only if that
+	// volume exists.
 	replacedIn string
 }
 
-// NewVolumeTracker starts to track the volumes of one operation on a guest, which ends with [VolumeTracker.CleanUp].
+// NewVolumeTracker starts tracking the volumes of one operation on a guest. The operation must end with
+// [VolumeTracker.CleanUp].
 func NewVolumeTracker(c *proxmox.Client, guest proxmox.Guest) *VolumeTracker {
 	return &VolumeTracker{c: c, guest: guest, unwanted: map[volumeName]string{}, reported: map[volumeName]bool{}, timedOut: map[string]int{}}
 }
 
-// writesTo notes the storages that the tasks create disks on.
+// writesTo records the storages on which the operation's tasks create disks.
 func (t *VolumeTracker) writesTo(storages ...string) {
 	t.target = ""
 	if storages = slices.Compact(slices.Sorted(slices.Values(storages))); len(storages) == 1 {
@@ -119,7 +123,7 @@ func (t *VolumeTracker) writesTo(storages ...string) {
 	}
 }
 
-// expectGone notes volumes that a task was asked to delete. Those of other guests are ignored.
+// expectGone records volumes that a task was asked to delete. Volumes of other guests are ignored.
 func (t *VolumeTracker) expectGone(volids ...string) {
 	for _, volid := range volids {
 		if codec.MayBelongTo(volid, t.guest.VMID) {
@@ -128,31 +132,33 @@ func (t *VolumeTracker) expectGone(volids ...string) {
 	}
 }
 
-// takeBack leaves a volume to the caller, and reports whether it was unwanted: its task has succeeded, or may have.
-func (t *VolumeTracker) takeBack(volid string) bool {
+// untrack stops tracking a volume, so that the caller decides whether to delete it. It reports whether the volume was
+// unwanted, which means that its task has succeeded or may have succeeded.
+func (t *VolumeTracker) untrack(volid string) bool {
 	_, wasUnwanted := t.unwanted[keyOf(volid)]
 	delete(t.unwanted, keyOf(volid))
 	return wasUnwanted
 }
 
-// ExpectNameGone notes a volume that must not exist, and whose ID is not known.
+// ExpectNameGone records a volume that must not exist after the operation, if only its storage and name are known.
 func (t *VolumeTracker) ExpectNameGone(storage, name string) {
 	t.unwanted[volumeName{storage, name}] = ""
 }
 
-// expectLeft notes volumes that are known not to have been deleted.
-func (t *VolumeTracker) expectLeft(volids ...string) {
+// recordNotDeleted records volumes that PVE is known to have failed to delete.
+func (t *VolumeTracker) recordNotDeleted(volids ...string) {
 	t.expectGone(volids...)
 	for _, volid := range volids {
-		t.reported[keyOf(volid)], t.troubled = true, true
+		t.reported[keyOf(volid)], t.hadErrors = true, true
 	}
 }
 
-// read notes what the log of our task says. What a failed task created is unwanted.
+// read records what the log of our task reports about volumes. If the task has failed, the volumes that it created
+// become unwanted.
 func (t *VolumeTracker) read(log proxmox.TaskLog, failed bool) {
 	report := log.Volumes()
-	t.troubled = t.troubled || report.Troubled
-	t.expectLeft(report.NotDeleted...)
+	t.hadErrors = t.hadErrors || report.Troubled
+	t.recordNotDeleted(report.NotDeleted...)
 	for _, storage := range report.TimedOut {
 		t.timedOut[storage]++
 	}
@@ -167,7 +173,7 @@ func (t *VolumeTracker) read(log proxmox.TaskLog, failed bool) {
 	t.expectGone(report.Created...)
 }
 
-// wait waits for a task that creates or deletes volumes, and notes what its log says.
+// wait waits for a task that creates or deletes volumes, and records what its log reports about them.
 func (t *VolumeTracker) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOptions) (proxmox.TaskResult, error) {
 	result, err := t.c.Tasks.Wait(ctx, upid, o)
 	var failed *apierrors.TaskError
@@ -178,8 +184,8 @@ func (t *VolumeTracker) wait(ctx context.Context, upid codec.UPID, o proxmox.Wai
 	return result, err
 }
 
-// delete starts a task that deletes volumes of the guest, and may create others, and waits for it.
-// The volumes are unwanted if the task succeeded, may have, or still may.
+// delete starts a task that deletes the guest's volumes volids and may create other volumes, and waits for the task.
+// The volumes become unwanted if the task has succeeded, may have succeeded, or is still running.
 func (t *VolumeTracker) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
 	t.guest.Node = own.Node()
 	upid, err := start()
@@ -193,12 +199,12 @@ func (t *VolumeTracker) delete(ctx context.Context, own *proxmox.Owned, volids [
 	return err
 }
 
-// suspects returns the IDs of the unwanted volumes.
-func (t *VolumeTracker) suspects() []string {
+// unwantedIDs returns the sorted IDs of the unwanted volumes, as far as their IDs are known.
+func (t *VolumeTracker) unwantedIDs() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Values(t.unwanted)), func(volid string) bool { return volid == "" })
 }
 
-// storages returns the storages on which something may be left.
+// storages returns the storages on which the tasks may have left a volume.
 func (t *VolumeTracker) storages() []string {
 	storages := slices.Collect(maps.Keys(t.timedOut))
 	for key := range t.unwanted {
@@ -208,24 +214,24 @@ func (t *VolumeTracker) storages() []string {
 	return slices.Compact(storages)
 }
 
-// findings are what the storages have of the tracked volumes.
+// findings are the result of searching the storages for the tracked volumes.
 type findings struct {
-	// left are leftovers that are ours. Some of unproven are too.
+	// left are the leftover volumes that provably are ours. unproven are volumes of which only some are ours.
 	left, unproven []string
-	// unseen are the storages whose lists cannot show what a task may have left.
+	// unseen are the storages on which a task may have left a volume, but whose volume lists cannot show it.
 	unseen []string
 	// removed are the storages that the cluster no longer has.
 	removed []string
-	// partial is set if a storage's list was missing or cannot show the volumes.
+	// partial is set if a storage's volume list could not be read, or may not show all volumes.
 	partial bool
-	// err is why a storage could not be listed. Its unwanted volumes count as left.
+	// err is the reason why a storage could not be listed. The unwanted volumes on that storage count as left over.
 	err error
 }
 
 func (f findings) isEmpty() bool { return len(f.left)+len(f.unproven)+len(f.unseen) == 0 }
 
-// find lists the storages. config is that of the guest with the VMID. It may be nil if there is
-// none, or to find out whether the guest needs to be read at all.
+// find searches the storages for leftover volumes. config is the configuration of the guest with the tracked VMID. It
+// may be nil if no such guest exists, or to find out whether the guest needs to be read at all.
 func (t *VolumeTracker) find(ctx context.Context, config *guestconfig.Config) findings {
 	var f findings
 	refs := referencesOf(config)
@@ -245,7 +251,7 @@ func (t *VolumeTracker) find(ctx context.Context, config *guestconfig.Config) fi
 	return f
 }
 
-// list returns the volumes with the VMID on a storage, and whether that is all of them.
+// list returns the volumes with the tracked VMID on a storage, and whether the list is known to be complete.
 func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []proxmox.Volume, complete bool, _ error) {
 	view, kind := t.c.View, t.guest.GuestKind()
 	if t.gone {
@@ -259,7 +265,7 @@ func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []prox
 		return nil, false, nil
 	case err != nil:
 		return nil, false, err
-	case len(listed) > 0 || !t.troubled:
+	case len(listed) > 0 || !t.hadErrors:
 		return listed, true, nil
 	}
 	if err := view.CheckVolumeGroup(ctx, t.guest.Node, storage); err != nil {
@@ -271,7 +277,7 @@ func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []prox
 // allocatedName matches the names that PVE gives to a guest's new volumes.
 var allocatedName = lazyregexp.New(`^(vm|subvol)-\d+-(disk-\d+|cloudinit)(\.\w+)?$`)
 
-// judge finds the leftovers among the volumes that a storage lists for the VMID.
+// judge adds to f the leftovers among the volumes that a storage lists for the tracked VMID.
 func (t *VolumeTracker) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {
 	var others []string
 	unnamed := t.timedOut[storage]
@@ -298,10 +304,11 @@ func (t *VolumeTracker) judge(storage string, listed []proxmox.Volume, refs refe
 	}
 }
 
-// infer finds the leftovers on a storage without its list, from the logs and the configuration.
-// unlisted is the list's error, or nil if the token may not see the volumes.
+// infer adds to f the leftovers on a storage whose volume list is not available. It deduces them from the task logs
+// and the guest's configuration. unlisted is the error of the list request, or nil if the token may not see the
+// volumes.
 func (t *VolumeTracker) infer(storage string, refs references, unlisted error, f *findings) {
-	if !t.troubled {
+	if !t.hadErrors {
 		return
 	}
 	var others []string
@@ -327,17 +334,18 @@ func (t *VolumeTracker) infer(storage string, refs references, unlisted error, f
 	f.err = errors.Join(f.err, unlisted)
 }
 
-// settle replaces the tracked volumes with what was found. The counts are only valid until a leftover is
-// deleted.
-func (t *VolumeTracker) settle(f findings) {
+// narrowTo replaces the tracked volumes with the leftovers that were found. It drops the counts of timed-out
+// deletions for the storages that could be listed, because the counts are valid only until a leftover is deleted.
+func (t *VolumeTracker) narrowTo(f findings) {
 	clear(t.unwanted)
 	t.expectGone(f.left...)
 	maps.DeleteFunc(t.timedOut, func(storage string, _ int) bool { return !slices.Contains(f.unseen, storage) })
 	t.unproven = append(t.unproven, f.unproven...)
 }
 
-// doubt returns an [*UnprovenLeftoverError] if, after settle, a leftover has not been identified.
-func (t *VolumeTracker) doubt() error {
+// unprovenError returns an [*UnprovenLeftoverError] if a task has left a volume that could not be identified. Call it
+// after [VolumeTracker.narrowTo].
+func (t *VolumeTracker) unprovenError() error {
 	if len(t.unproven)+len(t.timedOut) == 0 {
 		return nil
 	}
@@ -349,7 +357,7 @@ func (t *VolumeTracker) doubt() error {
 // references are the volumes in a guest's current and pending configuration.
 type references struct {
 	attached map[volumeName]bool
-	// unused has the slots of the unused volumes.
+	// unused maps each unused volume to its slot.
 	unused map[volumeName]string
 	// deleted are the IDs of the guest's own volumes, which PVE deletes with it.
 	deleted []string
@@ -358,7 +366,7 @@ type references struct {
 // cloudInitSize is the size of a cloud-init drive. A larger volume in a CD-ROM drive is a user's data.
 const cloudInitSize = 4 << 20
 
-// referencesOf accepts nil.
+// referencesOf returns the volumes to which a guest's configuration refers. config may be nil.
 func referencesOf(config *guestconfig.Config) references {
 	refs := references{attached: map[volumeName]bool{}, unused: map[volumeName]string{}}
 	if config == nil {
@@ -389,7 +397,7 @@ func referencesOf(config *guestconfig.Config) references {
 	return refs
 }
 
-// storagesIn returns the storages of volumes.
+// storagesIn returns the sorted storages of the given volumes, without duplicates.
 func storagesIn(volids ...string) []string {
 	storages := make([]string, len(volids))
 	for i, volid := range volids {

@@ -14,24 +14,24 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Deleting a volume by its ID needs Datastore.Allocate, which allows deleting everything on the
-// storage. So a leftover is added to its guest as an unused volume and deleted there, through the
-// volume gate. That task fails if the deletion does, and the volume stays on record.
+// Deleting a volume by its ID needs Datastore.Allocate, which allows deleting everything on the storage. So the
+// provider adds a leftover volume to its guest as an unused volume, and deletes it there, after the usual ownership
+// check. That task fails if the deletion fails, and the volume then stays in the guest's configuration.
 
 // FreeLeftovers deletes the volumes that a [*LeftoverError] named, if they still exist and the guest
 // does not have them attached.
 func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
 	t := NewVolumeTracker(c, guest)
-	t.expectLeft(volids...)
+	t.recordNotDeleted(volids...)
 	return t.free(ctx)
 }
 
-// CleanUp deletes what the tasks of an operation on a guest left, and adds any failure to the
-// operation's error.
+// CleanUp deletes the volumes that the tasks of an operation have left behind. It returns cause, the operation's
+// error, together with any error of the cleanup.
 func (t *VolumeTracker) CleanUp(ctx context.Context, cause error) error {
 	ctx = proxmox.Recovering(ctx)
 	found := t.find(ctx, nil)
-	if suspects := t.suspects(); found.partial && ctx.Err() != nil && len(suspects) > 0 {
+	if suspects := t.unwantedIDs(); found.partial && ctx.Err() != nil && len(suspects) > 0 {
 		return errors.Join(cause, &LeftoverError{VMID: t.guest.VMID, Volumes: suspects, Unchecked: true, Err: ctx.Err()})
 	}
 	if found.isEmpty() {
@@ -39,7 +39,7 @@ func (t *VolumeTracker) CleanUp(ctx context.Context, cause error) error {
 	}
 	err := t.free(ctx)
 	if err == nil {
-		err = t.doubt()
+		err = t.unprovenError()
 	}
 	if err == nil {
 		return cause
@@ -47,14 +47,14 @@ func (t *VolumeTracker) CleanUp(ctx context.Context, cause error) error {
 	return errors.Join(cause, err)
 }
 
-// free deletes the leftovers of a guest that exists.
+// free deletes the leftover volumes of a guest that still exists.
 func (t *VolumeTracker) free(ctx context.Context) error {
 	err := t.tryFree(ctx)
 	if err == nil {
 		clear(t.unwanted)
 		return nil
 	}
-	return &LeftoverError{VMID: t.guest.VMID, Volumes: t.suspects(), Err: err}
+	return &LeftoverError{VMID: t.guest.VMID, Volumes: t.unwantedIDs(), Err: err}
 }
 
 func (t *VolumeTracker) tryFree(ctx context.Context) error {
@@ -64,7 +64,7 @@ func (t *VolumeTracker) tryFree(ctx context.Context) error {
 	}
 	t.guest.Node = own.Node()
 	f := t.find(ctx, own.Config())
-	if t.settle(f); len(f.left) == 0 {
+	if t.narrowTo(f); len(f.left) == 0 {
 		return nil
 	}
 	if f.err != nil {
@@ -72,7 +72,7 @@ func (t *VolumeTracker) tryFree(ctx context.Context) error {
 	}
 	if t.replacedIn != "" {
 		if err := CheckVolumesExist(ctx, t.c, own.Config(), t.replacedIn); err != nil {
-			clear(t.unwanted) // They are the only copy.
+			clear(t.unwanted) // The unwanted volumes are the only copy of the data.
 			return fmt.Errorf("%s is kept because %w", strings.Join(f.left, ", "), err)
 		}
 	}
@@ -86,7 +86,7 @@ func (t *VolumeTracker) tryFree(ctx context.Context) error {
 		return err
 	}
 	for _, storage := range storagesIn(f.left...) {
-		listed, _, _ := t.list(ctx, storage) // The task fails if a deletion does, so this list may.
+		listed, _, _ := t.list(ctx, storage) // The task has succeeded, so a failed list is no error.
 		for _, volume := range listed {
 			if _, unwanted := t.unwanted[keyOf(volume.VolID)]; unwanted {
 				return fmt.Errorf("storage %s still lists %s", storage, volume.VolID)
@@ -96,7 +96,7 @@ func (t *VolumeTracker) tryFree(ctx context.Context) error {
 	return nil
 }
 
-// checkUnattached returns an error if another guest has attached a leftover, as an operator may do
+// checkUnattached returns an error if another guest has attached one of the leftover volumes, as an operator may do
 // to rescue its data.
 func (t *VolumeTracker) checkUnattached(ctx context.Context, volids []string) error {
 	uses, err := t.c.View.ForeignUsesOf(ctx, t.guest.Node, t.guest.VMID, volids)
@@ -106,7 +106,8 @@ func (t *VolumeTracker) checkUnattached(ctx context.Context, volids []string) er
 	return fmt.Errorf("%s: detach it there first and, to keep its data, reassign it from VMID %d in Proxmox VE (Reassign Owner)", uses[0], t.guest.VMID)
 }
 
-// addUnused adds volumes to a guest as unused ones, unless it refers to them.
+// addUnused adds volumes to a guest's configuration as unused volumes. It skips those that the guest already refers
+// to.
 func addUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, volids []string) error {
 	_, err := Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		set := asUnused(own.Config(), volids)
@@ -118,9 +119,10 @@ func addUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 	return err
 }
 
-// asUnused returns free unused slots for the volumes that a configuration does not refer to. It takes the highest
-// ones. On a running VM such an entry is pending, and the next start writes it over any disk that PVE has detached
-// into the same slot. PVE takes the lowest slot that is free among the current values.
+// asUnused assigns a free unusedN slot to each volume that the configuration does not refer to yet. It takes the
+// slots with the highest numbers. On a running VM such an entry is pending, and the next start would write it over
+// any disk that PVE has detached into the same slot. PVE detaches a disk into the lowest slot that has no current
+// value.
 func asUnused(config *guestconfig.Config, volids []string) map[string]string {
 	refs, set, number := referencesOf(config), map[string]string{}, guestconfig.UnusedSlotCount-1
 	for _, volid := range volids {
@@ -137,7 +139,7 @@ func asUnused(config *guestconfig.Config, volids []string) map[string]string {
 	return set
 }
 
-// deleteUnused deletes those of the volumes that a guest has as unused ones.
+// deleteUnused deletes the volumes among volids that the guest has as unused volumes.
 func deleteUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
 	_, err := PerformAt(ctx, c, limiter.Site{Node: guest.Node, Storages: storagesIn(volids...)}, guest, nil, func(own *proxmox.Owned) error {
 		var slots []string
@@ -169,8 +171,8 @@ func deleteUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, v
 	return err
 }
 
-// CheckVolumesExist returns an error if the storage lacks the volume in one of a guest's slots. It
-// passes over a storage whose volumes cannot be listed.
+// CheckVolumesExist returns an error if the volume in one of the given slots of a guest does not exist on its
+// storage. It skips a storage whose volumes cannot be listed.
 func CheckVolumesExist(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slots ...string) error {
 	volids := make([]string, len(slots))
 	for i, slot := range slots {
@@ -182,11 +184,11 @@ func CheckVolumesExist(ctx context.Context, c *proxmox.Client, config *guestconf
 	return nil
 }
 
-// missingVolumes returns those of a guest's own volumes that are proven not to exist.
+// missingVolumes returns the volumes among volids that the guest owns and that provably do not exist.
 func missingVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string) (missing []string) {
 	volids = slices.DeleteFunc(slices.Clone(volids), func(volid string) bool { return codec.VolumeOwner(volid) != config.VMID })
 	t := NewVolumeTracker(c, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node})
-	t.troubled = true // An empty list needs confirming.
+	t.hadErrors = true // This makes the tracker verify that an empty list is complete.
 	for _, storage := range storagesIn(volids...) {
 		listed, complete, _ := t.list(ctx, storage)
 		for _, volid := range volids {

@@ -15,31 +15,32 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Once a guest is gone, a token with privileges through a pool can neither list nor delete its
-// volumes. So an empty VM with the same VMID becomes their holder. It keeps the VMID from being
-// reused, and is destroyed after them. If they cannot be deleted it stays, as the record from which
-// a later run continues: its marker names the UID of the guest that they belonged to.
+// Once a guest is gone, a token with privileges through a pool can neither list nor delete the guest's volumes. So
+// the provider creates an empty VM with the same VMID, the holder, which owns the leftover volumes. The holder keeps
+// the VMID from being reused, and is destroyed after the volumes are deleted. If they cannot be deleted, the holder
+// stays, so that a later run can continue: its ownership marker names the UID of the guest that the volumes belonged
+// to.
 
-// HoldsLeftovers reports whether a VM is the holder of another guest's leftovers.
+// HoldsLeftovers reports whether a VM is a temporary holder that owns the leftover volumes of another guest.
 func HoldsLeftovers(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
 	return marker.HoldsLeftovers()
 }
 
-// holderIn returns the identity of the holder that config belongs to.
+// holderIn returns the identity of the holder VM whose configuration is config.
 func holderIn(config *guestconfig.Config) proxmox.Guest {
 	marker, _ := config.Marker()
 	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: config.VMID, Node: config.Node, UID: marker.UID}
 }
 
-// errVMIDReused reports that no holder can be created.
+// errVMIDReused reports that no holder VM can be created, because another guest has taken the VMID.
 var errVMIDReused = errors.New("another guest has the VMID by now")
 
-// freeOrphans deletes the leftovers of a guest that is gone. f is what was found without a holder.
-// name and pool are the holder's, and may be "".
+// freeOrphans deletes the leftover volumes of a guest that no longer exists, by means of a temporary holder VM. f has
+// the leftovers that were found without the holder. name and pool are for the holder, and may be "".
 func (t *VolumeTracker) freeOrphans(ctx context.Context, f findings, name, pool string) error {
 	if len(f.left)+len(f.unseen) == 0 {
-		t.settle(f)
+		t.narrowTo(f)
 		return nil
 	}
 	holder, err := t.createHolder(ctx, f.left, name, pool)
@@ -47,9 +48,10 @@ func (t *VolumeTracker) freeOrphans(ctx context.Context, f findings, name, pool 
 	case err == nil:
 		t.expectGone(f.left...)
 		return t.emptyHolder(ctx, holder)
-	case len(f.left) == 0, errors.Is(err, errVMIDReused) && !t.troubled:
-		// Nothing is known to be left. Volumes that were deleted may have given their names to those of the new guest.
-		t.settle(findings{unproven: f.unproven, unseen: f.unseen})
+	case len(f.left) == 0, errors.Is(err, errVMIDReused) && !t.hadErrors:
+		// No volume is known to be left. The volumes that were found may belong to the guest that has the VMID now,
+		// since it can reuse the names of the deleted volumes.
+		t.narrowTo(findings{unproven: f.unproven, unseen: f.unseen})
 		return nil
 	case ctx.Err() != nil:
 		err = fmt.Errorf("%w. It may still appear as VM %d: destroy it in Proxmox VE if you remove the guest from the configuration", err, t.guest.VMID)
@@ -79,7 +81,7 @@ func (t *VolumeTracker) createHolder(ctx context.Context, volids []string, name,
 
 // holderPool returns a pool through which the token may manage a new VM, or "" if it needs none.
 func holderPool(ctx context.Context, c *proxmox.Client) string {
-	granted, _ := c.View.Permissions(ctx) // Without them, PVE reports what is missing.
+	granted, _ := c.View.Permissions(ctx) // If the permissions cannot be read, PVE reports what is missing.
 	if granted.Below("/vms", "VM.Allocate") && granted.Below("/vms", "VM.Config.Disk") {
 		return ""
 	}
@@ -91,34 +93,34 @@ func holderPool(ctx context.Context, c *proxmox.Client) string {
 	return ""
 }
 
-// emptyHolder deletes the leftovers through their holder, and then the holder.
+// emptyHolder deletes the leftover volumes through their holder VM, and then destroys the holder.
 func (t *VolumeTracker) emptyHolder(ctx context.Context, holder proxmox.Guest) error {
 	former := t.guest
 	t.guest, t.gone = holder, false
 	defer func() { t.guest, t.gone = former, true }()
 	err := t.tryFree(ctx)
 	if proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stub) {
-		err = nil // Another operation is finishing the same.
+		err = nil // Another operation is destroying the same holder.
 	}
 	if err == nil {
 		clear(t.unwanted)
 		err = newDestruction(t.c, t.guest, DestroyOptions{}).run(ctx)
 	}
 	if err != nil {
-		return &LeftoverError{VMID: holder.VMID, Volumes: t.suspects(), Orphaned: true, Held: true, Err: err}
+		return &LeftoverError{VMID: holder.VMID, Volumes: t.unwantedIDs(), Orphaned: true, Held: true, Err: err}
 	}
 	return nil
 }
 
-// finishHolder continues with a holder that an earlier run left.
+// finishHolder deletes the volumes of a holder VM that an earlier run has left, and then destroys the holder.
 func finishHolder(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
 	t := NewVolumeTracker(c, holderIn(config))
-	t.expectLeft(referencesOf(config).deleted...)
+	t.recordNotDeleted(referencesOf(config).deleted...)
 	return t.emptyHolder(ctx, t.guest)
 }
 
-// FinishDestroy deletes the leftovers of a destroyed VM, if the guest that is listed with its VMID is
-// their holder.
+// FinishDestroy completes the destroy of a VM that has left volumes behind. listed is the guest that has the VM's
+// VMID now. If it is the holder of those volumes, the volumes and the holder are deleted.
 func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, listed proxmox.Resource) error {
 	if !listed.IsKnownAs(holderNameOf("", vm.VMID)) {
 		return nil
@@ -134,9 +136,9 @@ func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, lis
 	return finishHolder(ctx, c, holder)
 }
 
-// findHolder returns the configuration of the holder of a guest's leftovers, or nil if another
-// guest has the VMID. found is what was read in the guest's place, or nil if that is of the other
-// kind.
+// findHolder returns the configuration of the holder VM that owns a destroyed guest's leftover volumes, or nil if the
+// guest with that VMID is not this holder. found is the configuration that was read under the VMID. It is nil if a
+// container was expected and a VM has the VMID, or the reverse.
 func findHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, found *guestconfig.Config) (*guestconfig.Config, error) {
 	if found == nil && guest.GuestKind() == guestconfig.KindContainer {
 		s, err := c.Gate.Observe(ctx, proxmox.Guest{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node})
@@ -157,28 +159,29 @@ func findHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fou
 // destroyTask is the type of the task that destroys a VM.
 const destroyTask = "qmdestroy"
 
-// readLastDestroy notes what the log of the last destroy of a VM says, if the token started that.
-// It is the only record if a run was killed, or the response was lost. It reports whether the log
-// was read.
+// readLastDestroy records the volumes that the VM's last destroy task failed to delete, provided that this token
+// started the task. The task's log is the only record of them if a run was killed or the response was lost. It
+// reports whether the log was read.
 func (t *VolumeTracker) readLastDestroy(ctx context.Context) bool {
 	if t.guest.Node == "" || t.guest.GuestKind() != guestconfig.KindVM {
 		return false
 	}
 	tasks, err := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID})
-	// After a later task that succeeded, the names in the log may be those of a later guest's volumes.
+	// If another task has succeeded since the destroy, the names in the destroy's log may belong to a later guest's
+	// volumes.
 	tasks = slices.DeleteFunc(tasks, func(task proxmox.Task) bool { return task.UPID.Type != destroyTask && task.Status != "OK" })
 	endsWithDestroy := err == nil && len(tasks) > 0 && tasks[0].UPID.Type == destroyTask
 	if !endsWithDestroy || !t.c.Started(tasks[0].UPID) {
 		return false
 	}
 	result, err := t.c.Tasks.Wait(ctx, tasks[0].UPID, proxmox.WaitOptions{ReadLog: true})
-	t.expectLeft(result.Log.Volumes().NotDeleted...)
+	t.recordNotDeleted(result.Log.Volumes().NotDeleted...)
 	return err == nil && result.Log != nil
 }
 
-// Leftovers returns what is left of a guest that no longer exists: volumes that its destroy failed
-// to delete, and their holder. If there is anything, the guest must stay in the state, so that
-// [Destroy] is called again. ownership and found are the result of reading the guest.
+// Leftovers returns what is left of a guest that no longer exists: the volumes that its destroy failed to delete, and
+// the holder VM that owns them. If anything is left, the guest must stay in the state, so that [Destroy] is called
+// again. ownership and found are the result of reading the guest.
 func Leftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ownership proxmox.Ownership, found *guestconfig.Config) ([]string, error) {
 	if ownership == proxmox.Gone {
 		t := NewVolumeTracker(c, guest)
@@ -194,8 +197,9 @@ func Leftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, owne
 	return append(left, "the temporary "+holderIn(config).String()), nil
 }
 
-// Orphans returns the volumes that storages list under the VMID of a guest that is gone. Nothing proves
-// that they are ours, so they are only named. It passes over a storage that cannot be listed.
+// Orphans returns the volumes that the given storages list under the VMID of a guest that no longer exists. Nothing
+// proves that the volumes are ours, so they are only reported and never deleted. A storage that cannot be listed is
+// skipped.
 func Orphans(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storages []string) (volids []string) {
 	if guest.Node == "" {
 		return nil
@@ -212,7 +216,8 @@ func Orphans(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storag
 	return volids
 }
 
-// holderNameOf returns the name of the holder of a guest's leftovers. The guest may have no name.
+// holderNameOf returns the name of the holder VM for a guest's leftover volumes: the guest's name, or a generated
+// name if name is "".
 func holderNameOf(name string, vmid int) string {
 	return cmp.Or(name, records.LeftoversHolderName(vmid))
 }

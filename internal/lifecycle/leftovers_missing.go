@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// MissingVolumesOn returns a guest's own volumes on the given storages that are proven not to exist.
-// It passes over the cloud-init drive, which has a name of its own and which a start recreates.
+// MissingVolumesOn returns a guest's own volumes on the given storages that provably do not exist. It skips the
+// cloud-init drive, which has a name of its own and which PVE recreates when the VM starts.
 func MissingVolumesOn(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, storages []string) []string {
 	return missingVolumes(ctx, c, config, slices.DeleteFunc(referencesOf(config).deleted, func(volid string) bool {
 		key := keyOf(volid)
@@ -20,7 +20,7 @@ func MissingVolumesOn(ctx context.Context, c *proxmox.Client, config *guestconfi
 	}))
 }
 
-// MissingVolumeError is the failure of a change to a volume that its storage does not list.
+// MissingVolumeError reports that a change to a volume has failed, and that its storage does not list the volume.
 type MissingVolumeError struct {
 	Slot, Volume string
 	Err          error
@@ -31,7 +31,8 @@ func (e *MissingVolumeError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *MissingVolumeError) Unwrap() error { return e.Err }
 
-// UnseenVolumeError is the failure of a resize on a node that keeps reporting that the volume does not exist.
+// UnseenVolumeError reports that a resize has failed because the node keeps responding that the volume does not
+// exist.
 type UnseenVolumeError struct{ Err error }
 
 func (e *UnseenVolumeError) Error() string { return e.Err.Error() }
@@ -39,16 +40,17 @@ func (e *UnseenVolumeError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *UnseenVolumeError) Unwrap() error { return e.Err }
 
-// Listing is what a storage's list proves of a volume. It is zero if the token cannot see the list.
+// Listing is what a storage's volume list shows about one volume. It is the zero value if the token cannot see the
+// list.
 type Listing struct {
 	IsMissing bool
-	// Size is 0 if the list has none.
+	// Size is 0 if the storage does not report the volume's size.
 	Size codec.Size
-	// CTime is 0 if the list has none.
+	// CTime is 0 if the storage does not report the volume's ctime.
 	CTime int64
 }
 
-// LookUpVolume looks for one of a guest's volumes on the guest's node.
+// LookUpVolume finds one of a guest's volumes in the volume list of its storage on the guest's node.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volid string) (Listing, error) {
 	return listVolumes(ctx, c, guest, keyOf(volid).storage).lookUp(volid)
 }
@@ -62,7 +64,7 @@ type volumeList struct {
 
 func listVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, storage string) *volumeList {
 	t := NewVolumeTracker(c, guest)
-	t.troubled = true // An empty list needs confirming.
+	t.hadErrors = true // This makes the tracker verify that an empty list is complete.
 	listed, complete, err := t.list(ctx, storage)
 	return &volumeList{listed, complete, err}
 }

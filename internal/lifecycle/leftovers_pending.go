@@ -13,14 +13,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A task outlasts a run that times out or is interrupted. The volumes that it was to delete are then
-// reported as leftovers, although the guest has them attached until the task gets to them.
+// A PVE task keeps running after an apply has timed out or was interrupted. The volumes that the task was to delete
+// are then reported as leftovers, although the guest still has them attached until the task deletes them.
 
-// volumeTasks are the types of the tasks that take a volume from a guest and delete it.
+// volumeTasks are the types of the tasks that remove a volume from a guest and delete it.
 var volumeTasks = []string{"qmmove", "move_volume", "qmconfig"}
 
-// AwaitVolumeTasks waits for those that are running for a guest, as far as the token sees them and whatever their
-// result. It returns the guest's configuration after them.
+// AwaitVolumeTasks waits for the guest's running tasks that may delete a volume, as far as the token can see them. It
+// ignores whether they succeed, and returns the guest's configuration afterwards.
 func AwaitVolumeTasks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*guestconfig.Config, error) {
 	own, err := c.Gate.Own(ctx, guest)
 	if err != nil {
@@ -38,17 +38,17 @@ func AwaitVolumeTasks(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 			return nil, err
 		}
 	}
-	own, err = c.Gate.Own(ctx, guest) // A task may also have ended before it was listed.
+	own, err = c.Gate.Own(ctx, guest) // A task may also have ended between the first read and the list.
 	return own.Config(), err
 }
 
-// isCutOff reports whether the context ended while PVE was working on a request.
-func isCutOff(ctx context.Context, err error) bool {
+// wasInterrupted reports whether the context ended while PVE was working on a request.
+func wasInterrupted(ctx context.Context, err error) bool {
 	return ctx.Err() != nil && apierrors.IsLostResponse(err)
 }
 
-// KeepPendingVolumes adds the disks that were pending before a rollback as unused ones. PVE does that
-// for attached disks, but drops pending changes without regard to their volumes.
+// KeepPendingVolumes adds the disks that were pending before a snapshot rollback to the guest as unused volumes. PVE
+// does that for attached disks, but drops pending changes without regard to their volumes.
 func KeepPendingVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config) error {
 	var volids []string
 	for _, slot := range before.PendingKeys() {

@@ -9,18 +9,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Perform calls [proxmox.Gate.Perform] and returns the configuration that the gate read.
+// Perform checks that the guest is ours, and passes the resulting permission to call: see [proxmox.Gate.Perform]. own
+// is an unused permission, or nil. Perform returns the configuration that the ownership check has read.
 func Perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	return PerformAt(ctx, c, limiter.Site{}, guest, own, call)
 }
 
-// PerformAt is like Perform, for a heavy task.
+// PerformAt is like [Perform], for a heavy task that has to wait for the concurrency limits of a node and its
+// storages.
 func PerformAt(ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	used, err := performUnlocked(ctx, c, at, guest, own, call)
 	return used.Config(), err
 }
 
-// performOn is like PerformAt, for a task on storages that follow from the guest's configuration.
+// performOn is like [PerformAt], but derives the task's storages from the guest's configuration.
 func performOn(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, storages func(*guestconfig.Config) []string, call func(*proxmox.Owned) error,
 ) (*guestconfig.Config, error) {
@@ -37,7 +39,8 @@ func performOn(
 // but no line is marked as one.
 func warningsOf(r proxmox.TaskResult) []string {
 	lines := r.Log.Warnings()
-	if r.Warnings == 0 { // The exit status decides, but PVE 8 does not count a volume that it could not delete.
+	// The exit status has the number of warnings, but PVE 8 does not count a volume that it could not delete.
+	if r.Warnings == 0 {
 		return slices.DeleteFunc(lines, func(line string) bool { return !proxmox.IsAboutLeftover(line) })
 	}
 	if len(lines) == 0 {

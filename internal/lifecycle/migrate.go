@@ -17,10 +17,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Migrate moves a guest to another node and waits. A running VM keeps running; a running container
-// is restarted, even if the migration fails. It does nothing if the guest is already on the target.
-// storage receives the volumes that must be copied; "" means the storage of the same name on the
-// target. It returns the configuration from before the migration. After a [*proxmox.DamagedCopyError] the guest has moved.
+// Migrate moves a guest to another node and waits for the migration. A running VM keeps running. A running container
+// is restarted, even if the migration fails. Migrate does nothing if the guest is already on the target. storage
+// receives the volumes that must be copied, and "" means the storage of the same name on the target. It returns the
+// configuration from before the migration. If the error is a [*proxmox.DamagedCopyError], the guest has moved
+// nevertheless.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	var before *guestconfig.Config
 	err := c.Retry(ctx, func() (again bool, err error) {
@@ -31,13 +32,15 @@ func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	return before, err
 }
 
-// errReplicating postpones a migration for which HA would shut down a container, and then fail on the lock of a replication run.
+// errReplicating postpones the migration of an HA-managed container while a replication job runs. HA would shut the
+// container down, and the migration would then fail on the job's lock.
 var errReplicating = errors.New("the migration has not begun, because a replication job of the container is still running")
 
-// isReplicating reports whether a replication job of one of the guests on a node is known to run.
+// isReplicating reports whether a replication job of one of the guests is known to be running on a node.
 func isReplicating(ctx context.Context, c *proxmox.Client, node string, guests []proxmox.Guest) bool {
 	return slices.ContainsFunc(guests, func(guest proxmox.Guest) bool {
-		jobs, _ := c.Replication.OnNode(ctx, node, guest.VMID) // The migration reports the lock.
+		// If the jobs cannot be read, the migration reports the lock.
+		jobs, _ := c.Replication.OnNode(ctx, node, guest.VMID)
 		return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return job.PID != 0 })
 	})
 }
@@ -56,7 +59,7 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 		if err != nil {
 			return err
 		}
-		if err := admit(c.StateOf(ctx, guest, status), gueststate.Only(gueststate.Migrate)); err != nil {
+		if err := checkStateAllows(c.StateOf(ctx, guest, status), gueststate.Only(gueststate.Migrate)); err != nil {
 			return err
 		}
 		var move HAMove
@@ -99,7 +102,8 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 				err = awaitMove(ctx, c, each, target, upid)
 			}
 		}
-		if haStopsContainers && apierrors.IsLockTimeout(err) { // Each attempt would shut them down again.
+		// Do not retry: each attempt would shut the containers down again.
+		if haStopsContainers && apierrors.IsLockTimeout(err) {
 			notRetried = migrationError(ctx, c, own.Config(), target, err)
 			return nil
 		}
@@ -134,7 +138,8 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	return before, err
 }
 
-// migrationError explains a failed task. That also fails if the guest has moved, but a copied volume was not deleted.
+// migrationError explains why a migration task has failed. The task also fails if the guest has moved, but PVE could
+// not delete the source of a copied volume.
 func migrationError(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, target string, cause error) error {
 	if left := apierrors.LeftByMigration(cause); len(left) > 0 {
 		return fmt.Errorf("it was migrated to %s, but the old copies of %s remain on %s. Delete them with `pvesm free` on %[3]s, not on %[1]s, and apply again: %[4]w",
@@ -143,15 +148,17 @@ func migrationError(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	return fmt.Errorf("cannot migrate to %s%s: %w", target, migrationAdvice(ctx, c, config, cause), cause)
 }
 
-// migrationAdvice returns the way out if a migration has failed on a lock, on a cloud-init drive, whose volume a
-// rollback does not restore, on an unused disk, or on a volume that only snapshots refer to, or else "".
-// The log names only the volume.
+// migrationAdvice returns a remedy to insert into the error of a failed migration, or "" if it knows none. It
+// recognizes a lock timeout, and three kinds of volume that PVE cannot migrate: a cloud-init drive, whose volume a
+// rollback does not restore, an unused disk, and a volume that only snapshots refer to. The task's log names the
+// volume, but not its kind.
 func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
 	var failed *apierrors.TaskError
 	if !errors.As(cause, &failed) {
 		return ""
 	}
-	if apierrors.LogsLockTimeout(failed) { // It is not retried, because each attempt copies the volumes and restarts a container.
+	// The migration is not retried, because each attempt copies the volumes and restarts a container.
+	if apierrors.LogsLockTimeout(failed) {
 		return " while another task, such as a replication run, holds a lock (apply again when that task has ended)"
 	}
 	refusals := slices.DeleteFunc(slices.Clone(failed.LogTail), func(line string) bool { return !strings.Contains(line, "can't migrate local") })
@@ -169,7 +176,8 @@ func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig
 			return fmt.Sprintf(" (if the volume of %s is missing, remove that unused disk in Proxmox VE)", slot)
 		}
 	}
-	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID) // The cause is reported anyway.
+	// After an error, only the advice is missing.
+	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
 	for _, volid := range slices.Sorted(maps.Keys(snapshots)) {
 		if !config.RefersTo(volid) && isRefused(volid) {
 			return fmt.Sprintf(" until you delete the snapshots that refer to %s (%s)", volid, strings.Join(snapshots[volid], ", "))

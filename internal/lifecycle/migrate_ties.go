@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// UsesOfLocalVolumes returns where other guests have attached the volumes that a guest's migration takes along. PVE
-// deletes them on the old node regardless, or overwrites them there as replicas. Other guests are read only if there
-// is such a volume.
+// UsesOfLocalVolumes returns where other guests have attached the local volumes that a guest's migration would move.
+// PVE deletes these volumes on the old node even though they are in use, or overwrites them there as replicas. Other
+// guests are read only if the guest has a local volume.
 func UsesOfLocalVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]proxmox.ForeignUse, error) {
 	config, err := c.View.GuestConfig(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 	if err != nil {
@@ -36,7 +36,7 @@ func UsesOfLocalVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	return c.View.ForeignUsesOf(ctx, guest.Node, guest.VMID, local)
 }
 
-// TiedByUses returns why a guest with these [UsesOfLocalVolumes] must not migrate, or "" if there are none.
+// TiedByUses returns why a guest must not migrate, given the result of [UsesOfLocalVolumes], or "" if uses is empty.
 func TiedByUses(uses []proxmox.ForeignUse) string {
 	if len(uses) == 0 {
 		return ""
@@ -48,8 +48,9 @@ func TiedByUses(uses []proxmox.ForeignUse) string {
 	return "another guest would lose a local volume, because " + strings.Join(described, ", and ") + ". Detach the volume from the other guest first"
 }
 
-// TiedByReplication returns why the guest's replication job to the target fails, or "". PVE runs that job as part of
-// the migration. What cannot be read is left to the migration's task.
+// TiedByReplication returns why the guest's replication job to the target node would fail, or "" if no reason is
+// known. PVE runs that job as part of the migration. If something cannot be read, the migration's task is left to
+// report the problem.
 func TiedByReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) string {
 	jobs, _ := c.View.ReplicationJobs(ctx)
 	runsJob := slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {

@@ -70,9 +70,10 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	})
 	switch {
 	case kept == nil:
-	case err != nil && ctx.Err() != nil: // The task may still be running. The next run names the source, and keeps it.
+	case err != nil && ctx.Err() != nil:
+		// The task may still be running. The next run reports the source volume, and keeps it.
 		err = errors.Join(err, kept.uncheckedError(guest))
-	case t.takeBack(codec.VolumeIn(kept.device)):
+	case t.untrack(codec.VolumeIn(kept.device)):
 		err = errors.Join(err, kept.settle(ctx, c, guest))
 	}
 	return before, t.CleanUp(ctx, err)

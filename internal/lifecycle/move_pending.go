@@ -11,19 +11,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// PVE's move rewrites only a disk's current value. A pending value would still name the deleted source,
-// and the VM would not start. So pending options are reverted before the move, and written again after
-// it. Wherever a run is killed, each value names a volume that exists.
+// PVE's move of a disk rewrites only the disk's current value. A pending value would still name the deleted source
+// volume, and the VM would not start. So a disk's pending options are reverted before the move, and written again
+// afterwards. At whichever step a run is killed, both values name a volume that exists.
 
 // errPendingOptions reports that a disk was not moved because it has pending options.
 var errPendingOptions = errors.New("the disk has got pending options in the meantime: apply again")
 
-// hasPendingOptions reports whether a slot has a pending value with the same volume.
+// hasPendingOptions reports whether a slot has a pending value that keeps the current volume, and so changes only
+// options.
 func hasPendingOptions(config *guestconfig.Config, slot string) bool {
 	return config.Pending[slot] != "" && codec.VolumeIn(config.Pending[slot]) == codec.VolumeIn(config.Get(slot))
 }
 
-// withoutPendingOptions calls work while the pending options of a disk are reverted.
+// withoutPendingOptions reverts the pending options of a disk, calls work, and then writes the options again.
 func withoutPendingOptions(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, slot string, work func() error) error {
 	var pending string
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
@@ -40,7 +41,7 @@ func withoutPendingOptions(ctx context.Context, c *proxmox.Client, guest proxmox
 	}
 	_, lost := Configure(proxmox.Recovering(ctx), c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if config.Wanted(slot) != config.Get(slot) || config.Get(slot) == "" {
-			return proxmox.ConfigUpdate{}, nil // They are still pending, or somebody has made a later change.
+			return proxmox.ConfigUpdate{}, nil // The options are still pending, or somebody has changed the disk since.
 		}
 		value, err := withVolumeOf(pending, config.Get(slot))
 		return proxmox.ConfigUpdate{Set: map[string]string{slot: value}}, err
@@ -52,7 +53,7 @@ func withoutPendingOptions(ctx context.Context, c *proxmox.Client, guest proxmox
 	return errors.Join(err, lost)
 }
 
-// withVolumeOf returns a disk's value with the volume, size and format of another.
+// withVolumeOf returns the property string value with the volume, size and format from the property string other.
 func withVolumeOf(value, other string) (string, error) {
 	disk, err := codec.ParseDisk(strings.Replace(value, codec.VolumeIn(value), codec.VolumeIn(other), 1))
 	if err != nil {

@@ -12,24 +12,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// PVE's move deletes its source in the same task, before anybody can see that the copy is damaged. So a stopped guest's
-// move to LVM-thin leaves the source as an unused volume, which is deleted once the copy is proven. A run that ends in
-// between keeps both. A running VM's disk is mirrored, which usually fails if a write does: see [mirrorNoticesErrors].
+// PVE's move of a volume deletes the source in the same task, before anybody can see that the copy is damaged. So
+// when a stopped guest's volume moves to LVM-thin, the provider keeps the source as an unused volume, and deletes it
+// once the copy is known to be intact. A run that ends in between keeps both volumes. A running VM's disk is mirrored
+// instead, and the mirror usually fails if a write fails: see [mirrorNoticesErrors].
 
-// keptSource is the source of a move that has yet to be proven.
+// keptSource is the source volume of a move, which is kept until the copy has been checked for damage.
 type keptSource struct {
-	// device is the value of slot before the move.
+	// slot is where the volume is attached, and device is the slot's property string from before the move.
 	slot, device string
 	copied       proxmox.Copy
 }
 
-// mirrorNoticesErrors reports whether the copy of a disk fails with a dropped write, if its VM runs. With cache=unsafe,
-// QEMU never waits for the page cache.
+// mirrorNoticesErrors reports whether copying a disk of a running VM fails if the target storage drops a write. That
+// is not so with cache=unsafe, because QEMU then never waits for the page cache.
 func mirrorNoticesErrors(config *guestconfig.Config, slot string) bool {
 	return config.Kind == guestconfig.KindVM && !slices.Contains(strings.Split(config.Get(slot), ","), "cache=unsafe")
 }
 
-// mustKeepSource reports whether the move of a volume to a storage needs a proof.
+// mustKeepSource reports whether a move to the target storage must keep the source volume until the copy has been
+// checked for damage.
 func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slot, target string) (bool, error) {
 	if !c.View.MayDropWrites(ctx, target) {
 		return false, nil
@@ -42,13 +44,15 @@ func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	if config.Get("parent") == "" {
 		return true, nil
 	}
-	// PVE refuses to move a volume with snapshots only if it is asked to delete the source.
+	// PVE rejects the move of a volume with snapshots only if it is asked to delete the source. So the source of such
+	// a volume is not kept, and PVE rejects the move.
 	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
 	return len(snapshots[codec.VolumeIn(config.Get(slot))]) == 0, err
 }
 
-// settle deletes the source if the copy is proven, and otherwise puts the source back and deletes the copy. It does nothing
-// if the move has not happened. It outlasts an interrupt, because no later run could decide this.
+// settle deletes the source volume if the copy is intact. Otherwise it attaches the source again and deletes the
+// copy. It does nothing if the move has not happened. It continues after an interrupt, because no later run could
+// find out whether the copy is damaged.
 func (k *keptSource) settle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) error {
 	ctx, cancel := withGrace(proxmox.Recovering(ctx))
 	defer cancel()
@@ -83,7 +87,8 @@ func (k *keptSource) settle(ctx context.Context, c *proxmox.Client, guest proxmo
 	return fmt.Errorf("%w. The copy was deleted, and the guest keeps %s", damage, source)
 }
 
-// uncheckedError tells how to settle a move that has outlasted its apply.
+// uncheckedError returns the error for a move whose task is still running when the apply ends. It explains how to
+// check the copy by hand.
 func (k *keptSource) uncheckedError(guest proxmox.Guest) error {
 	return fmt.Errorf("the copy is not checked, so its source stays as an unused volume. When the task has ended, run `lvs` on the node. "+
 		"If the thin pool is full, the copy may be damaged: put the source back with `%s`", k.putBackCommand(guest))
@@ -105,7 +110,8 @@ func (k *keptSource) deleteSource(ctx context.Context, c *proxmox.Client, guest 
 	return err
 }
 
-// putBack returns the source to its slot. PVE makes the copy an unused volume, unless that is a root volume.
+// putBack attaches the source volume to its slot again. PVE turns the copy into an unused volume, unless the copy is
+// a container's root volume.
 func (k *keptSource) putBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, copied string) error {
 	status, err := c.Guests(guest.GuestKind()).Status(ctx, k.copied.Node, guest.VMID)
 	if err != nil {

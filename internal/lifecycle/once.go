@@ -40,8 +40,8 @@ func findMarked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, v
 	}
 }
 
-// lostTaskPolls is how many times to check for a task after a lost response. PVE lists a task a few
-// milliseconds after it starts.
+// lostTaskPolls is how many times to check the task list after a lost response. PVE lists a task a few milliseconds
+// after it starts.
 const lostTaskPolls = 3
 
 // RunOnce starts a task that must not run twice, such as a backup, and waits for it. typ is its PVE

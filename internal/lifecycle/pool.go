@@ -21,7 +21,7 @@ func MoveToPool(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, poo
 		if isThere() {
 			return nil // The response to the previous request was lost.
 		}
-		// A busy node may carry out the previous request only now, and then rejects this one.
+		// A busy node may execute the previous request only now, and then reject this request.
 		if err := changePool(ctx, c, own, pool); err != nil && !isThere() {
 			return err
 		}

@@ -43,14 +43,15 @@ type PowerOptions struct {
 	Located func(node string)
 
 	wait idleWait
-	// clearsHAError is set if HA is about to leave its error state, because the guest is disabled.
+	// clearsHAError is set if the guest's HA resource has been disabled, so that HA is about to leave its error
+	// state.
 	clearsHAError bool
-	// reached receives the status in which a wait for HA has ended. It may be nil.
+	// reached receives the guest's status at the end of a successful wait for HA. It may be nil.
 	reached *proxmox.GuestStatus
 }
 
-// ErrNoPause reports that containers cannot be paused or resumed. PVE has endpoints for this, but
-// documents them as experimental. It uses the kernel's freezer, which would work, only for backups.
+// ErrNoPause reports that containers cannot be paused or resumed. PVE has endpoints for this, but documents them as
+// experimental. The kernel's freezer would work, but PVE uses it only for backups.
 var ErrNoPause = errors.New("containers cannot be paused or resumed, because Proxmox VE needs CRIU for that and does not ship it; stop the container instead")
 
 // Power brings a guest to the wanted power state, and does nothing if it is already there. It first
@@ -95,7 +96,7 @@ func command(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 // start starts a guest, or resumes it if it is paused. PVE rejects a start of a running guest,
 // paused or not, unless HA manages it. HA counts a paused VM as started.
 func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*proxmox.Owned, error) {
-	ctx = proxmox.Recovering(ctx) // What somebody has changed while the guest was down must not keep it down.
+	ctx = proxmox.Recovering(ctx) // Somebody's change to the stopped guest must not prevent its start.
 	if err := c.Tasks.AwaitCleanup(ctx, guest.VMID); err != nil {
 		return nil, err
 	}
@@ -104,7 +105,8 @@ func start(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pro
 	used, err := command(ctx, c, guest, own, o, c.Guests(guest.GuestKind()).Start)
 	if apierrors.IsRunning(err) {
 		guest.Node = used.Node()
-		if status, err = AwaitStart(ctx, c, guest); err == nil && !status.Running() { // The other start has failed.
+		// The start that was already under way has failed.
+		if status, err = AwaitStart(ctx, c, guest); err == nil && !status.Running() {
 			return start(ctx, c, guest, nil, o)
 		}
 	}
@@ -138,8 +140,8 @@ func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 	return used.Completion(), nil
 }
 
-// Stop stops a guest. It ignores PVE's error for one that is already stopped, which it returns for a container, and in
-// HA's error state.
+// Stop stops a guest. It ignores the error that PVE returns if the guest is already stopped, which happens for a
+// container, and for a guest in HA's error state.
 func Stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	service := c.Guests(guest.GuestKind())
 	halt := service.Stop

@@ -41,8 +41,8 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 	return before, nil
 }
 
-// Restart reboots a guest and honors both o.ShutdownTimeout and o.ForceStop. Where PVE's reboot does not, the guest
-// is stopped and started: see [PowerOptions.RestartOperation].
+// Restart reboots a guest, and honors both o.ShutdownTimeout and o.ForceStop. If PVE's reboot call cannot honor them,
+// the guest is stopped and started instead: see [PowerOptions.RestartOperation].
 func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	if o.RestartOperation(guest.GuestKind()) == gueststate.Reboot {
 		_, err := Reboot(ctx, c, guest, nil, o)
@@ -57,8 +57,8 @@ func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Powe
 	return stopAndStart(ctx, c, guest, o)
 }
 
-// stopAndStart marks the guest as unfinished while it is down, so that the next run starts it if this
-// one is killed. It keeps the marker of a guest that is unfinished for another reason.
+// stopAndStart stops a guest and starts it again. It marks the guest as unfinished while it is down, so that the next
+// run starts it if this run is killed. It keeps the marker of a guest that is unfinished for another reason.
 func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	own, _, err := AwaitState(ctx, c, guest, nil, o.Steps(gueststate.Restart))
 	if err != nil {
@@ -84,15 +84,15 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	return errors.Join(stopErr, err)
 }
 
-// Reopen returns the update that marks a finished guest as [records.Reopened].
+// Reopen returns the update that marks a finished guest as unfinished again, with the progress [records.Reopened].
 func Reopen(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: records.Reopened}
 	description, err := records.ReplaceMarker(config.Description(), marker)
 	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 }
 
-// reboot requests one reboot. asked is set if one was requested before, so the guest may have shut
-// down since.
+// reboot sends one reboot request and waits for its task. asked is set if a reboot was requested before, so that the
+// guest may have shut down since.
 func reboot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, asked bool, o PowerOptions,
 ) (*guestconfig.Config, error) {
@@ -105,7 +105,7 @@ func reboot(
 		}
 		found, err := ReadState(ctx, c, own.Config())
 		if err == nil && found.IsUp { // PVE would shut a VM down even if HA is not going to start it.
-			err = admit(found, gueststate.Only(gueststate.Reboot))
+			err = checkStateAllows(found, gueststate.Only(gueststate.Reboot))
 		}
 		if err != nil {
 			return err
@@ -126,9 +126,9 @@ func reboot(
 	})
 }
 
-// awaitRestart waits until a guest is running again after a reboot; the reboot task ends before
-// that. The start runs as root or through the HA manager, so its error is not visible to the token.
-// If the guest stays down, it is started again here, which does return the error.
+// awaitRestart waits until a guest is running again after a reboot, because the reboot task ends before that. PVE
+// starts the guest as root or through the HA manager, so the token cannot see an error of that start. If the guest
+// stays down, awaitRestart starts it itself, which does return the error.
 func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	since := c.Clock.Now()
 	for {

@@ -10,16 +10,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Remains are what a guest leaves when its configuration file is deleted, apart from shared volumes. No guest has
-// their VMID, so nothing proves whose they are, and the provider only names them.
+// Remains are the HA resource, replication jobs and replicas that stay in PVE when a guest's configuration file is
+// deleted. Volumes on shared storages are not included. No guest has the VMID any more, so nothing proves who owns
+// the remains, and the provider only reports them.
 type Remains struct {
 	proxmox.Bindings
-	// Replicas describe the volumes with the VMID on the nodes' ZFS pools, one each.
+	// Replicas has one description for each volume with the VMID on the nodes' ZFS pools.
 	Replicas []string
 }
 
-// FindRemains returns the remains of a VMID that no guest has, as far as the token can see them. It looks for
-// replicas on the given nodes, and on those of the jobs.
+// FindRemains returns the [Remains] of a VMID that no guest has, as far as the token can see them. It searches for
+// replicas on the given nodes, and on the source and target nodes of the VMID's replication jobs.
 func FindRemains(ctx context.Context, c *proxmox.Client, vmid int, nodes []string) (Remains, error) {
 	bindings, err := c.View.Bindings(ctx, vmid)
 	remains := Remains{Bindings: bindings}
@@ -42,7 +43,8 @@ func FindRemains(ctx context.Context, c *proxmox.Client, vmid int, nodes []strin
 	return remains, err
 }
 
-// replicasOn describes a VMID's volumes on a storage that can be listed. The shared list may be older than a destroy.
+// replicasOn describes the volumes with a VMID on a storage, if the storage can be listed. If the cached list has
+// such a volume, the storage is listed again, because the cached list may be older than a destroy.
 func replicasOn(ctx context.Context, c *proxmox.Client, node, storage string, vmid int) (replicas []string) {
 	isReplica := func(v proxmox.Volume) bool {
 		return int(v.VMID) == vmid && !(codec.Disk{Volume: v.VolID}).IsCloudInit()
@@ -63,7 +65,7 @@ func replicasOn(ctx context.Context, c *proxmox.Client, node, storage string, vm
 // IsEmpty reports whether nothing remains.
 func (r Remains) IsEmpty() bool { return r.Bindings.IsEmpty() && len(r.Replicas) == 0 }
 
-// Describe lists the remains, each with the way to remove it.
+// Describe returns a list of the remains for a message, each with the command that removes it.
 func (r Remains) Describe() string {
 	var lines []string
 	if r.HAResource != "" {

@@ -61,8 +61,8 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	}
 }
 
-// ChangeJobs calls change with the current list of all jobs. It first sets guest.Node to the node
-// where the gate found the guest, because the jobs' targets depend on it.
+// ChangeJobs checks that the guest is ours, and calls change with the current list of all replication jobs. It first
+// sets guest.Node to the node on which the guest was found, because the jobs' targets depend on that node.
 func ChangeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, change func(*proxmox.Owned, []proxmox.ReplicationJob) error) error {
 	_, err := Perform(ctx, c, *guest, nil, func(own *proxmox.Owned) error {
 		all, err := c.Replication.Jobs(ctx)
@@ -106,8 +106,9 @@ func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 	return AwaitRemoval(ctx, c, guest, marked)
 }
 
-// AbandonDeadTargets precedes [StopReplicating], with the same arguments. It lets PVE remove those jobs
-// whose target is offline or has left the cluster, and returns a text for each that names its replicas.
+// AbandonDeadTargets lets PVE remove the replication jobs whose target node is offline or has left the cluster. For
+// each such job, it returns a warning that names the replicas which stay on that node. Call it before
+// [StopReplicating], with the same arguments.
 func AbandonDeadTargets(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, to, targets []string) ([]string, error) {
 	if len(to) == 0 {
 		return nil, nil
@@ -138,7 +139,8 @@ func AbandonDeadTargets(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	return slices.Compact(left), nil
 }
 
-// DescribeLeftReplicas names a guest's replicas on a node that is absent, see [proxmox.AbsenceOf].
+// DescribeLeftReplicas returns the warning about a guest's replicas that stay on a node which is offline or has left
+// the cluster. absence is the result of [proxmox.AbsenceOf].
 func DescribeLeftReplicas(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, node, absence string) string {
 	volumes := strings.Join(slices.Sorted(maps.Keys(ReplicatedVolumes(ctx, c, config))), ", ")
 	return fmt.Sprintf("%s %s, so the guest's replicas stay there: %s. "+
@@ -147,8 +149,8 @@ func DescribeLeftReplicas(ctx context.Context, c *proxmox.Client, config *guestc
 		"Until then, a new replication job for VMID %d to that node deletes those whose names its guest lacks, and fails on the others.", node, absence, cmp.Or(volumes, "all volumes with its VMID"), config.VMID)
 }
 
-// ReplicatedVolumes returns the volumes that a guest's jobs copy, with their configured sizes. A storage that the
-// token cannot see counts as local.
+// ReplicatedVolumes returns the volumes that a guest's replication jobs copy, with their configured sizes. A storage
+// that the token cannot see counts as local.
 func ReplicatedVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) map[string]codec.Size {
 	volumes := map[string]codec.Size{}
 	for slot, volid := range config.Volumes() {
@@ -168,7 +170,7 @@ func ReplicasOn(ctx context.Context, c *proxmox.Client, config *guestconfig.Conf
 		storages[codec.Disk{Volume: volid}.Storage()] = true
 	}
 	for storage := range storages {
-		volumes, _ := c.View.Files(ctx, node, storage, "") // The job reports a storage that fails.
+		volumes, _ := c.View.Files(ctx, node, storage, "") // If the storage is broken, the replication job reports that.
 		for _, volume := range volumes {
 			if int(volume.VMID) == config.VMID && !(codec.Disk{Volume: volume.VolID}).IsCloudInit() {
 				volids = append(volids, volume.VolID)
@@ -183,7 +185,8 @@ func HasStaleReplicas(ctx context.Context, c *proxmox.Client, config *guestconfi
 	return slices.ContainsFunc(ReplicasOn(ctx, c, config, node), func(volid string) bool { return !config.RefersTo(volid) })
 }
 
-// RunReplication runs each of a guest's jobs that is selected once, and waits for the results.
+// RunReplication runs each replication job of a guest for which selects returns true, once, and waits for the
+// results.
 func RunReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, selects func(proxmox.ReplicationJob) bool) error {
 	jobs, err := c.Replication.Jobs(ctx)
 	if err != nil {
@@ -218,7 +221,8 @@ func runJob(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, job pro
 		case i < 0:
 			return fmt.Errorf("it is no longer on %s", config.Node)
 		case runs[i].PID != 0:
-		case runs[i].FailCount > 0 && (runs[i].LastTry != 0 || runs[i].NextSync == 0): // It is not due while its target is offline.
+		case runs[i].FailCount > 0 && (runs[i].LastTry != 0 || runs[i].NextSync == 0):
+			// A job is not scheduled while its target is offline.
 			return errors.New(c.Replication.Cause(ctx, runs[i]))
 		case runs[i].LastTry != 0:
 			return nil
@@ -239,19 +243,20 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 		if err != nil {
 			return err
 		}
-		isOne := func(job proxmox.ReplicationJob) bool { return slices.Contains(ids, job.ID) }
-		if !slices.ContainsFunc(all, isOne) {
+		isAwaited := func(job proxmox.ReplicationJob) bool { return slices.Contains(ids, job.ID) }
+		if !slices.ContainsFunc(all, isAwaited) {
 			return nil
 		}
 		runs, err := c.Replication.OnNode(ctx, guest.Node, guest.VMID)
 		for _, run := range runs {
 			before, seen := failures[run.ID]
 			hasFailedAgain := seen && int64(run.FailCount) > before
-			if err == nil && isOne(run) && hasFailedAgain {
+			if err == nil && isAwaited(run) && hasFailedAgain {
 				return fmt.Errorf("cannot remove the replication job %s and its replicas on %s yet (Proxmox VE retries every minute): %s", run.ID, run.Target, run.Error)
 			}
 			if !seen && run.Removing == "local" && run.PID != 0 {
-				continue // This run may have begun before the job was abandoned, and still fail on the target.
+				// This run of the job may have begun before the job was abandoned, and may still fail on the target.
+				continue
 			}
 			if !seen {
 				failures[run.ID] = int64(run.FailCount)

@@ -54,9 +54,9 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 	return newCreated(guest, own, warnings), nil
 }
 
-// AwaitSettled polls a guest until PVE has finished creating it, moving it to its node, or destroying
-// it. node is where that task would run. If no such task is running, the observation is returned as
-// it is.
+// AwaitSettled polls a guest until PVE has finished creating it, moving it to its node, or destroying it. node is
+// where that task would run. If no such task is running, the guest is returned as it was observed, even if it is
+// locked.
 func AwaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, node string) (proxmox.Observation, error) {
 	idle := false
 	for {
@@ -82,8 +82,8 @@ func AwaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, n
 	}
 }
 
-// IsUnsettled reports whether a running task could explain the observation. A token with privileges
-// through a pool can read a clone only once it is done.
+// IsUnsettled reports whether a guest looks as if a task were still creating, moving or destroying it. That includes
+// an unreadable guest, because a token with privileges through a pool can read a clone only once it is done.
 func IsUnsettled(s proxmox.Observation) bool {
 	if s.Ownership().Owned() {
 		return slices.Contains(movingLocks, s.Config().Lock())

@@ -21,7 +21,7 @@ type StaleLockError struct {
 	Kind guestconfig.Kind
 	VMID int
 	Node string
-	// IsIncomplete is set if the lock is that of a creation or a destroy.
+	// IsIncomplete is set if a creation or a destroy took the lock, so that the guest is incomplete.
 	IsIncomplete bool
 	// Err describes the state in which the guest was found.
 	Err error
@@ -43,16 +43,16 @@ func lockOf(guest proxmox.Guest, lock string) *proxmox.LockedError {
 	return &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node, Lock: lock}
 }
 
-// lockWatch finds out whether a lock that is being waited for is stale.
+// lockWatch detects, during a wait for a guest's lock, that the lock is stale.
 type lockWatch struct {
 	lock  string
 	since time.Time
-	// wasIdle is set if the last check has found no task.
+	// wasIdle is set if the previous check found no task that could hold the lock.
 	wasIdle bool
 }
 
 // check is called at each poll, with the guest's lock or "". It returns a [*StaleLockError] if two checks in a row
-// find the lock and no task. A token that cannot see the tasks of other users has no such proof.
+// find the lock and no task that could hold it. It never fails for a token that cannot see the tasks of other users.
 func (w *lockWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, lock string) error {
 	if lock != w.lock {
 		*w = lockWatch{lock: lock, since: c.Clock.Now()}
@@ -69,7 +69,8 @@ func (w *lockWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.
 	return nil
 }
 
-// HasStaleLock reports whether no task holds the lock of a configuration that was read earlier, and the guest still has it.
+// HasStaleLock reports whether the lock in config, which was read earlier, is stale: no task holds the lock, and the
+// guest still has it.
 func HasStaleLock(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) bool {
 	guest, lock := proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, config.Lock()
 	if gueststate.RowOf(gueststate.Lock, lock).HasNoTask || !isProvenIdle(ctx, c, guest, lock) {
@@ -79,8 +80,8 @@ func HasStaleLock(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return err == nil && present.Lock() == lock
 }
 
-// isProvenIdle reports whether the token sees all tasks that could hold a guest's lock, and none does. The task of a
-// migration or a clone runs on the source's node.
+// isProvenIdle reports whether the token can see all tasks that could hold a guest's lock, and no such task is
+// running. For a migration or a clone, all online nodes are checked, because the task runs on the source node.
 func isProvenIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, lock string) bool {
 	granted, err := c.View.Permissions(ctx)
 	if err != nil {
@@ -107,7 +108,7 @@ func isProvenIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, l
 	})
 }
 
-// movingLocks are those of a guest that is on its way to its node.
+// movingLocks are the locks that a guest has while it is being created on, or moved to, its node.
 var movingLocks = []string{"clone", "create", "migrate"}
 
 // mayHoldLock reports whether a task may be the one that has locked a guest.
@@ -115,15 +116,16 @@ func mayHoldLock(task codec.UPID, guest proxmox.Guest, lock string) bool {
 	switch task.Type {
 	case "vncproxy", "vncshell", "spiceproxy", "termproxy":
 		return false
-	case "vzdump": // The task of a job names no guest. It takes snapshots of containers.
+	case "vzdump": // A backup job's task names no guest. A backup also takes snapshots of containers.
 		if task.ID == "" {
 			return lock == "backup" || guest.GuestKind() == guestconfig.KindContainer
 		}
-	case "qmclone", "vzclone": // The task names the source.
+	case "qmclone", "vzclone": // A clone's task names the source guest, not the new one.
 		if slices.Contains(movingLocks, lock) {
 			return true
 		}
 	}
-	// The ID of a task that reassigns a volume has both guests and their slots.
+	// The ID of a task that reassigns a volume contains both VMIDs and both slots, so every number in the ID is
+	// compared.
 	return slices.Contains(strings.FieldsFunc(task.ID, func(r rune) bool { return !unicode.IsDigit(r) }), strconv.Itoa(guest.VMID))
 }

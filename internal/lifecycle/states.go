@@ -14,12 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Steps returns operations with the options' choice of a forced stop.
+// Steps returns the given operations as [gueststate.Steps], which allow a forced stop if the options do.
 func (o PowerOptions) Steps(operations ...gueststate.Operation) gueststate.Steps {
 	return gueststate.Steps{Operations: operations, MayForce: o.ForceStop || o.ShutdownTimeout == 0}
 }
 
-// StopOperation returns how [Stop] stops a guest.
+// StopOperation returns how [Stop] stops a guest with these options: at once, or with a graceful shutdown.
 func (o PowerOptions) StopOperation() gueststate.Operation {
 	if o.ShutdownTimeout == 0 {
 		return gueststate.Stop
@@ -27,8 +27,8 @@ func (o PowerOptions) StopOperation() gueststate.Operation {
 	return gueststate.Shutdown
 }
 
-// RestartOperation returns how [Restart] restarts a guest. PVE's reboot has no timeout of zero, never forces a VM to
-// stop, and always forces a container.
+// RestartOperation returns how [Restart] restarts a guest: with PVE's reboot call, or with a stop and a start. The
+// reboot call does not support a timeout of zero, never forces a VM to stop, and always forces a container to stop.
 func (o PowerOptions) RestartOperation(kind guestconfig.Kind) gueststate.Operation {
 	if o.ShutdownTimeout > 0 && (o.ForceStop || kind == guestconfig.KindVM) {
 		return gueststate.Reboot
@@ -36,14 +36,16 @@ func (o PowerOptions) RestartOperation(kind guestconfig.Kind) gueststate.Operati
 	return gueststate.Restart
 }
 
-// ReadState reads the status of a guest whose configuration was read, and returns its states.
+// ReadState reads the status of the guest that config belongs to, and returns the guest's lock, HA state and QEMU
+// state.
 func ReadState(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (gueststate.Found, error) {
 	status, err := c.Status(ctx, config.Kind, config.Node, config.VMID)
 	return c.StateOf(ctx, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, status), err
 }
 
-// AwaitState returns a permission and the guest's states once they allow the steps. It returns a
-// [*gueststate.RefusedError] or a [*StaleLockError] for a state that does not end by itself. own may be nil.
+// AwaitState waits until the guest's lock, HA state and QEMU state allow the steps, and returns a permission for the
+// next change together with these states. It returns a [*gueststate.RefusedError] or a [*StaleLockError] for a state
+// that does not end by itself. own may be nil.
 func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, steps gueststate.Steps) (*proxmox.Owned, gueststate.Found, error) {
 	needsStatus := steps.DependOnHA(guest.GuestKind()) || steps.DependOnQEMU(guest.GuestKind())
 	var watch stateWatch
@@ -62,7 +64,7 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		}
 		isStoppedContainer := found.Kind == guestconfig.KindContainer && !found.IsUp
 		switch judged := found.Judge(steps); {
-		case apierrors.IsNotFound(err): // It has just moved.
+		case apierrors.IsNotFound(err): // The guest has just moved to another node.
 		case err != nil:
 			return nil, found, err
 		case judged.MayEnd():
@@ -71,7 +73,7 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 			}
 			awaited = judged
 		case judged.Err() == nil && awaited.Source == gueststate.HA && isStoppedContainer:
-			// HA starts a container that it has moved in a later round.
+			// After HA has moved a container, it starts the container only in a later round of its manager.
 			if err := AwaitHARestart(ctx, c, guest); err != nil {
 				return nil, found, err
 			}
@@ -88,7 +90,7 @@ func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	}
 }
 
-// stateWatch finds out whether a state that is being waited for will not end.
+// stateWatch detects, during a wait for a guest's state to end, that the state will not end by itself.
 type stateWatch struct {
 	cause string
 	since time.Time
@@ -96,7 +98,7 @@ type stateWatch struct {
 	ha    haWatch
 }
 
-// check is called at each poll, and returns the error with which the wait ends.
+// check is called at each poll. It returns nil to go on waiting, or the error with which the wait ends.
 func (w *stateWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, found gueststate.Found, judged gueststate.Judgment) error {
 	if judged.Cause != w.cause {
 		*w = stateWatch{cause: judged.Cause, since: c.Clock.Now()}
@@ -111,7 +113,7 @@ func (w *stateWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox
 	case judged.Source == gueststate.HA:
 		return w.ha.check(ctx, c, guest)
 	case waited >= gueststate.RowOf(gueststate.QEMU, found.QEMU).StaleAfter && isProvenIdle(ctx, c, guest, "migrate"):
-		judged.Verdict = gueststate.Refuse // A failed migration or snapshot has left it so.
+		judged.Verdict = gueststate.Refuse // A failed migration or snapshot has left the VM in this state.
 		return judged.Err()
 	}
 	return nil
@@ -123,13 +125,15 @@ func AwaitUnlocked(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return own, err
 }
 
-// mustWaitError aborts an attempt at a change, which is made again once the guest's state allows the steps.
+// mustWaitError aborts an attempt at a change. [performUnlocked] repeats the attempt once the guest's state allows
+// the steps.
 type mustWaitError struct{ steps gueststate.Steps }
 
 func (*mustWaitError) Error() string { return "the guest is in a state that has to end first" }
 
-// admit returns nil if an attempt of [performUnlocked] may go on with a guest as it was found.
-func admit(found gueststate.Found, steps gueststate.Steps) error {
+// checkStateAllows returns nil if a guest's state allows the steps. For a state that may end by itself, it returns a
+// [*mustWaitError], which makes [performUnlocked] wait and try again.
+func checkStateAllows(found gueststate.Found, steps gueststate.Steps) error {
 	judged := found.Judge(steps)
 	if judged.MayEnd() {
 		return &mustWaitError{steps}
@@ -137,8 +141,9 @@ func admit(found gueststate.Found, steps gueststate.Steps) error {
 	return judged.Err()
 }
 
-// performUnlocked is [proxmox.Gate.PerformAt]. If PVE rejects the call for the guest's lock, or the call returns
-// the result of [admit], it waits or refuses as the table of states says, instead of repeating the call.
+// performUnlocked is [proxmox.Gate.PerformAt] with handling of locks and other states. If PVE rejects the call
+// because the guest is locked, or the call returns an error of [checkStateAllows], it waits or fails as package
+// gueststate prescribes, instead of repeating the call.
 func performUnlocked(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
@@ -146,7 +151,7 @@ func performUnlocked(
 		used, err := c.Gate.PerformAt(ctx, at, guest, own, func(own *proxmox.Owned) error {
 			err := call(own)
 			if apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err) && own.Config().Lock() != "" {
-				return cmp.Or(admit(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Edit)), err)
+				return cmp.Or(checkStateAllows(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Edit)), err)
 			}
 			return err
 		})

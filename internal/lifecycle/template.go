@@ -12,12 +12,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// MakeTemplate converts a managed VM to a template, and its disks to base images, which linked
-// clones need. It does what is left to do: PVE sets the template flag first, and keeps it if a
-// disk's conversion fails. Creating the VM with that flag is not enough, because PVE would not
-// convert imported disks.
+// MakeTemplate converts a managed VM to a template, and its disks to the base images that linked clones need. It also
+// completes a partial conversion: PVE sets the template flag first, and keeps the flag if a disk's conversion fails.
+// Creating the VM with that flag is not enough, because PVE would not convert imported disks.
 func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, progress func(line string)) error {
-	// converted has the slots whose own conversion has succeeded, and "" for that of the VM.
+	// converted has the slots whose conversion task has succeeded. The key "" stands for the conversion of the whole
+	// VM.
 	converted := map[string]bool{}
 	for asked := false; ; own = nil {
 		done := false
@@ -36,7 +36,7 @@ func MakeTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 			}
 			asked = true
 			err := convert(ctx, c, own, slot, progress)
-			if err != nil && isConverted(ctx, c, guest) { // The task of an earlier run may have come first.
+			if err != nil && isConverted(ctx, c, guest) { // The task of an earlier run may have converted the VM first.
 				err = nil
 			}
 			converted[slot] = err == nil
@@ -85,8 +85,8 @@ func convert(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, slot st
 	return err
 }
 
-// UnconvertedSlots returns the sorted slots of a template's own disks that should be base images
-// and are not. It makes no call if all disks are.
+// UnconvertedSlots returns the sorted slots of a template's own disks that should be base images and are not. It
+// makes no API call if all disks are base images.
 func UnconvertedSlots(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (slots []string, _ error) {
 	volumes := config.Volumes()
 	for _, slot := range volumeSlots(config) {

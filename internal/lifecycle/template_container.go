@@ -30,7 +30,8 @@ func MakeContainerTemplate(ctx context.Context, c *proxmox.Client, guest proxmox
 		failed := c.RunHeavy(ctx, limiter.Site{Node: guest.Node, Storages: ownStorages(config)}, func(ctx context.Context) error {
 			return convertContainer(ctx, c, guest, progress)
 		})
-		// Despite an error, the task of a lost response or a killed run may have converted it.
+		// Despite an error, the container may have been converted, by a request whose response was lost or by a
+		// killed run.
 		own, err := c.Gate.Own(ctx, guest)
 		switch {
 		case err != nil:
@@ -49,7 +50,7 @@ func MakeContainerTemplate(ctx context.Context, c *proxmox.Client, guest proxmox
 	})
 }
 
-// convertContainer makes one attempt, and waits for its task.
+// convertContainer makes one attempt to convert a container to a template, and waits for the task.
 func convertContainer(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(line string)) error {
 	asked := false
 	_, failed := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
@@ -77,12 +78,14 @@ func convertContainer(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 // volumePrefix matches the part of a volume's name that a conversion changes.
 var volumePrefix = lazyregexp.New(`^(vm|subvol|base|basevol)-`)
 
-// renamedVolumes returns the base volumes that have replaced those in a container's configuration.
-// PVE never gives two volumes of a guest the same number on one storage.
+// renamedVolumes returns the base volumes to which a failed conversion has renamed the volumes in a container's
+// configuration. They are matched by their number, because PVE never gives two volumes of a guest the same number on
+// one storage.
 func renamedVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (renamed []string) {
 	for _, volid := range missingVolumes(ctx, c, config, referencesOf(config).deleted) {
 		key := keyOf(volid)
-		listed, _ := c.Storage.VolumesOf(ctx, config.Node, key.storage, config.Kind, config.VMID) // It was just listed.
+		// The storage has just been listed without an error.
+		listed, _ := c.Storage.VolumesOf(ctx, config.Node, key.storage, config.Kind, config.VMID)
 		if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool {
 			return volumePrefix.ReplaceAllString(keyOf(v.VolID).name, "") == volumePrefix.ReplaceAllString(key.name, "")
 		}); i >= 0 {
