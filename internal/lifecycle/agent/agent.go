@@ -31,9 +31,9 @@ var (
 	ErrFrozen = errors.New("the guest's file systems are frozen")
 )
 
-// WaitError reports that the context ended while a call to the guest agent could not be made.
+// WaitError reports that the context ended during the wait for the guest agent.
 type WaitError struct {
-	// Ended is the context's error, and Last that of the last complete attempt, or nil.
+	// Ended is the context's error. Last is the error of the last complete attempt, or nil.
 	Ended, Last error
 }
 
@@ -43,11 +43,11 @@ func (e *WaitError) Error() string { return errors.Join(e.Ended, e.Last).Error()
 func (e *WaitError) Unwrap() error { return errors.Join(e.Ended, e.Last) }
 
 const (
-	// stoppedPolls is how often a VM must be found stopped, which takes five seconds. A reboot stops
-	// it for a moment, without a lock.
+	// stoppedPolls is how many times a VM must be found stopped before the wait fails, which takes five seconds. A
+	// reboot stops a VM for a moment, without a lock.
 	stoppedPolls = 7
-	// disabledPolls is how often the agent must reject a command as disabled. It does the same while
-	// the file systems are frozen, and a short freeze may be over before it is noticed.
+	// disabledPolls is how many times the agent must reject a command as disabled before the wait fails. The agent
+	// responds the same way while the file systems are frozen, and a short freeze may be over before it is noticed.
 	disabledPolls = 3
 )
 
@@ -56,7 +56,7 @@ func agentPause(ctx context.Context, c *proxmox.Client, attempt int) error {
 	return c.Clock.Sleep(ctx, min(100*time.Millisecond<<min(attempt, 5), 2*time.Second))
 }
 
-// FindVM is [Find] for a guest whose agent is to be used, and rejects containers and templates.
+// FindVM is [lifecycle.Find] for a guest whose agent is to be used. It rejects containers and templates.
 func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
 	if listed, there, _ := c.View.Guest(ctx, vmid); there && listed.IsKnownTemplate() { // Find reports any error.
 		return proxmox.Guest{}, ErrTemplateAgent
@@ -68,10 +68,10 @@ func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxm
 	return guest, err
 }
 
-// withAgent passes the gate and makes a call to a VM's agent. It repeats both while the call cannot
-// have had an effect and the VM may only be booting, rebooting, migrating or frozen. A call that
-// returns again is repeated in any case. With hurried, a stopped VM is not waited for.
-func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hurried bool, call func(*proxmox.Owned) (again bool, err error)) error {
+// withAgent checks that the VM is ours, and runs call, which uses the VM's guest agent. It repeats both as long as
+// the call cannot have had an effect and the VM may only be booting, rebooting, migrating or frozen. The call is also
+// repeated if it returns again = true. If failsIfStopped is set, a stopped VM is an error at once.
+func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, failsIfStopped bool, call func(*proxmox.Owned) (again bool, err error)) error {
 	var last error
 	var stopped, disabled int
 	for attempt := 0; ; attempt++ {
@@ -91,7 +91,7 @@ func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hurr
 			return err
 		case apierrors.IsAgentVMStopped(err) && (own.Config().Lock() == "" || own.Config().Lock() == "suspended"):
 			stopped++
-			if hurried || stopped == stoppedPolls {
+			if failsIfStopped || stopped == stoppedPolls {
 				return ErrVMStopped
 			}
 		case apierrors.DisabledAgentCommand(err) != "":
@@ -114,7 +114,8 @@ func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hurr
 	}
 }
 
-// ownAgentVM passes the gate, and rejects a VM whose agent cannot respond however long it is waited for.
+// ownAgentVM checks that the VM is ours and returns a permission for it. It rejects a VM whose agent can never
+// respond: a template, or a VM without the agent enabled.
 func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
 	own, err := c.Gate.Own(ctx, guest)
 	switch {
@@ -131,7 +132,8 @@ func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*p
 // FileRequest describes the read of a file in a VM.
 type FileRequest struct {
 	Path string
-	// Wait waits until the file exists. Optional does not wait for a stopped VM to start.
+	// Wait is set to wait until the file exists. Optional is set to fail at once if the VM is stopped, instead of
+	// waiting for it to start.
 	Wait, Optional bool
 }
 
@@ -157,8 +159,8 @@ func ReadFile(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r Fil
 	return *content, nil
 }
 
-// InstallationOf identifies the operating system of a managed VM. It changes when the VM is replaced
-// or reinstalled. It is "" for a guest without a marker.
+// InstallationOf returns an ID of the operating system installation in a managed VM. The ID changes when the VM is
+// replaced or reinstalled. It is "" for a guest without an ownership marker.
 func InstallationOf(config *guestconfig.Config) string {
 	marker, marked := config.Marker()
 	if !marked {
@@ -167,7 +169,8 @@ func InstallationOf(config *guestconfig.Config) string {
 	return fmt.Sprintf("%s/%d", marker.UID, vmreinstall.Count(config))
 }
 
-// Precedes reports whether one result of [InstallationOf] is an earlier system of the same VM than another.
+// Precedes reports whether one is an earlier installation of the same VM than other. Both are results of
+// [InstallationOf].
 func Precedes(one, other string) bool {
 	uid, count, _ := strings.Cut(one, "/")
 	otherCount, isSameVM := strings.CutPrefix(other, uid+"/")

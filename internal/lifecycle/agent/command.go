@@ -44,7 +44,8 @@ func RunCommand(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 	var result CommandResult
 	var process *proxmox.Process
 	err := withAgent(ctx, c, guest, false, func(own *proxmox.Owned) (_ bool, err error) {
-		// A ping may time out without harm, which a wait for a booting VM nearly always ends in.
+		// Ping first. The wait for a booting VM nearly always includes a request that times out, and that is harmless
+		// for a ping, but not for the command.
 		if err := c.VMs.AgentPing(ctx, own.Node(), own.VMID()); err != nil {
 			return apierrors.IsLostResponse(err), err
 		}
@@ -66,8 +67,8 @@ func RunCommand(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 	return result, nil
 }
 
-// awaitExit polls a command until it exits. The command outlasts a migration, a freeze and an
-// outage of the API, but not a stop of the VM.
+// awaitExit polls a command until it exits. The command survives a migration, a file system freeze and an outage of
+// the API, but not a stop of the VM.
 func awaitExit(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, process *proxmox.Process) (*proxmox.Exit, error) {
 	for attempt := 0; ; attempt++ {
 		exit, err := c.VMs.CommandExit(ctx, process)
@@ -90,8 +91,8 @@ func awaitExit(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, proc
 	}
 }
 
-// followProcess finds the node to which a command's VM has migrated. It returns missed if the VM
-// has stopped instead.
+// followProcess updates process with the node to which its VM has migrated. missed is the error of the poll that did
+// not reach the VM. It is returned if the VM has stopped instead.
 func followProcess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, process *proxmox.Process, missed error) error {
 	guest.Node = process.Node
 	own, err := c.Gate.Own(ctx, guest)

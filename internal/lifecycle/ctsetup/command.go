@@ -13,26 +13,31 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// MaxScript is the size of the largest script in bytes. The kernel allows 128 KiB for an argument, and base64 adds a third.
+// MaxScript is the maximum size of a setup script in bytes. The kernel allows 128 KiB for an argument, and base64
+// adds a third.
 const MaxScript = 64 << 10
 
 // Log is the file in the container that has the script's output.
 const Log = "/var/log/terraform-setup.log"
 
-// addressWait is how many seconds the wrapper waits for an address. The script runs without one after that.
+// addressWait is how many seconds wrapper.sh waits for the container to get an IP address. After that, the setup
+// script runs without an address.
 const addressWait = 60
 
 //go:embed wrapper.sh
 var wrapper string
 
-// Network describes the addresses that a container's configuration gives it, which its script waits for.
+// Network describes the IP addresses that a container's configuration gives it. The setup script starts once the
+// container has them.
 type Network struct {
 	HasAddress bool
-	// IPv4 is the number of IPv4 addresses. A lease comes later than a static address, and often later than SLAAC.
+	// IPv4 is the number of IPv4 addresses to wait for. They are counted, because a DHCP lease arrives later than a
+	// static address, and often later than a SLAAC address.
 	IPv4 int
 }
 
-// Command returns the entrypoint that runs a script once in the container with a UID.
+// Command returns the entrypoint that runs a setup script once in a container. uid is the UID in the container's
+// ownership marker.
 func Command(uid, script string, network Network) string {
 	var program []string
 	for line := range strings.Lines(wrapper) {
@@ -53,21 +58,22 @@ func Command(uid, script string, network Network) string {
 	return records.SetupCommand(strings.Join(program, " "), uid, strconv.Itoa(seconds), strconv.Itoa(network.IPv4), encoded)
 }
 
-// The wrapper reports 127.83.69.<exit status>, or 127.83.70.<reason> if there is no exit status.
+// wrapper.sh reports the script's result as an address of the loopback interface: 127.83.69.<exit status>, or
+// 127.83.70.<reason> if there is no exit status.
 const (
 	resultNetwork     = 83
 	exited, noStatus  = 69, 70
 	reasonInterrupted = 1
 )
 
-// errInterrupted is the failure of a script that has not ended by itself.
+// errInterrupted reports a setup script that a stop or reboot of its container has interrupted.
 var errInterrupted = &FailedError{
 	Cause: "the container was stopped or rebooted before its setup script ended",
 	Hint:  "A setup script must not reboot or shut down the container. The provider restarts the container after the script anyway.",
 }
 
-// ResultIn reports whether a container's interfaces have the result of its script. The error is nil for success, and
-// otherwise a [*FailedError].
+// ResultIn reports whether the addresses of a container's interfaces contain the result of its setup script. The
+// error is nil if the script has succeeded, and otherwise a [*FailedError].
 func ResultIn(interfaces []proxmox.AgentInterface) (found bool, _ error) {
 	for _, each := range interfaces {
 		for _, prefix := range each.IPs {

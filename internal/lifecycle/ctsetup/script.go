@@ -26,8 +26,8 @@ func Normalize(script string) string {
 	return unindent(indentation+"#!"+script[len(start):], indentation)
 }
 
-// unindent removes the indentation of a script's first line. If all lines have it, it is removed from all, because
-// Python and the end of a here-document depend on that.
+// unindent removes the indentation from a script's first line. If all lines have that indentation, it is removed from
+// all of them, because indentation matters to Python and to the end of a here-document.
 func unindent(script, indentation string) string {
 	var unindented strings.Builder
 	for line := range strings.Lines(script) {
@@ -40,10 +40,11 @@ func unindent(script, indentation string) string {
 	return unindented.String()
 }
 
-// CRRemedy tells how to get rid of [BareCRs].
+// CRRemedy is the advice for a script that has [BareCRs].
 const CRRemedy = "Save it with LF or CRLF line endings, and put a carriage return that a command needs in quotes."
 
-// BareCRs counts the carriage returns of a normalized script. Those in quotes are meant, as in tr -d, and do not count.
+// BareCRs counts the carriage returns in a normalized script. Carriage returns in quotes do not count, because they
+// are intentional, as in an argument of tr -d.
 func BareCRs(script string) int {
 	return strings.Count(quotedText.ReplaceAllString(script, ""), "\r")
 }
@@ -54,7 +55,8 @@ func Problem(script string) string {
 	switch {
 	case strings.Contains(script[:min(len(script), 2)], "\x00"):
 		return "has a NUL byte in its first character, as a file in UTF-16 does. Save it in UTF-8."
-	case BareCRs(script) >= max(strings.Count(script, "\n"), 1): // Fewer may be data, as in a here-document.
+	case BareCRs(script) >= max(strings.Count(script, "\n"), 1):
+		// Fewer carriage returns may be data, as in a here-document.
 		return "ends its lines with a carriage return (CR) alone, which a shell does not treat as a line break. " + CRRemedy
 	case cloudConfig.MatchString(script):
 		return "is user data for cloud-init, such as #cloud-config, but a container runs a script. " +

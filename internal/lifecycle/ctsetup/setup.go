@@ -1,11 +1,12 @@
 // Package ctsetup runs a script once in a new container.
 //
-// Proxmox VE has no call for that. So the container boots once with an entrypoint that starts init, runs the script
-// beside it, and reports the result as an address of the loopback interface, which the API lists (wrapper.sh).
-// The root volume remembers that the script has started, and its result, so no later boot runs it again.
+// Proxmox VE has no API call for that. So the container boots once with a wrapper (wrapper.sh) as its entrypoint. The
+// wrapper starts init, runs the script beside it, and reports the result as an address of the loopback interface,
+// which the API lists. The root volume records that the script has started, and its result, so no later boot runs the
+// script again.
 //
-// The marker of a container that is to be set up has a [records.Setup] from its creation on. The remaining work
-// follows from the configuration alone, so the next run can resume after a kill:
+// If a container has a setup script, its ownership marker has a [records.Setup] from its creation on. The remaining
+// work follows from the container's configuration alone, so the next run can resume after a kill:
 //
 //	marker  entrypoint   next step
 //	due     none         set the entrypoint
@@ -29,33 +30,36 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// pollInterval is the interval between reads of the result.
+// pollInterval is the interval between checks for the setup script's result.
 const pollInterval = time.Second
 
-// rebootPause is how long a container that reboots from inside may count as stopped. No task or lock shows that reboot.
+// rebootPause is how long PVE may report a container as stopped while it reboots from inside. No task or lock shows
+// such a reboot.
 const rebootPause = 10 * time.Second
 
 // DefaultInit is the program that the wrapper starts, which is also Proxmox VE's default entrypoint.
 const DefaultInit = "/sbin/init"
 
-// needs names what the wrapper cannot report the lack of.
-const needs = "If the script has not started, check that the container has /bin/sh, " + DefaultInit + " and ip."
+// startHint names the programs that the wrapper needs. If one of them is missing, the wrapper cannot report that
+// itself.
+const startHint = "If the script has not started, check that the container has /bin/sh, " + DefaultInit + " and ip."
 
-// Setup is the run of a script in one container.
+// Setup describes one run of a setup script in a container.
 type Setup struct {
 	Client *proxmox.Client
 	Guest  proxmox.Guest
-	// Script is not used if the container [HasBegun].
+	// Script is the text of the setup script. It is not used if an earlier run has already set the entrypoint: see
+	// [HasBegun].
 	Script string
-	// Network returns the addresses that a configuration gives the container.
+	// Network returns the IP addresses that a container with the given configuration is expected to get.
 	Network func(*guestconfig.Config) Network
-	// Timeout limits the wait for the result.
+	// Timeout limits the wait for the script's result.
 	Timeout time.Duration
 	// Power configures how the container is stopped.
 	Power lifecycle.PowerOptions
 }
 
-// FailedError reports a script that has not succeeded, and must not run again on its root volume.
+// FailedError reports that a setup script has not succeeded. The script must not run again on the same root volume.
 type FailedError struct {
 	// Cause continues a sentence about the container. Hint is a sentence, or "".
 	Cause, Hint string
@@ -63,14 +67,16 @@ type FailedError struct {
 
 func (e *FailedError) Error() string { return e.Cause }
 
-// HasBegun reports whether a container has its own script as the entrypoint. A clone may have that of its source.
+// HasBegun reports whether a container's entrypoint runs the container's own setup script. A clone may instead have
+// inherited the entrypoint of its source.
 func HasBegun(config *guestconfig.Config) bool {
 	marker, isMarked := config.Marker()
 	return isMarked && config.SetupUID == marker.UID
 }
 
-// Run starts the script unless an earlier run has, and waits for its result. It returns nil only for exit status 0.
-// config is the container's configuration. [Setup.End] has to follow, unless the next run is to go on waiting.
+// Run starts the setup script, unless an earlier run has started it, and waits for its result. It returns nil only
+// for exit status 0. config is the container's configuration. Call [Setup.End] afterwards, unless the next run is to
+// go on waiting for the script.
 func (s Setup) Run(ctx context.Context, config *guestconfig.Config) error {
 	if !HasBegun(config) {
 		if err := s.setEntrypoint(ctx); err != nil {
@@ -84,7 +90,7 @@ func (s Setup) Run(ctx context.Context, config *guestconfig.Config) error {
 }
 
 func (s Setup) setEntrypoint(ctx context.Context) error {
-	if err := s.stop(ctx); err != nil { // Somebody may have started it.
+	if err := s.stop(ctx); err != nil { // Somebody may have started the container.
 		return err
 	}
 	_, err := lifecycle.Configure(ctx, s.Client, s.Guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -127,7 +133,7 @@ func (s Setup) await(ctx context.Context) error {
 	}
 }
 
-// check reports whether the script has ended. The error is then its result.
+// check reports whether the setup script has ended. If so, the error is the script's result.
 func (s Setup) check(ctx context.Context) (hasEnded bool, _ error) {
 	interfaces, err := s.Client.Containers.Interfaces(ctx, s.Guest.Node, s.Guest.VMID)
 	if err != nil {
@@ -138,16 +144,16 @@ func (s Setup) check(ctx context.Context) (hasEnded bool, _ error) {
 	}
 	isStopped, err := s.staysStopped(ctx)
 	switch {
-	case apierrors.IsNotFound(err): // It was migrated or destroyed, either of which stops it.
+	case apierrors.IsNotFound(err): // The container was migrated or destroyed, and either stops it.
 		return true, &FailedError{Cause: errInterrupted.Cause}
 	case isStopped:
-		return true, &FailedError{Cause: errInterrupted.Cause, Hint: errInterrupted.Hint + " " + needs}
+		return true, &FailedError{Cause: errInterrupted.Cause, Hint: errInterrupted.Hint + " " + startHint}
 	}
 	return false, err
 }
 
-// staysStopped reports whether the container is stopped for longer than in a reboot. After a reboot, the wrapper
-// reports the interruption itself.
+// staysStopped reports whether the container stays stopped for longer than a reboot takes. After a reboot, the
+// wrapper itself reports that the script was interrupted.
 func (s Setup) staysStopped(ctx context.Context) (bool, error) {
 	for range rebootPause / pollInterval {
 		status, err := s.Client.Containers.Status(ctx, s.Guest.Node, s.Guest.VMID)
@@ -161,8 +167,9 @@ func (s Setup) staysStopped(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// End stops the container, removes the script from its configuration, and records the result of [Setup.Run]. After
-// another error than a [*FailedError] the setup stays due, because the root volume knows whether the script has run.
+// End stops the container, removes the setup script from its configuration, and records result, the error of
+// [Setup.Run], in the ownership marker. After an error other than a [*FailedError], the marker still shows the setup
+// as due. That is safe, because the root volume records whether the script has run.
 func (s Setup) End(ctx context.Context, result error) error {
 	return s.remove(ctx, func(config *guestconfig.Config, update *proxmox.ConfigUpdate) error {
 		marker, _ := config.Marker()
@@ -175,7 +182,7 @@ func (s Setup) End(ctx context.Context, result error) error {
 		case errors.As(result, new(*FailedError)):
 			record.HasFailed = true
 			marker.Progress = record.Encode()
-			if lifecycle.IsProtected(config) { // No apply could give it a new root volume.
+			if lifecycle.IsProtected(config) { // No apply could give a protected container a new root volume.
 				update.Delete = append(update.Delete, "protection")
 			}
 		default:
@@ -187,12 +194,14 @@ func (s Setup) End(ctx context.Context, result error) error {
 	})
 }
 
-// Discard stops a container, and removes the script that it has from a source which was copied during its setup.
+// Discard stops a container, and removes a setup script that it has inherited because its source was cloned or backed
+// up during the source's setup.
 func (s Setup) Discard(ctx context.Context) error {
 	return s.remove(ctx, func(*guestconfig.Config, *proxmox.ConfigUpdate) error { return nil })
 }
 
-// remove removes the entrypoint from the stopped container. extend adds to that write.
+// remove stops the container and removes the entrypoint from its configuration. extend can add other changes to the
+// same write.
 func (s Setup) remove(ctx context.Context, extend func(*guestconfig.Config, *proxmox.ConfigUpdate) error) error {
 	if err := s.stop(ctx); err != nil {
 		return fmt.Errorf("stop it to remove the setup script from its configuration: %w", err)
@@ -208,8 +217,8 @@ func (s Setup) remove(ctx context.Context, extend func(*guestconfig.Config, *pro
 	if err != nil {
 		return fmt.Errorf("remove the setup script from its configuration: %w", err)
 	}
-	// A reboot from inside may have started it again, which leaves the removal pending until it stops. A container that
-	// has only begun to boot misses the request to shut down.
+	// A reboot from inside may have started the container again, which leaves the removal pending until it stops. The
+	// stop is forced, because a container that has only begun to boot misses the request to shut down.
 	s.Power.ShutdownTimeout = 0
 	if err := s.stop(ctx); err != nil {
 		return fmt.Errorf("stop it after its reboot, to remove the setup script from its configuration: %w", err)
