@@ -12,16 +12,17 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// PVE deletes a container's firewall and ACL entries with the container. A reinstall copies both to
-// the holder before it stops the container, and back before the first start. They are stored as the
-// holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can
-// edit them could make the provider grant any role.
+// PVE deletes a container's firewall and ACL entries with the container. A reinstall copies both to the temporary
+// holder container before it stops the old container, and to the new container before its first start. They are
+// stored as the holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can edit
+// them could make the provider grant any role.
 
 // restoredACL has the VMIDs that were passed to [RecordACLRestored].
 var restoredACL runfacts.Set[int]
 
-// RecordACLRestored records that this run finishes an interrupted reinstall. A refresh in between may
-// have dropped the container's ACL entries from the state, although they exist again afterward.
+// RecordACLRestored records that this run finishes an interrupted reinstall of a container. A refresh since the
+// interruption may have dropped the container's ACL entries from the state, although they exist again after the
+// reinstall.
 func RecordACLRestored(c *proxmox.Client, vmid int) { restoredACL.Add(c.Facts, vmid) }
 
 // IsACLRestored reports whether [RecordACLRestored] was called for one of the guests.
@@ -58,8 +59,8 @@ func readAccess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (gu
 		a.acl, err = c.Access.GuestACL(ctx, guest.VMID)
 	}
 	if err == nil {
-		// Both read as empty while PVE destroys the container. It removes the marker first, so
-		// check that the marker is still there.
+		// The firewall and the ACL both read as empty while PVE destroys the container. PVE removes the ownership
+		// marker first, so check that the marker is still there.
 		_, err = c.Gate.Own(ctx, guest)
 	}
 	if err != nil {
@@ -133,7 +134,8 @@ type accessWriter struct {
 	err       error
 }
 
-// change makes one call through the gate. what names its object in errors.
+// change checks that the container is ours and makes one API call, unless an earlier call has failed. what names the
+// changed object in errors.
 func (w *accessWriter) change(ctx context.Context, what string, call func(*proxmox.Owned) error) {
 	if w.err != nil {
 		return
@@ -147,8 +149,8 @@ func (w *accessWriter) change(ctx context.Context, what string, call func(*proxm
 	}
 }
 
-// clearRules removes rules from the top until the remainder is a suffix of the wanted list, because
-// PVE only inserts at the top.
+// clearRules removes firewall rules from the top until the remaining rules are a suffix of the wanted list, because
+// PVE inserts rules only at the top.
 func (w *accessWriter) clearRules(ctx context.Context) {
 	has, want := w.has.rules, w.want.rules
 	same := 0
@@ -225,7 +227,7 @@ func (w *accessWriter) writeACL(ctx context.Context) {
 	}
 }
 
-// mayBeDenied reports whether PVE rejected an ACL entry of a token without Permissions.Modify. It
+// mayBeDenied reports whether PVE may have rejected an ACL entry because the token lacks Permissions.Modify. PVE
 // reports that as an internal error, not as a missing permission.
 func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
 	var rejected *apierrors.Error

@@ -14,13 +14,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// keepsLine returns the line by which a holder's notes name the guest whose volumes it holds.
+// keepsLine returns the line in a holder container's notes that names the guest whose volumes it holds, and records
+// whether that guest was running.
 func keepsLine(guest proxmox.Guest, running bool) string {
 	return records.Keeps{UID: guest.UID, VMID: guest.VMID, Running: running}.String()
 }
 
-// keepsVolumesOf reports whether a description belongs to a holder of the guest's volumes, and whether
-// the guest was running before the reinstall stopped it.
+// keepsVolumesOf reports in ok whether a description belongs to the holder container of the guest's volumes, and in
+// running whether the guest was running before the reinstall stopped it.
 func keepsVolumesOf(guest proxmox.Guest, description string) (running, ok bool) {
 	for _, keeps := range records.KeepsIn(description) {
 		if keeps.UID == guest.UID && keeps.VMID == guest.VMID {
@@ -30,33 +31,33 @@ func keepsVolumesOf(guest proxmox.Guest, description string) (running, ok bool) 
 	return false, false
 }
 
-// holderName returns the hostname of a guest's holder.
+// holderName returns the hostname of the temporary container that holds a guest's volumes during a reinstall.
 func holderName(guest proxmox.Guest) string { return records.ContainerHolderName(guest.VMID) }
 
 // Holder is a temporary container that holds the volumes of a container being reinstalled.
 type Holder struct {
 	Guest proxmox.Guest
-	// Slots are the mount points whose volumes it holds.
+	// Slots are the mount points whose volumes the holder has.
 	Slots []string
-	// Volumes has the IDs of its volumes, by slot.
+	// Volumes has the IDs of the holder's volumes, by slot.
 	Volumes    map[string]string
 	WasRunning bool
-	// OldConfig is the other container's configuration at the start of its reinstall, by key.
+	// OldConfig is the configuration that the reinstalled container had at the start of its reinstall, by key.
 	OldConfig map[string]string
-	// OldSource identifies what the other container was created from before its reinstall, or is "".
+	// OldSource identifies what the reinstalled container was created from before its reinstall, or is "".
 	OldSource string
-	// HasAccess is set if it has a complete copy of the other container's firewall and ACL.
+	// HasAccess is set if the holder has a complete copy of the reinstalled container's firewall and ACL.
 	HasAccess bool
 
 	replicas []records.Replica
 }
 
-// AmbiguousHolderError reports a container that has a holder's name but lacks the notes that would
-// confirm it. Ignoring it could lose the volumes.
+// AmbiguousHolderError reports a container that is named like the holder of a reinstall, but lacks the notes that
+// would confirm it. Ignoring the container could lose the kept volumes.
 type AmbiguousHolderError struct {
 	Node string
 	VMID int
-	// Guest is the guest whose volumes it may hold.
+	// Guest is the guest whose volumes the container may hold.
 	Guest proxmox.Guest
 }
 
@@ -67,9 +68,9 @@ func (e *AmbiguousHolderError) Error() string {
 		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
 }
 
-// Holders finds the containers on any node that hold a guest's volumes. A candidate that cannot be
-// read is an error, because it could be a holder. So is one whose notes were removed
-// ([*AmbiguousHolderError]). The holders that were found are returned even on error.
+// Holders finds the temporary containers, on any node, that hold a guest's volumes for a reinstall. It returns an
+// error if a container that could be a holder cannot be read, or if its notes were removed ([*AmbiguousHolderError]).
+// The holders that were found are returned even on error.
 func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Holder, error) {
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
@@ -111,8 +112,8 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 	return found, doubt
 }
 
-// hasOtherName reports whether a container is known not to have the name of the guest's holder.
-// A holder is created on its guest's node, so on that node only the node's own list is trusted.
+// hasOtherName reports whether a listed container is known not to have the name of the guest's holder. A holder is
+// created on its guest's node, so for a container on that node, only the node's own guest list is trusted.
 func hasOtherName(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	if r.Node == guest.Node {
 		if _, err := c.View.LiveGuests(ctx, r.Node, guestconfig.KindContainer); err != nil {
@@ -123,9 +124,9 @@ func hasOtherName(ctx context.Context, c *proxmox.Client, r proxmox.Resource, gu
 	return err == nil && !named
 }
 
-// MayHaveHolder reports whether the shared view has a container named like the guest's holder. It adds no
-// per-guest request to a refresh. If the cluster lists a container without a name, as it does for
-// ten seconds after creation, the node's list is used.
+// MayHaveHolder reports whether the cached guest lists have a container that is named like the guest's holder. It
+// adds no per-guest request to a refresh. If the cluster lists a container without a name, as it does for ten seconds
+// after creation, the node's list is used.
 func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	resources, err := c.View.Guests(ctx)
 	if err != nil {
@@ -141,7 +142,8 @@ func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) 
 		if lifecycle.IsUnnamed(r) {
 			current, err := c.View.Current(ctx, r)
 			if errors.As(err, new(*proxmox.SilentGuestError)) {
-				return r.Node == guest.Node // The containers of another node that is down must not stop this one.
+				// The unnamed containers of another node that is down must not block this guest.
+				return r.Node == guest.Node
 			}
 			return err != nil || current.Name == name
 		}
@@ -154,7 +156,8 @@ func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	return r.Type == string(guestconfig.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
 }
 
-// findHolder takes over the holder of an earlier run.
+// findHolder finds the holder container that an earlier run has left, and continues with it. It destroys any surplus
+// holders that are empty.
 func (r *reinstallation) findHolder(ctx context.Context) error {
 	holders, err := Holders(ctx, r.c, r.guest)
 	if err != nil {
@@ -181,9 +184,9 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	return nil
 }
 
-// fetchHolder migrates the holder to a container that has left its node, because PVE reassigns volumes only
-// within a node.
-func (r *reinstallation) fetchHolder(ctx context.Context) error {
+// migrateHolderToGuest migrates the holder to the container's node if they are on different nodes, because PVE
+// reassigns volumes only within a node.
+func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
 	if r.holder.VMID == 0 || r.holder.Node == r.guest.Node {
 		return nil
 	}
@@ -194,11 +197,12 @@ func (r *reinstallation) fetchHolder(ctx context.Context) error {
 	return nil
 }
 
-// prepareHolder creates the holder if one is needed, and copies the container's firewall and ACL to
-// it. marker is the container's marker.
+// prepareHolder creates the holder container if the reinstall needs one, and copies the old container's firewall and
+// ACL to it. marker is the old container's ownership marker.
 func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marker) error {
 	if r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
-		return nil // An interrupted reinstall created this container, so the holder has the original.
+		// An interrupted reinstall created this container, so the holder already has the original firewall and ACL.
+		return nil
 	}
 	access, err := readAccess(ctx, r.c, r.guest)
 	if err != nil {
@@ -234,7 +238,8 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 	return err
 }
 
-// recordRunning corrects the holder's record if the container has been started since an earlier run wrote it.
+// recordRunning updates the holder's notes if they say that the container was stopped, but the container has been
+// started since an earlier run wrote them.
 func (r *reinstallation) recordRunning(ctx context.Context) error {
 	if !r.wasRunning || !r.recordsStopped {
 		return nil
@@ -269,7 +274,7 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 	return err
 }
 
-// createHolder creates the holder in the same pool and on the same node.
+// createHolder creates the temporary holder container, in the same pool and on the same node as the old container.
 func (r *reinstallation) createHolder(ctx context.Context) error {
 	root, err := r.holderRoot(ctx)
 	if err != nil {
@@ -325,10 +330,9 @@ func destroyEmpty(ctx context.Context, c *proxmox.Client, holder proxmox.Guest) 
 	return err
 }
 
-// HoldsFor reports whether the guest is the holder of a reinstall, and returns the VMID of the
-// container being reinstalled. A holder has its own marker, so that it can be destroyed, but
-// belongs to no resource. A guest with a copy of its description does not count, because the marker
-// is not valid there.
+// HoldsFor reports whether a guest is the holder container of a reinstall, and returns the VMID of the container
+// being reinstalled. A holder has its own ownership marker, so that it can be destroyed, but belongs to no resource.
+// A guest with a copy of a holder's description does not count, because the marker is not valid there.
 func HoldsFor(c *guestconfig.Config) (vmid int, holds bool) {
 	if _, marked := c.Marker(); !marked || c.Kind != guestconfig.KindContainer {
 		return 0, false

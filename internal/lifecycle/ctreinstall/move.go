@@ -18,13 +18,13 @@ import (
 // "20001-mp0>20000-mp0".
 const taskMove = "move_volume"
 
-// errProtectedMove reports that a volume was not moved because a container is protected. PVE
-// removes the volume from the source before the target's protection rejects it, which leaves it in
-// neither. The digests of both configurations guard against protection being enabled concurrently.
+// errProtectedMove reports that a volume was not moved because a container is protected. PVE removes the volume from
+// the source before the target's protection rejects it, which leaves the volume in neither container. The request has
+// the digests of both configurations, in case somebody enables protection concurrently.
 var errProtectedMove = errors.New("the source or target container is protected, so Proxmox VE would lose the volume during the move: turn off protection first")
 
-// misplacedError reports that a slot is filled in both containers or in neither. This is based on
-// two reads, and PVE may have moved the volume between them.
+// misplacedError reports that both the source and the target container have a volume in the slot, or that neither
+// has. This is based on two reads, and PVE may have moved the volume between them.
 type misplacedError struct {
 	text     string
 	isInBoth bool

@@ -1,5 +1,5 @@
-// Package ctreinstall reinstalls a container: kept volumes move to a holder, the container is
-// recreated under its VMID, and they move back.
+// Package ctreinstall reinstalls a container. The volumes to keep move to a temporary container, the holder. The
+// container is then recreated under its VMID, and the volumes move back.
 package ctreinstall
 
 import (
@@ -46,26 +46,28 @@ type ReinstallSpec struct {
 	// New is the container to create. It gets the guest's VMID, UID and node. Its settings must
 	// omit the kept mount points.
 	New lifecycle.ContainerSpec
-	// ForceHolder creates a holder even if there is nothing to keep, so that the container's VMID stays in
-	// the state after a killed run. HA rules and replication jobs refer to it.
+	// ForceHolder creates the temporary holder container even if there is nothing to keep, so that the container's
+	// VMID stays in the state after a killed run. HA rules and replication jobs refer to that VMID.
 	ForceHolder bool
-	// ChangesTemplate also creates a holder, whose creation proves that PVE can unpack the new template. If
-	// that is its only purpose and no VMID is left for it, the reinstall goes on with a warning.
+	// ChangesTemplate is set if the new container uses another OS template. A holder is then created in any case,
+	// because its creation proves that PVE can unpack the new template. If that is the holder's only purpose and no
+	// VMID is left for it, the reinstall goes on with a warning.
 	ChangesTemplate bool
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
-	// OldConfig is the container's configuration at the start of the reinstall, by key. The holder
-	// records it for a run that finds the container gone.
+	// OldConfig is the container's configuration at the start of the reinstall, by key. It is saved in the holder's
+	// notes, for a later run that finds the container already destroyed.
 	OldConfig map[string]string
-	// OldSource identifies what the container was created from so far. The holder records it, so that
-	// a later run can tell that the configuration was reverted.
+	// OldSource identifies what the old container was created from. It is saved in the holder's notes, so that a
+	// later run can detect that the Terraform configuration was reverted.
 	OldSource string
 	// Tag is called for the holder and for the new container, once each exists. It may be nil.
 	Tag func(context.Context, proxmox.Guest) error
 	// Check is called right before the container is destroyed, with its remaining configuration. An
 	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
-	// Renew is called after Check, and may adapt New to what has changed since the start. It may be nil.
+	// Renew is called after Check. It may adapt New to changes that the old container has had since the reinstall
+	// started. It may be nil.
 	Renew func(*guestconfig.Config, *lifecycle.ContainerSpec) error
 	// Power configures how the container is stopped.
 	Power lifecycle.PowerOptions
@@ -94,14 +96,14 @@ type reinstallation struct {
 	created       lifecycle.Created
 	// wasRunning reports whether the container was running when the reinstall started.
 	wasRunning bool
-	// recordsStopped is set while an earlier run's holder says that the container was not running.
+	// recordsStopped is set while the notes of an earlier run's holder say that the container was not running.
 	recordsStopped bool
 	// holdsAccess is set once the holder has a complete copy of the firewall and the ACL.
 	holdsAccess bool
 	// savedConfig and replicas are the configuration and the replication jobs in the holder's notes.
 	savedConfig map[string]string
 	replicas    []records.Replica
-	// foreign are the kept mount points whose volumes another guest owns, in PVE's format.
+	// foreign has the property strings of the kept mount points whose volumes another guest owns, by slot.
 	foreign map[string]string
 }
 
@@ -127,7 +129,7 @@ func (r *reinstallation) run(ctx context.Context) error {
 	return err
 }
 
-// tag calls the spec's Tag for a container that exists.
+// tag calls [ReinstallSpec.Tag] for a container, unless the container does not exist.
 func (r *reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
 	if r.spec.Tag == nil || guest.VMID == 0 {
 		return nil
@@ -142,7 +144,7 @@ func (r *reinstallation) isGone(err error) bool {
 	return apierrors.IsNotFound(err) || isReportedGone
 }
 
-// resume performs the remaining steps, based on the state of the two containers.
+// resume performs the remaining steps of the reinstall, based on the state of the container and of its holder.
 func (r *reinstallation) resume(ctx context.Context) error {
 	s, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node)
 	if err != nil {
@@ -166,7 +168,7 @@ func (r *reinstallation) resume(ctx context.Context) error {
 	return r.c.Gate.Refusal(r.guest, s)
 }
 
-// isNew reports whether the container was created from the wanted source.
+// isNew reports whether the container is the unfinished new container, which was created from the wanted source.
 func (r *reinstallation) isNew(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
 	wanted := records.SourceIn(r.spec.New.Source)
@@ -186,9 +188,9 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 		return err
 	}
 	marker, _ := config.Marker()
-	toRun := marker.Creating && !marker.Stopped // It has not been started yet.
+	toRun := marker.Creating && !marker.Stopped // An unfinished container that has yet to be started counts as running.
 	r.wasRunning = r.wasRunning || status.Running() || toRun
-	if err := r.fetchHolder(ctx); err != nil {
+	if err := r.migrateHolderToGuest(ctx); err != nil {
 		return err
 	}
 	hadHolder := r.holder.VMID != 0
@@ -268,8 +270,8 @@ func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	return r.spec.Renew(config, &r.spec.New)
 }
 
-// KeptVolumeMissingError reports that a kept volume is in neither container, because it was detached or its
-// container was destroyed.
+// KeptVolumeMissingError reports that a volume in reinstall.keep is neither in the container nor in its holder,
+// because the volume was detached or its container was destroyed.
 type KeptVolumeMissingError struct {
 	// Slot is the mount point, such as mp0.
 	Slot string
@@ -338,7 +340,8 @@ func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
 	return r.checkKeptVolumes(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
-// moveBack restores the firewall, the ACL and the kept volumes, and destroys the holder.
+// moveBack restores the firewall, the ACL and the kept volumes from the holder to the new container, and destroys the
+// holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
 	if err := r.restoreTags(ctx); err != nil {
 		return err
@@ -349,7 +352,7 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	r.created.Guest = r.guest
 	if r.holder.VMID != 0 {
 		r.created.Own = nil // The moves below make this permission stale.
-		if err := r.fetchHolder(ctx); err != nil {
+		if err := r.migrateHolderToGuest(ctx); err != nil {
 			return err
 		}
 		if err := r.restoreAccess(ctx); err != nil {
@@ -373,7 +376,7 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	return nil
 }
 
-// restoreTags writes the tags, which a container in a pool is created without.
+// restoreTags writes the tags of a new container that is in a pool, because such a container is created without tags.
 func (r *reinstallation) restoreTags(ctx context.Context) error {
 	tags := r.spec.New.Settings["tags"]
 	if tags == "" && r.created.Own == nil { // An earlier run has created the container.
@@ -395,7 +398,8 @@ func (r *reinstallation) restoreTags(ctx context.Context) error {
 	return nil
 }
 
-// excludeForeignVolumes excludes volumes owned by other guests from those to move.
+// excludeForeignVolumes removes the mount points whose volumes other guests own from the list of volumes to move, and
+// records them in r.foreign.
 func (r *reinstallation) excludeForeignVolumes() {
 	r.foreign = map[string]string{}
 	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
@@ -424,8 +428,8 @@ func (r *reinstallation) mountForeign(ctx context.Context) error {
 	return nil
 }
 
-// move reassigns a volume. If a user or HA has started the container in the meantime, it is stopped
-// again.
+// move reassigns a volume from one container to the other. If a user or HA has started the source container in the
+// meantime, it is stopped again.
 func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
 	err := moveVolume(ctx, r.c, from, to, slot)
 	if misplaced, ok := errors.AsType[*misplacedError](err); ok && misplaced.isInBoth {
@@ -441,7 +445,7 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 	return moveVolume(ctx, r.c, from, to, slot)
 }
 
-// errHolderNotEmpty reports that a holder is not empty.
+// errHolderNotEmpty prevents the destroy of a holder container that still has volumes other than its root volume.
 var errHolderNotEmpty = errors.New("the temporary container of the reinstall still has volumes")
 
 // heldSlots returns the slots of a holder's volumes, except its root volume.

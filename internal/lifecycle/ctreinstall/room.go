@@ -16,17 +16,19 @@ import (
 const (
 	rootSlot = "rootfs"
 	gib      = 1 << 30
-	// mostUnpacked is several times the factor by which an OS template grows when it is unpacked.
+	// mostUnpacked is a generous upper limit for the factor by which an OS template grows when it is unpacked.
 	mostUnpacked = 20
 )
 
-// holderRoot returns the holder's root volume. PVE cannot create a container without a template, and unpacking the
-// new one proves, while the old container still runs, that it is intact and fits. On a storage that reserves a volume's
-// whole size, the holder's is only large enough for the template: what fits there also fits the new root volume.
+// holderRoot returns the rootfs setting for the holder container. PVE cannot create a container without a template.
+// Unpacking the new template into the holder proves, while the old container still runs, that the template is intact
+// and fits. On a storage that reserves a volume's whole size, the holder's root volume is only large enough for the
+// template: what fits there also fits the new root volume.
 func (r *reinstallation) holderRoot(ctx context.Context) (string, error) {
 	wanted := r.spec.New.Settings[rootSlot]
 	root := codec.ParseMount(wanted)
-	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // Without it, checkRoom judges a holder of the full size.
+	// Without the list, the holder gets the full size, and checkRoom judges that.
+	storages, _ := r.c.View.Storages(ctx, r.guest.Node)
 	if !storages.Named(root.Storage()).Features().Thick {
 		return wanted, nil
 	}
@@ -38,17 +40,19 @@ func (r *reinstallation) holderRoot(ctx context.Context) (string, error) {
 	return codec.NewVolume(root.Storage(), strconv.FormatInt(enoughGiB, 10))
 }
 
-// requestedSize returns the size of a volume that is yet to be created, or 0 for any other.
+// requestedSize returns the size of a mount point's volume if the volume has yet to be created, and otherwise 0.
 func requestedSize(mount codec.Mount) codec.Size {
 	if !codec.RequestsVolume(mount.Volume) {
 		return 0
 	}
-	size, _ := strconv.ParseFloat(mount.Volume[len(mount.Storage()+":"):], 64) // A container requests only numbers.
+	// For a container, the size is always a plain number.
+	size, _ := strconv.ParseFloat(mount.Volume[len(mount.Storage()+":"):], 64)
 	return codec.Size(size * gib)
 }
 
-// requireRoom returns an error if a storage cannot take the new container's volumes once the old ones are destroyed.
-// It then destroys a holder that this run has created, which is still empty. What cannot be read stops nothing.
+// requireRoom returns an error if a storage would have no room for the new container's volumes even after the old
+// volumes are destroyed. In that case it also destroys the holder if this run has created it, since it is still
+// empty. A size that cannot be read does not stop the reinstall.
 func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Config, hasNewHolder bool) error {
 	requested := map[string]codec.Size{}
 	for slot, value := range r.spec.New.Settings {
@@ -70,8 +74,8 @@ func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Confi
 	return nil
 }
 
-// checkRoom judges one storage, from which the new volumes request a size. Unless the storage reserves that, they take
-// what the template has taken in the holder.
+// checkRoom returns an error if one storage has no room for the new volumes, whose total size is requested. On a
+// thin-provisioned storage, the new volumes need only the space that the unpacked template uses in the holder.
 func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage, requested codec.Size) error {
 	room := codec.Size(storage.Avail)
 	if storage.Total == 0 || requested <= room {
@@ -94,7 +98,7 @@ func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config,
 		"Free space there, or configure smaller volumes or another storage", storage.Storage, needed/mib, (room+freed)/mib)
 }
 
-// unpackedSize returns what the holder's root volume uses of a storage, or 0 if that is not known.
+// unpackedSize returns the space that the holder's root volume uses on a storage, or 0 if that is not known.
 func (r *reinstallation) unpackedSize(ctx context.Context, storage string) codec.Size {
 	if r.holder.VMID == 0 || codec.ParseMount(r.spec.New.Settings[rootSlot]).Storage() != storage {
 		return 0

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// CanUndoReinstall reports whether a container that has a holder is still the one from before the
-// reinstall, with all of its volumes. A destroy that failed halfway has deleted some of them.
+// CanUndoReinstall reports whether an unfinished reinstall can be undone: the container is still the old container,
+// and all of its volumes exist. A destroy that failed halfway may have deleted some of them.
 func CanUndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	inspection, err := c.Inspect(ctx, guest)
 	if err != nil || inspection.Ownership != proxmox.Ours {
@@ -36,19 +36,19 @@ func hasItsVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 	return true, nil
 }
 
-// errUndoTooLate reports that the old container of a reinstall has gone since the plan.
+// errUndoTooLate reports that the old container of a reinstall was destroyed, in whole or in part, since the plan.
 var errUndoTooLate = errors.New("the old container has been destroyed since the plan, in whole or in part: plan again")
 
-// BeginUndo gives the volumes in a holder back to the old container, and recreates its replication jobs.
-// [FinishUndo] follows it. Both can be repeated after any error.
+// BeginUndo moves the volumes from a holder back to the old container, and recreates the container's replication
+// jobs. Call [FinishUndo] afterwards. Both can be repeated after any error.
 func BeginUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, o lifecycle.PowerOptions) (warnings []string, _ error) {
 	r := &reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
 	err := r.undo(ctx, holder.Slots)
 	return r.created.Warnings, undoError(guest, err)
 }
 
-// FinishUndo destroys the holder. If start is set, it first starts a container that was running before, which
-// only the holder records.
+// FinishUndo destroys the holder container. If start is set and the old container was running before the reinstall,
+// it starts that container first, because only the holder records that it was running.
 func FinishUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, start bool, o lifecycle.PowerOptions) error {
 	if start && holder.WasRunning {
 		if _, err := lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, o); err != nil {
@@ -77,7 +77,7 @@ func (r *reinstallation) undo(ctx context.Context, held []string) error {
 		return errUndoTooLate
 	}
 	for _, slot := range held {
-		if err := r.fetchHolder(ctx); err != nil {
+		if err := r.migrateHolderToGuest(ctx); err != nil {
 			return err
 		}
 		if err := r.move(ctx, r.holder, r.guest, slot); err != nil {
