@@ -13,17 +13,20 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// A new disk has its source's size until the swap, because PVE does not resize a pending disk. So a storage that
-// reserves whole disks is asked for the room before the shutdown.
+// A new disk has the size of its source until it is swapped in, because PVE does not resize a pending disk. So if a
+// storage reserves the full size of its disks, the provider checks before the shutdown that it has room for the
+// resize.
 
 // ErrNoRoom reports that a storage has no room to grow the new disks.
 var ErrNoRoom = errors.New("the VM keeps its old disks, because the new ones need room beside them. " +
 	`Free space, or give the disks another storage. To overrule this check, add "storage" to the provider's ignore_checks`)
 
-// Growth is the space that a VM's staged disks have yet to reserve, by storage.
+// Growth is the additional space, by storage, that the new disks of a VM's reinstall will reserve when they are
+// resized.
 type Growth map[string]codec.Size
 
-// GrowthOf returns the growth to the sizes that are configured for the slots.
+// GrowthOf returns the space that a VM's new disks need on thick-provisioned storages to grow to their configured
+// sizes. sizeOf returns the configured size for a slot.
 func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, sizeOf func(slot string) codec.Size) Growth {
 	growth := Growth{}
 	for slot, spare := range stagedDisks(config) {
@@ -40,23 +43,26 @@ func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config
 	return growth
 }
 
-// Reservation is the room that one reinstall counts on.
+// Reservation is the storage space that one reinstall expects to use. Other reinstalls in the same run treat that
+// space as taken.
 type Reservation struct {
 	all *reservations
-	// sizes is by storage, with the node of a local one.
+	// sizes has the reserved space by storage. The key of a local storage includes its node.
 	sizes map[string]codec.Size
-	// grown and ended are the numbers of these events among those of the run, or 0 before them.
+	// grown and ended are the sequence numbers of two events: the new disks were resized, and the reinstall has
+	// ended. Each is 0 until its event has happened.
 	grown, ended int
 }
 
-// reservations are those of a run.
+// reservations has the reservations of all reinstalls in a run, and counts their events.
 type reservations struct {
 	mu     sync.Mutex
 	list   []*Reservation
 	events int
 }
 
-// RecordGrown records that the storages now report the room as used. r may be nil.
+// RecordGrown records that the new disks were resized, so that the storages now report the reserved space as used. r
+// may be nil.
 func (r *Reservation) RecordGrown() {
 	if r != nil {
 		r.all.record(&r.grown)
@@ -83,8 +89,8 @@ func (all *reservations) countEvents() int {
 	return all.events
 }
 
-// add reserves the growth if it fits on storages that were read after a number of events. Otherwise it reports
-// whether another reinstall may free room.
+// add reserves the space g if it fits on the storages. events is the number of events that had happened when the
+// storages were read. If the space does not fit, mayFit reports whether another reinstall may still free some.
 func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorages, events int) (_ *Reservation, mayFit bool, _ error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -116,8 +122,9 @@ func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorage
 // freeingTime is how long ZFS gets to free the blocks of a deleted disk, which it does in the background.
 const freeingTime = 30 * time.Second
 
-// Reserve waits until the growth fits beside that of the run's other reinstalls, which free their old disks at
-// their end. A storage that reports no size is not judged. suspend stops the caller's timeout during that wait.
+// Reserve reserves the space g. If that does not fit beside the reservations of the run's other reinstalls, it waits
+// for them, because each frees its old disks when it ends. A storage that reports no size is not checked. suspend
+// pauses the caller's timeout during the wait.
 func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, suspend func() (resume func())) (own *Reservation, err error) {
 	all := runfacts.Of[reservations](c.Facts)
 	var freedBy time.Time
@@ -126,7 +133,8 @@ func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, sus
 		storages, _ := c.View.FreshStorages(ctx, node)
 		if own, again, lack = all.add(g, node, storages, events); again {
 			defer suspend()()
-			_ = c.Retry(ctx, func() (bool, error) { return all.countEvents() == events, nil }) // The outer one reports an interrupt.
+			// The outer Retry reports an interrupt.
+			_ = c.Retry(ctx, func() (bool, error) { return all.countEvents() == events, nil })
 			freedBy = c.Clock.Now().Add(freeingTime)
 		}
 		return lack != nil && c.Clock.Now().Before(freedBy), lack

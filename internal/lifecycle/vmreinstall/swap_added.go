@@ -9,17 +9,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A disk that only the new template has is staged like the others, and swapped into an empty slot. The record names it
-// from then on, because the state of a killed run does not, and because the way back has to take it away again.
+// A disk that only the new template has is created in a spare slot like the other new disks, and then moved into an
+// empty slot. From then on, the swap record in the marker names the disk, because the state of a killed run does not,
+// and because undoing the reinstall has to remove the disk again.
 //
-// Another disk can get its slot and its name, and a disk that the VM writes to has no fingerprint. So it also gets an
-// option that PVE never sets by itself, with its default value. The VM does not see that option, and a detach drops it.
+// Another disk can later get the same slot and name, and a disk that the VM writes to has no fingerprint. So an added
+// disk is marked with an option that PVE never sets by itself, at its default value. The VM does not see that option,
+// and detaching the disk drops it.
 const markOption, markValue = "shared", "0"
 
-// AsAddition returns a template's disk with the options that it has once a reinstall has added it.
+// AsAddition returns a template's disk with the extra option that marks it as added by a reinstall.
 func AsAddition(disk codec.Disk) codec.Disk {
 	if _, isSet := disk.Get(markOption); !isSet {
-		disk, _ = codec.ParseDisk(disk.Text() + "," + markOption + "=" + markValue) // Its own text is valid.
+		// The text of a parsed disk is always valid.
+		disk, _ = codec.ParseDisk(disk.Text() + "," + markOption + "=" + markValue)
 	}
 	return disk
 }
@@ -31,30 +34,34 @@ func (s Swap) hasAdded(slot, drive string) bool {
 	return isMarked && disk.Volume == s.Added[slot]
 }
 
-// UnprovenSlots returns the sorted slots to which the reinstall has added a disk, and that may have another one by now.
+// UnprovenSlots returns the sorted slots to which the reinstall has added a disk, but whose current disk cannot be
+// proven to be that disk. The slots in except are omitted.
 func (s Swap) UnprovenSlots(config *guestconfig.Config, except ...string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
 		return config.Disks()[slot].Volume == "" || s.hasAdded(slot, config.Get(slot)) || slices.Contains(except, slot)
 	})
 }
 
-// Additions has the template's disks that a reinstall puts into empty slots. They have the options of [AsAddition].
+// Additions has the template's disks that a reinstall puts into empty slots, by slot. They have the options of
+// [AsAddition].
 type Additions map[string]codec.Disk
 
-// AddedSlots returns the sorted slots that still have the disks which the reinstall has added, apart from some.
+// AddedSlots returns the sorted slots that still have the disks which the reinstall has added. The slots in except
+// are omitted.
 func (s Swap) AddedSlots(config *guestconfig.Config, except ...string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
 		return !s.hasAdded(slot, config.Get(slot)) || slices.Contains(except, slot)
 	})
 }
 
-// fillsEmptySlot reports whether a staged disk is an addition whose slot is still empty.
+// fillsEmptySlot reports whether the new disk for a slot is one of the additions, and the slot is still empty.
 func (a Additions) fillsEmptySlot(config *guestconfig.Config, slot string) bool {
 	_, isAddition := a[slot]
 	return isAddition && config.Get(slot)+config.Wanted(slot) == ""
 }
 
-// recordOld records the disk that a staged one is to replace. One that an earlier swap has added is no original.
+// recordOld records the disk in a slot as an old disk, which a new disk is about to replace. It also records the disk
+// as an original, which a revert attaches again, unless an earlier swap has added it.
 func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 	old := codec.VolumeIn(config.Get(slot))
 	if old == "" {
@@ -69,7 +76,7 @@ func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 	}
 }
 
-// swapIn returns the value that puts a staged volume into its slot.
+// swapIn records that the new volume volid moves into a slot, and returns the slot's new property string.
 func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions Additions) (string, error) {
 	if additions.fillsEmptySlot(config, slot) {
 		s.SetAdded(slot, volid)
@@ -83,7 +90,8 @@ func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions 
 	return withVolume(old, volid), err
 }
 
-// takeBackAdded makes an update detach the added disks, which become old ones. The staying slots keep theirs.
+// takeBackAdded extends an update so that it detaches the disks which the reinstall has added, and records them as
+// old disks. The slots in staying keep their disks.
 func (s *Swap) takeBackAdded(config *guestconfig.Config, update *proxmox.ConfigUpdate, staying []string) {
 	for _, slot := range s.AddedSlots(config, staying...) {
 		s.addOld(s.Added[slot])

@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// CanReturn reports whether a VM still has all disks from before its unfinished reinstall, and at
-// least one of them is detached.
+// CanReturn reports whether a VM's unfinished reinstall can be undone: the VM still has all disks from before the
+// reinstall, and at least one of them is detached.
 func (s Swap) CanReturn(config *guestconfig.Config) bool {
 	detached := false
 	for slot, volid := range s.Originals {
@@ -28,13 +28,14 @@ func (s Swap) CanReturn(config *guestconfig.Config) bool {
 	return detached && s.From != ""
 }
 
-// isForeign reports whether a slot's volume is another one than the reinstall has put there.
+// isForeign reports whether the volume in a slot differs from the new volume that the reinstall has put there.
 func (s Swap) isForeign(slot, volid string) bool {
 	return s.New[slot] != "" && volid != "" && volid != s.New[slot]
 }
 
-// stranded returns the old volumes that a revert neither brings back nor deletes. A record without a way back
-// does not tell the originals from the others.
+// stranded returns the old volumes that a revert of the reinstall neither attaches again nor deletes. If the record
+// does not allow a revert, these are all detached old volumes, because the record then does not distinguish the
+// original disks from the others.
 func (s Swap) stranded(config *guestconfig.Config) []string {
 	if s.From == "" && !s.Returned {
 		return s.Detached(config)
@@ -42,7 +43,8 @@ func (s Swap) stranded(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(s.Old), func(volid string) bool { return !slices.Contains(s.Stranded, volid) })
 }
 
-// Irreplaceable returns the sorted volumes that no revert or rollback deletes.
+// Irreplaceable returns the sorted volumes that undoing the reinstall must never delete: the original disks, the
+// stranded old volumes, and disks that somebody else has put in the place of new disks.
 func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 	volids := slices.AppendSeq(s.stranded(config), maps.Values(s.Originals))
 	for slot := range s.New {
@@ -59,10 +61,10 @@ func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 // ErrNoWayBack reports that the disks from before a reinstall are gone.
 var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
 
-// SwapBack attaches the disks from before an unfinished reinstall to a stopped VM again, in one
-// call. The disks that they replace become unused, and [FinishSwap] deletes all but the [Swap.Irreplaceable] ones.
-// fingerprints and stopped are stored in the swap record. The disks that the reinstall has added go too,
-// unless they are in the staying slots.
+// SwapBack undoes an unfinished reinstall: it attaches the original disks to the stopped VM again, in one API call.
+// The disks that they replace become unused, and [FinishSwap] deletes these, except for the [Swap.Irreplaceable]
+// volumes. The disks that the reinstall has added are detached too, unless their slots are in staying. fingerprints
+// and stopped are stored in the swap record.
 func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fingerprints map[string]string, staying []string, stopped bool) error {
 	var returned string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

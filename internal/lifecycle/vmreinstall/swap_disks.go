@@ -1,6 +1,6 @@
-// Package vmreinstall reinstalls a VM in place. New disks are created in spare slots, swapped in
-// while the VM is stopped, and the old ones deleted. The marker records the swap, so a killed run
-// resumes, and the old disks can return.
+// Package vmreinstall reinstalls a VM in place. New disks are created in spare slots, which is called staging. They
+// are swapped in while the VM is stopped, and the old disks are deleted. The VM's ownership marker records the
+// progress (the swap record), so that the next run can resume after a kill, and the old disks can be attached again.
 package vmreinstall
 
 import (
@@ -32,7 +32,7 @@ import (
 //
 // Each step finds out from the configuration what is left to do, so that a killed run is resumed.
 
-// StagedFor returns the target slot of a staged disk, or "" for any other drive.
+// StagedFor returns the slot for which a drive is staged as the new disk of a reinstall, or "" for any other drive.
 func StagedFor(value string) string {
 	disk, _ := codec.ParseDisk(value)
 	serial, _ := disk.Get("serial")
@@ -81,8 +81,9 @@ func reservedLast(slots, reserved []string) []string {
 var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: " +
 	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or add disks to reinstall.keep so that fewer are replaced")
 
-// DiscardStaged removes the disks that an earlier run staged, unless they are from a source and for slots that
-// are still replaced. It returns a permission if there was nothing to remove.
+// DiscardStaged deletes the new disks that an earlier run has staged. It keeps a disk if it was created from the
+// given source, and its slot is among the replaced slots. It returns a permission for the next change if there was
+// nothing to delete, and otherwise nil.
 func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string, replaced ...string) (*proxmox.Owned, error) {
 	stale := func(config *guestconfig.Config) []string {
 		swap, _ := SwapOf(config)
@@ -102,8 +103,8 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		return own, nil
 	}
 	fingerprints := Fingerprints(ctx, c, own.Config(), StagedVolumes(own.Config())...)
-	// A pending disk cannot be deleted. Reverting makes it an unused volume, which the record names
-	// in case the run ends there.
+	// A pending disk cannot be deleted. Reverting it turns it into an unused volume. The swap record names that
+	// volume, in case the run ends before deleting it.
 	var reverted []string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		pending := slices.DeleteFunc(stale(config), func(spare string) bool { return config.Get(spare) != "" })
@@ -129,12 +130,13 @@ func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	if own, err = c.Gate.Own(ctx, guest); err != nil {
 		return nil, err
 	}
-	// A staged disk is a copy that the reinstall has made, and that the VM has never used.
+	// A staged disk may be deleted, because the reinstall has created it and the VM has never used it.
 	return nil, lifecycle.DeleteVolumes(ctx, c, guest, own, lifecycle.DeletionsIn(own.Config(), stale(own.Config())...))
 }
 
-// deleteReverted deletes discarded disks that have become unused, and their names in the record, in one call.
-// They cannot wait for [FinishSwap], because PVE replicates an unused volume despite its replicate=0.
+// deleteReverted deletes discarded new disks that have become unused volumes, and removes them from the swap record
+// in the same call. This cannot wait for [FinishSwap], because PVE replicates an unused volume even if it had
+// replicate=0.
 func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string) error {
 	if len(volids) == 0 {
 		return nil
@@ -153,9 +155,9 @@ func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
 
-// StageDisks creates the new disks while the VM keeps running. disks maps each slot to the property
-// string that creates its replacement. fresh is the record to use if the marker has none yet. A slot in
-// reserved is used only if no other is free. After a [*proxmox.DamagedCopyError], the caller discards the disks.
+// StageDisks creates the new disks in spare slots while the VM keeps running. disks maps each slot to the property
+// string that creates its replacement. fresh is the swap record to use if the marker has none yet. A slot in reserved
+// is used only if no other slot is free. After a [*proxmox.DamagedCopyError], the caller must discard the disks.
 func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string, reserved []string) error {
 	var storages []string
 	for _, value := range disks {
@@ -205,7 +207,7 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		}
 	}
 	swap.Copies = swap.Copies || fresh.Copies
-	released := swap.releaseOthers(config, disks)
+	released := swap.dropUnreplacedDisks(config, disks)
 	update, spares, staged := proxmox.ConfigUpdate{Set: map[string]string{}}, reservedLast(SpareSlots(config), reserved), stagedDisks(config)
 	spares = slices.DeleteFunc(spares, func(spare string) bool { return disks[spare] != "" })
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
@@ -258,7 +260,7 @@ func StagedVolumes(config *guestconfig.Config) (volids []string) {
 // HasStaged reports whether new disks are waiting to be swapped in.
 func HasStaged(config *guestconfig.Config) bool { return len(stagedDisks(config)) > 0 }
 
-// CheckOldDisks rejects a swap that would replace a disk which the record does not name.
+// CheckOldDisks returns an error if the swap would replace a disk that the swap record does not list as an old disk.
 func CheckOldDisks(config *guestconfig.Config, additions Additions) error {
 	swap, _ := SwapOf(config)
 	staged := stagedDisks(config)
@@ -301,7 +303,7 @@ func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fing
 	return err
 }
 
-// withVolume returns a disk's options with another volume.
+// withVolume returns a disk's property string with the volume volid, and without the old volume's size and format.
 func withVolume(disk codec.Disk, volid string) string {
 	for _, name := range []string{"", "file", "size", "format"} {
 		disk.Delete(name)
@@ -309,9 +311,9 @@ func withVolume(disk codec.Disk, volid string) string {
 	return strings.TrimSuffix(volid+","+disk.Text(), ",")
 }
 
-// FinishSwap deletes the old volumes and the swap record in one call, because other volumes can
-// reuse their names afterward. list must have them all, apart from the spared ones, which stay unused. completion
-// may be nil. It returns the resulting configuration.
+// FinishSwap deletes the old volumes and the swap record in one call, because other volumes can reuse the names
+// afterward. list must permit the deletion of all old volumes except those in spared, which stay as unused volumes.
+// completion may be nil. FinishSwap returns the resulting configuration.
 func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions, spared []string) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewVolumeTracker(c, guest)

@@ -15,18 +15,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// An unused disk has nothing but its name, which PVE gives out again, and a restored backup brings an old record
-// back. So the call that detaches a disk records its fingerprint, and a later run deletes it only with that.
-// To attach a disk loses nothing, so one that has no fingerprint may return by its name and size.
+// An unused disk is identified only by its name, but PVE reuses names, and restoring a backup brings an old swap
+// record back. So the call that detaches a disk records the disk's fingerprint, and a later run deletes the disk only
+// if the fingerprint still matches. Attaching a disk loses no data, so a disk without a fingerprint may be attached
+// again if its name and size match.
 
-// Unproven returns the unused disks that a VM's record names, and that must not be deleted.
+// Unproven returns the unused disks that a VM's swap record lists as old disks, but that must not be deleted, because
+// their fingerprint differs or was never recorded.
 func Unproven(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) ([]string, error) {
 	swap, _ := SwapOf(config)
 	differing, err := Differing(ctx, c, config)
 	return append(differing, swap.WithoutFingerprint(config)...), err
 }
 
-// Differing returns the unused disks that are not as a VM's record describes them.
+// Differing returns the unused old disks whose fingerprint or size differs from the VM's swap record.
 func Differing(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (volids []string, _ error) {
 	swap, _ := SwapOf(config)
 	detached := swap.Detached(config)
@@ -48,7 +50,9 @@ func Differing(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 
 func matches(ctx context.Context, reader *lifecycle.Fingerprinter, volid, recorded string) (bool, error) {
 	seen, err := reader.Read(ctx, volid)
-	if size, lacks := records.ParseSizeOnly(recorded); lacks { // What has kept the reinstall from reading it must not block every later apply.
+	// Only the size was recorded. A read error is ignored, because whatever kept the reinstall from reading the
+	// fingerprint must not block every later apply.
+	if size, lacks := records.ParseSizeOnly(recorded); lacks {
 		mayHaveSameSize := size == 0 || seen.Size == 0 || size.MayCover(seen.Size)
 		return !seen.IsMissing && mayHaveSameSize, nil
 	}
@@ -58,7 +62,7 @@ func matches(ctx context.Context, reader *lifecycle.Fingerprinter, volid, record
 	return seen.Fingerprint == recorded, err
 }
 
-// WithoutFingerprint returns the unused disks of which the record has at most the size.
+// WithoutFingerprint returns the unused old disks for which the swap record has no fingerprint, but at most a size.
 func (s Swap) WithoutFingerprint(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(s.Detached(config), func(volid string) bool {
 		_, lacks := records.ParseSizeOnly(s.Fingerprints[volid])
@@ -66,8 +70,8 @@ func (s Swap) WithoutFingerprint(config *guestconfig.Config) []string {
 	})
 }
 
-// Fingerprints reads the fingerprints of idle volumes. It omits those that cannot be read, which only keeps a later
-// run from deleting them.
+// Fingerprints reads the fingerprints of volumes that the VM does not write to. It omits a volume that cannot be
+// read. The only consequence is that a later run does not delete that volume.
 func Fingerprints(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids ...string) map[string]string {
 	if len(volids) == 0 {
 		return nil
@@ -81,13 +85,14 @@ func Fingerprints(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return found
 }
 
-// usageTimeout limits how long the read of one volume keeps a VM down.
+// usageTimeout limits the read of one volume's used space, because the VM is down meanwhile.
 const usageTimeout = 5 * time.Second
 
-// Outgoing takes the fingerprints of the disks that a swap detaches, and lists no storage while the VM is down.
+// Outgoing collects the fingerprints of the disks that a swap detaches. To keep the downtime short, it lists no
+// storage while the VM is down.
 type Outgoing struct {
-	// IsProvisional is set if [Fingerprints] may find better ones. Only a list has the ctime of a file, so its used
-	// space stands in until the VM runs again.
+	// IsProvisional is set if [Fingerprints] may find better fingerprints later. Only a storage's volume list has the
+	// ctime of a file, so the file's used space serves as its fingerprint until the VM runs again.
 	IsProvisional bool
 
 	reader   *lifecycle.Fingerprinter
@@ -96,7 +101,8 @@ type Outgoing struct {
 	changing []string
 }
 
-// ReadOutgoing reads what it can of the disks in some slots while the VM still runs.
+// ReadOutgoing starts collecting the fingerprints of the disks in the given slots. It reads those that do not change
+// while the VM still runs.
 func ReadOutgoing(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slots []string) *Outgoing {
 	o := &Outgoing{reader: lifecycle.NewFingerprinter(ctx, c, config), recorded: map[string]string{}}
 	for _, slot := range slots {
@@ -114,7 +120,8 @@ func ReadOutgoing(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return o
 }
 
-// AfterStop reads the other disks, and returns what the swap records of all.
+// AfterStop reads the fingerprints that could change while the VM was running. It returns the values to store in the
+// swap record for all outgoing disks, by volume ID.
 func (o *Outgoing) AfterStop(ctx context.Context) map[string]string {
 	for _, volid := range o.changing {
 		brief, cancel := context.WithTimeout(ctx, usageTimeout)

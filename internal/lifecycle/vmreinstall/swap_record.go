@@ -11,19 +11,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Swap is a reinstall in progress, as the marker records it.
+// Swap is the record of a VM's reinstall in progress, which is stored in the VM's ownership marker.
 type Swap struct {
 	records.Swap
-	// Stopped is set if the VM was not running before.
+	// Stopped is set if the VM was not running before the reinstall.
 	Stopped bool
 
-	// finished counts the reinstalls that cannot be taken back.
+	// finished counts the VM's reinstalls that can no longer be undone.
 	finished int
-	// outdated is set if the marker has names that this record has dropped.
+	// outdated is set if the marker in PVE still lists volumes that were dropped from this record.
 	outdated bool
 }
 
-// SwapOf reads the swap record from a VM's marker, without the names that no longer mean an old disk.
+// SwapOf reads the swap record from a VM's ownership marker. It drops the recorded volume names that no longer refer
+// to an old disk.
 func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	swap.finished = records.ReinstallsIn(config.Description())
 	marker, _ := config.Marker()
@@ -39,10 +40,10 @@ func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	return swap, true
 }
 
-// isStillOld reports whether a recorded volume is where the reinstall left it. Otherwise someone has
-// deleted it or put it to use, and PVE may give its name to another volume.
+// isStillOld reports whether a recorded old volume is still where the reinstall left it. Otherwise somebody has
+// deleted the volume or put it to use, and PVE may give its name to another volume.
 func (s Swap) isStillOld(config *guestconfig.Config, volid string) bool {
-	unused, home := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0, s.homeOf(volid)
+	unused, home := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0, s.originalSlotOf(volid)
 	switch {
 	case home != "":
 		wasDetachedBySwap := unused && !s.isUntouched()
@@ -54,12 +55,12 @@ func (s Swap) isStillOld(config *guestconfig.Config, volid string) bool {
 	return awaitsSwap && isAttached(config, volid)
 }
 
-// forget drops a volume from the record. Without one of the originals there is no way back, so the
-// swaps so far count for good.
+// forget drops an old volume from the swap record. If it is one of the original disks and has been swapped out, the
+// reinstall can no longer be undone, so the swaps so far count as finished reinstalls.
 func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	s.outdated = true
 	s.Old = slices.DeleteFunc(s.Old, func(old string) bool { return old == volid })
-	switch home := s.homeOf(volid); {
+	switch home := s.originalSlotOf(volid); {
 	case home == "":
 	case s.isUntouched():
 		delete(s.Originals, home)
@@ -70,14 +71,15 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	}
 }
 
-// Forget drops old volumes from the record.
+// Forget drops old volumes from the swap record, so that they are not deleted.
 func (s *Swap) Forget(config *guestconfig.Config, volids ...string) {
 	for _, volid := range volids {
 		s.forget(config, volid)
 	}
 }
 
-// LimitTo drops the names that an earlier read of the record has dropped. They may be other volumes' by now.
+// LimitTo drops the old volumes that are not in earlier, an earlier read of the same swap record. Their names may
+// belong to other volumes by now.
 func (s *Swap) LimitTo(earlier Swap, config *guestconfig.Config) {
 	for _, volid := range slices.Clone(s.Old) {
 		if !slices.Contains(earlier.Old, volid) {
@@ -86,21 +88,23 @@ func (s *Swap) LimitTo(earlier Swap, config *guestconfig.Config) {
 	}
 }
 
-// releaseOthers drops the attached disks that an earlier run was about to replace, and this one is not. They
-// would be deleted as old disks once they are detached. It reports whether there were any.
-func (s *Swap) releaseOthers(config *guestconfig.Config, replaced map[string]string) (released bool) {
+// dropUnreplacedDisks drops from the swap record the attached disks that an earlier run was about to replace, but
+// that this run keeps. Otherwise they would be deleted as old disks once they are detached. It reports whether there
+// were any.
+func (s *Swap) dropUnreplacedDisks(config *guestconfig.Config, replaced map[string]string) (released bool) {
 	for slot, disk := range config.Disks() {
 		if replaced[slot] == "" && slices.Contains(s.Old, disk.Volume) {
 			s.Old = slices.DeleteFunc(s.Old, func(old string) bool { return old == disk.Volume })
-			delete(s.Originals, s.homeOf(disk.Volume))
+			delete(s.Originals, s.originalSlotOf(disk.Volume))
 			released = true
 		}
 	}
 	return released
 }
 
-// homeOf returns the slot of an original, or "" for any other volume.
-func (s Swap) homeOf(volid string) string {
+// originalSlotOf returns the slot that a volume had before the reinstall, or "" if it is not one of the original
+// disks.
+func (s Swap) originalSlotOf(volid string) string {
 	for slot, original := range s.Originals {
 		if original == volid {
 			return slot
@@ -109,26 +113,27 @@ func (s Swap) homeOf(volid string) string {
 	return ""
 }
 
-// isUntouched reports whether the reinstall has not detached an original yet.
+// isUntouched reports whether the reinstall has not yet detached any of the VM's original disks.
 func (s Swap) isUntouched() bool { return s.Phase == records.SwapStaging && s.Swaps == 0 }
 
-// isAttached reports whether a volume is a disk of the VM, and not a staged one.
+// isAttached reports whether a volume is attached to the VM as a disk, other than a new disk that waits in a spare
+// slot.
 func isAttached(config *guestconfig.Config, volid string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(config.Disks())), func(disk codec.Disk) bool {
 		return disk.Volume == volid && !IsStaged(disk.Text())
 	})
 }
 
-// Marker returns the VM's marker with this record.
+// Marker returns the VM's ownership marker with this swap record in it.
 func (s Swap) Marker(guest proxmox.Guest) records.Marker {
 	return records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: s.Encode(), Stopped: s.Stopped, Reinstalls: s.finished}
 }
 
-// Outdated reports whether the marker names a volume that is no longer an old disk. The record must
-// then be written before anything can create a volume.
+// Outdated reports whether the marker in PVE lists a volume that is no longer an old disk. The swap record must then
+// be written before anything creates a volume, which could get the same name.
 func (s Swap) Outdated() bool { return s.outdated }
 
-// Update returns the update that writes the record.
+// Update returns the configuration update that writes the swap record to the VM's marker.
 func (s Swap) Update(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	description, err := withMarker(config, s.Marker(guest))
 	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
@@ -146,13 +151,14 @@ func (s Swap) Detached(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(s.Old), func(volid string) bool { return len(lifecycle.UnusedSlotsOf(volid)(config)) == 0 })
 }
 
-// Count counts a VM's reinstalls. Unfinished ones count unless the originals are attached.
+// Count returns how often a VM has been reinstalled. Unfinished reinstalls count too, unless the original disks are
+// attached.
 func Count(config *guestconfig.Config) int {
 	swap, _ := SwapOf(config)
 	return swap.finished + swap.unfinished(config)
 }
 
-// unfinished counts the swaps that a return to the originals would take back.
+// unfinished counts the swaps that attaching the original disks again would undo.
 func (s Swap) unfinished(config *guestconfig.Config) int {
 	for slot, original := range s.Originals {
 		if codec.VolumeIn(config.Get(slot)) != original {
@@ -162,7 +168,7 @@ func (s Swap) unfinished(config *guestconfig.Config) int {
 	return 0
 }
 
-// countSwap records that the staged disks replace those in config.
+// countSwap records that the staged disks are being swapped in for the disks in config.
 func (s *Swap) countSwap(config *guestconfig.Config) {
 	s.Phase, s.Returned = records.SwapSwapped, false
 	if len(s.Originals) == 0 {
@@ -172,7 +178,7 @@ func (s *Swap) countSwap(config *guestconfig.Config) {
 	s.Swaps = s.unfinished(config) + 1
 }
 
-// Rename gives the recorded volumes the IDs that they have after a migration.
+// Rename replaces each volume ID in the swap record with now(volid), the ID that the volume has after a migration.
 func (s *Swap) Rename(now func(volid string) string) {
 	fingerprints := map[string]string{}
 	for i, volid := range s.Old {
@@ -189,7 +195,7 @@ func (s *Swap) Rename(now func(volid string) string) {
 	}
 }
 
-// addOld adds volumes to those that are deleted at the end.
+// addOld adds volumes to the old volumes, which are deleted at the end of the reinstall.
 func (s *Swap) addOld(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
 }

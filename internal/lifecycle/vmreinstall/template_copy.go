@@ -11,14 +11,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// PVE copies a VM's disk only on that VM's node, even from a shared storage. So a VM is reinstalled
-// from a template on another node through a temporary clone of it, which is created as a new VM
-// would be and never starts. The VM's swap record tells that there may be one, and its name and uid
-// follow from the VM's, so that a later run finds it.
+// PVE copies a VM's disk only on that VM's node, even from a shared storage. So if the template is on another node,
+// the new disks are copied from a temporary clone of the template. The clone is created like any new VM, and never
+// starts. The VM's swap record notes that such a clone may exist, and the clone's name and UID are derived from the
+// VM's, so that a later run finds it.
 
-// CopyTemplate creates the temporary clone on a VM's node, and returns it with its configuration.
-// spec has the route, and storage is as in [Migrate]. The clone has a VMID whenever it may exist,
-// also after an error, and the caller then destroys it.
+// CopyTemplate creates the temporary clone of a template on the node of the VM being reinstalled, and returns the
+// clone with its configuration. spec says on which node and storage to clone first. If that is not the VM's node, the
+// clone is migrated, with storage as in [lifecycle.Migrate]. The clone has a VMID whenever it may exist, also after
+// an error, and the caller must then destroy it.
 func CopyTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, spec lifecycle.CloneSpec, storage string) (proxmox.Guest, *guestconfig.Config, error) {
 	spec.Name, spec.UID = records.TemplateCopyName(guest.VMID), records.TemplateCopyUID(guest.UID)
 	spec.Description = fmt.Sprintf("A temporary clone from which VM %d is reinstalled. The next apply or destroy of that VM deletes it.", guest.VMID)
@@ -28,7 +29,7 @@ func CopyTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, s
 	}
 	clone := created.Guest
 	config, err := lifecycle.Configure(ctx, c, clone, created.Own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return unguarded(config), nil
+		return withoutOnbootAndProtection(config), nil
 	})
 	if err != nil || config.Node == guest.Node {
 		return clone, config, err
@@ -41,8 +42,9 @@ func CopyTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, s
 	return clone, config, err
 }
 
-// unguarded returns the update that lets a clone be destroyed, and keeps it from starting.
-func unguarded(config *guestconfig.Config) proxmox.ConfigUpdate {
+// withoutOnbootAndProtection returns the update that lets a temporary clone be destroyed, and keeps it from starting
+// at boot.
+func withoutOnbootAndProtection(config *guestconfig.Config) proxmox.ConfigUpdate {
 	var update proxmox.ConfigUpdate
 	for _, key := range []string{"onboot", "protection"} {
 		if config.Get(key) == "1" {
@@ -56,7 +58,9 @@ func unguarded(config *guestconfig.Config) proxmox.ConfigUpdate {
 func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) error {
 	_, err := lifecycle.Destroy(ctx, c, clone, lifecycle.DestroyOptions{})
 	if errors.Is(err, lifecycle.ErrProtected) {
-		if _, err = lifecycle.Configure(ctx, c, clone, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) { return unguarded(config), nil }); err == nil {
+		if _, err = lifecycle.Configure(ctx, c, clone, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+			return withoutOnbootAndProtection(config), nil
+		}); err == nil {
 			_, err = lifecycle.Destroy(ctx, c, clone, lifecycle.DestroyOptions{})
 		}
 	}
@@ -66,8 +70,9 @@ func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) er
 	return nil
 }
 
-// DestroyLeftCopies destroys the temporary clones that earlier runs left for a VM. It returns the VMs on silent
-// nodes that may be one. They are no error, because nothing tells them from the other VMs there.
+// DestroyLeftCopies destroys the temporary clones that earlier runs have left for a VM's reinstall. It returns the
+// VMs on unreachable nodes that may be such a clone. These cause no error, because nothing distinguishes them from
+// the other VMs on those nodes.
 func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (unknown []proxmox.Resource, _ error) {
 	resources, err := c.Cluster.AllGuests(ctx)
 	if err != nil {
@@ -102,7 +107,8 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 	return unknown, nil
 }
 
-// mayBeCopy reports whether a listed VM may be a guest's temporary clone, which joins neither HA nor a group.
+// mayBeCopy reports whether a listed VM may be the temporary clone for a guest's reinstall. Such a clone is never in
+// HA, in a rolling update group or in an anti-affinity group.
 func mayBeCopy(listed proxmox.Resource, guest proxmox.Guest) bool {
 	_, tags := records.SplitTags(listed.Tags)
 	hasJoined := listed.HAState != "" || tags.Group != "" || tags.AntiAffinity != ""

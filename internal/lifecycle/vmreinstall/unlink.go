@@ -26,10 +26,10 @@ func CanUnlinkEFIDisk(ctx context.Context, c *proxmox.Client, vm *guestconfig.Co
 	return err == nil && granted.Holds(proxmox.GuestACLPath(vm.VMID), "VM.Clone")
 }
 
-// UnlinkEFIDisk replaces the EFI disk of a stopped VM that is being reinstalled with a full copy, if
-// it is a linked clone. PVE does not move a disk within its storage, so the VM imports it. The old
-// volume is noted for [FinishSwap] in the same call, as are fingerprints and stopped. last is the
-// configuration as last read.
+// UnlinkEFIDisk replaces the EFI disk of a stopped VM that is being reinstalled with a full copy, if the disk is a
+// linked clone. PVE does not move a disk within its storage, so the VM imports its own disk instead. The same call
+// adds the old volume to the swap record, for [FinishSwap] to delete, and stores fingerprints and stopped there. last
+// is the VM's configuration as last read.
 func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, fingerprints map[string]string, stopped bool) error {
 	storage := codec.Disk{Volume: last.Volumes()[EFISlot]}.Storage()
 	var tried proxmox.ConfigUpdate
