@@ -10,9 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// PVE's bulk start skips only templates, its bulk migration only VMs with devices of their node,
-// and only root@pam can lock a VM. So a holder gets two guards: a machine type that no QEMU can
-// start, and, if its volume is local, a USB device whose mapping exists on no node.
+// A holder VM must neither start nor migrate. But PVE's bulk start skips only templates, its bulk migration skips
+// only VMs with devices of their node, and only root@pam can lock a VM. So a holder gets two settings as guards: a
+// machine type that no QEMU can start and, if its volume is local, a USB device whose mapping exists on no node.
 const (
 	guardDevice = "mapping=" + records.GuardMapping
 )
@@ -20,9 +20,9 @@ const (
 // guardSlots are the USB slots that every machine type has.
 var guardSlots = []string{"usb0", "usb1", "usb2", "usb3", "usb4"}
 
-// guardRights reports which guards the token may set. path is the ACL path of the holder, or of the
-// pool that it is created in; "" stands for any VM. The guards are optional, so that a token
-// without these privileges keeps working.
+// guardRights reports whether the token may set a holder VM's two guards: the machine type and the USB device. path
+// is the ACL path of the holder, or of the pool that it is created in, or "" for any VM. The guards are optional, so
+// that a token without these privileges keeps working.
 func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, device bool, _ error) {
 	const hardware = "VM.Config.HWType"
 	granted, err := c.View.Permissions(ctx)
@@ -33,8 +33,8 @@ func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, 
 	return machine, machine && granted.Holds(records.GuardMappingPath, "Mapping.Use"), err
 }
 
-// NewGuards returns the settings that guard a new holder. complete is false if the token may not
-// set all that it needs.
+// NewGuards returns the settings that keep a new holder VM from being started or migrated. complete is false if the
+// token may not set all the guards that the holder needs.
 func NewGuards(ctx context.Context, c *proxmox.Client, s VolumeSpec) (settings map[string]string, complete bool, _ error) {
 	shared, err := c.View.SharesStorage(ctx, s.Node, s.Storage)
 	if err != nil {
@@ -55,8 +55,8 @@ func NewGuards(ctx context.Context, c *proxmox.Client, s VolumeSpec) (settings m
 	return settings, machine && (device || shared), err
 }
 
-// guardUpdate returns the update that gives a volume's holder the guards that it lacks, as far as
-// the token may.
+// guardUpdate returns the update that adds the missing guards against a start or migration to a volume's holder VM,
+// as far as the token may set them. It removes the USB device if the holder no longer has a local disk.
 func guardUpdate(ctx context.Context, c *proxmox.Client, v HeldVolume) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	local, err := holdsLocal(ctx, c, v.config)
@@ -90,8 +90,8 @@ func holdsLocal(ctx context.Context, c *proxmox.Client, config *guestconfig.Conf
 	return false, nil
 }
 
-// startsForBackups reports whether an adopted holder has other disks that its backups include. PVE
-// has to start it for those.
+// startsForBackups reports whether an adopted holder VM has other disks that are included in its backups. PVE has to
+// start the VM to back those up, so it must not get the machine type that prevents a start.
 func startsForBackups(v HeldVolume) bool {
 	for slot, volid := range v.config.Volumes() {
 		disk, _ := codec.ParseDisk(v.config.Get(slot)) // A disk that cannot be parsed counts as included.

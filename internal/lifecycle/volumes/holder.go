@@ -16,26 +16,29 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// PVE deletes a volume with the guest whose VMID is in its name. A volume that must outlive the VMs
-// that use it therefore belongs to a holder: a marked, protected VM that never starts. The holder's
-// notes have a [records.Volume] for each such volume.
+// PVE deletes a volume together with the guest whose VMID is in the volume's name. A volume that must outlive the VMs
+// that use it therefore belongs to a holder: a protected VM with an ownership marker that never starts. The holder's
+// notes have a [records.Volume] line for each such volume.
 
-// bootNetwork makes a holder boot only from the network, so that it never boots from the data.
+// bootNetwork is the boot setting that makes a holder VM boot only from the network, so that it never boots from the
+// data volume.
 const bootNetwork = "n"
 
-// HeldVolume is a volume owned by a holder.
+// HeldVolume is a volume that a holder VM owns, so that it outlives the VMs that use it.
 type HeldVolume struct {
 	Holder proxmox.Guest
 	Slot   string
 	Disk   codec.Disk
-	// Name is "" if the holder's notes have no line for the slot.
+	// Name is the volume's name as recorded in the holder's notes, or "" if the notes have no line for the slot.
 	Name string
-	// Secured is set if the holder is configured as [SecureVolume] leaves it, apart from its guards.
+	// Secured is set if the holder VM has the settings that [SecureVolume] writes. The guards against a start or
+	// migration are not checked.
 	Secured bool
-	// Former are the IDs that the volume had before its holder's disk was moved, if the caller knows.
+	// Former are the IDs that the volume had before it was moved to another storage, as far as the caller knows them.
 	Former []string
 
-	// user is the last field of the volume's line.
+	// user is the VMID of the VM that attached the volume last, or [records.NeverAttached], as recorded in the
+	// holder's notes. It may be "".
 	user string
 	// config is the holder's configuration.
 	config *guestconfig.Config
@@ -44,10 +47,10 @@ type HeldVolume struct {
 // ID returns the volume ID.
 func (v HeldVolume) ID() string { return v.Disk.Volume }
 
-// HolderHas reports whether the volume's holder has a volume among its disks.
+// HolderHas reports whether the holder VM of v has the volume volid among its disks.
 func (v HeldVolume) HolderHas(volid string) bool { return v.config.SlotOf(volid) != "" }
 
-// OldCopies returns the volumes that moves of this one left as unused disks of its holder.
+// OldCopies returns the source volumes that earlier moves of v have left as unused disks of its holder VM.
 func (v HeldVolume) OldCopies() []string {
 	var copies []string
 	for _, slot := range lifecycle.UnusedSlotsOf(v.Former...)(v.config) {
@@ -56,8 +59,8 @@ func (v HeldVolume) OldCopies() []string {
 	return copies
 }
 
-// Remainder returns the volumes for which the holder outlives this one, unless another held volume
-// is among them.
+// Remainder returns the holder VM's other volumes, because of which the holder is not destroyed together with v. It
+// returns nil if the holder also has another volume that its notes list.
 func (v HeldVolume) Remainder() []string {
 	if slices.ContainsFunc(OwnDisks(v.config), func(other HeldVolume) bool { return other.Name != "" && other.Slot != v.Slot }) {
 		return nil
@@ -139,8 +142,8 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	return v, nil
 }
 
-// recordUpdate returns the update that replaces a slot's line in a holder's notes and writes a
-// finished marker with uid.
+// recordUpdate returns the update that replaces a slot's line in a holder VM's notes. It also writes an ownership
+// marker with uid that shows the holder as finished.
 func recordUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	description, err := records.JoinDescription(records.WithVolumeLine(config.Description(), slot, line), records.Marker{UID: uid, VMID: config.VMID})
@@ -150,8 +153,8 @@ func recordUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.C
 	return update, err
 }
 
-// changeVolume applies the update from build to a holder. build receives the volume as the gate
-// read it.
+// changeVolume changes the configuration of a volume's holder VM. build receives the holder's configuration and the
+// volume as they were just read, and returns the update.
 func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*guestconfig.Config, HeldVolume) (proxmox.ConfigUpdate, error)) error {
 	_, err := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		now, found := FindVolume(config, v.ID(), "")
@@ -169,9 +172,9 @@ func withProperty(line, name, value string) string {
 	return strings.Join(append(kept, name+"="+value), ",")
 }
 
-// SecureVolume records a volume's name in its holder's notes, protects and guards the holder, turns
-// off its start at boot, and excludes the volume from the holder's backups, because the VM that
-// uses it backs it up.
+// SecureVolume records a volume's name in the notes of its holder VM. It also turns on the holder's protection, adds
+// its guards against a start or migration, and turns off its start at boot. It excludes the volume from the holder's
+// backups, because the backups of the VM that uses the volume include it.
 func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name string) error {
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		guards, err := guardUpdate(ctx, c, now)
@@ -200,9 +203,8 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 	})
 }
 
-// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder has
-// the UID to assign. It returns the holder's actual UID, which differs if another of its volumes
-// was adopted first.
+// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder has the UID to
+// assign. It returns the holder's actual UID, which differs if another volume of the same VM was adopted first.
 func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid string, _ error) {
 	s, err := c.Gate.Observe(ctx, v.Holder)
 	if err != nil {
@@ -215,7 +217,7 @@ func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid stri
 	return v.Holder.UID, c.MarkAndEdit(ctx, v.Holder, func(description string) string { return records.WithVolumeLine(description, v.Slot, v.line()) })
 }
 
-// RecordVolumeUser records in the holder's notes that a VM has attached a volume. If two VMs do so
+// RecordVolumeUser records in the holder VM's notes that a VM has attached a volume. If two VMs attach the volume
 // concurrently, the second gets a [*VolumeInUseError] before it starts.
 func RecordVolumeUser(ctx context.Context, c *proxmox.Client, volid string, vmid int) error {
 	v, err := LookUpVolume(ctx, c, volid)

@@ -7,15 +7,16 @@ import (
 	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
-// In PVE, a volume whose creation was killed after its last call looks like one in another state.
-// So a creation keeps a receipt, a local note, from before that call until it returns.
-// Only the run that removes the receipt gets the volume.
+// If the provider is killed after the last API call of a volume's creation, the volume is in no state, but in PVE it
+// looks like a volume of another state. So a creation writes a receipt, a temporary local file, before that call, and
+// removes it when it returns. Only the run that removes the receipt gets the volume.
 
-// takeReceipt reports whether the creation of the holder with the UID never returned.
+// takeReceipt removes the receipt for the holder VM with the given UID, and reports whether there was one. A receipt
+// that still exists means that the holder's creation has not returned.
 func takeReceipt(c *proxmox.Client, uid string) bool { return c.Notes().Take(notes.Receipt, uid) }
 
-// withReceipt calls finish, which writes a finished marker with the UID. Without a temporary
-// directory there is no receipt, and so no later takeover.
+// withReceipt writes a receipt for uid, calls finish, which marks the holder VM as finished, and removes the receipt
+// if finish succeeds. Without a temporary directory there is no receipt, so no later run can adopt the volume.
 func withReceipt(c *proxmox.Client, uid string, finish func() error) error {
 	written := c.Notes().Add(notes.Receipt, uid) == nil
 	err := finish()

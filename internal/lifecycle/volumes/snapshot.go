@@ -27,15 +27,16 @@ func (e *SnapshotExistsError) Error() string {
 	return fmt.Sprintf("%s already has a snapshot named %q", e.Guest, e.Name)
 }
 
-// TakenSnapshot is the result of [Snapshot].
+// TakenSnapshot is the snapshot that [Snapshot] has created.
 type TakenSnapshot struct {
 	proxmox.Snapshot
-	// Unrecorded is why the holder of one of the guest's volumes has no record of the snapshot.
+	// Unrecorded is the reason why the snapshot could not be recorded in the holder VM of one of the guest's volumes,
+	// or nil.
 	Unrecorded error
 }
 
-// Snapshot creates a snapshot of a guest and returns it as read back from PVE. Its name is recorded
-// first in the holders of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
+// Snapshot creates a snapshot of a guest and returns it as read back from PVE. The snapshot's name is first recorded
+// in the holder VMs of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
 func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (TakenSnapshot, error) {
 	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
 	if err != nil {
@@ -88,7 +89,7 @@ func orExists(err error, guest proxmox.Guest, name string) error {
 // taskPrefix is the prefix of the task types for each kind of guest.
 var taskPrefix = map[guestconfig.Kind]string{guestconfig.KindVM: "qm", guestconfig.KindContainer: "vz"}
 
-// FindSnapshot finds a snapshot by name, of the guest that config belongs to.
+// FindSnapshot finds the snapshot with the given name of the guest that config belongs to.
 func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string) (proxmox.Snapshot, bool, error) {
 	all, err := c.Guests(config.Kind).Snapshots(ctx, config.Node, config.VMID)
 	i := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name })
@@ -98,41 +99,42 @@ func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return all[i], true, nil
 }
 
-// SeekSnapshot is like [FindSnapshot], but confirms that the snapshot is really gone or is not the
-// expected one.
+// SeekSnapshot is like [FindSnapshot]. But if the snapshot is missing, or isExpected rejects it, the result is
+// confirmed on a node that has quorum.
 func SeekSnapshot(
-	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool,
+	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isExpected func(proxmox.Snapshot) bool,
 ) (found proxmox.Snapshot, exists bool, err error) {
 	_, err = c.FindWithQuorum(ctx, func(ctx context.Context) (_ bool, err error) {
 		found, exists, err = FindSnapshot(ctx, c, config, name)
-		return exists && isMeant(found), err
+		return exists && isExpected(found), err
 	})
 	return found, exists, err
 }
 
-// checkSnapshot returns an error unless the guest has a snapshot of that name which isMeant accepts.
-func checkSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isMeant func(proxmox.Snapshot) bool) error {
+// checkSnapshot returns an error unless the guest has a snapshot with that name for which isExpected returns true.
+func checkSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isExpected func(proxmox.Snapshot) bool) error {
 	switch found, exists, err := FindSnapshot(ctx, c, config, name); {
 	case err != nil:
 		return err
 	case !exists:
 		return fmt.Errorf("guest %d has no snapshot %q", config.VMID, name)
-	case !isMeant(found):
+	case !isExpected(found):
 		return fmt.Errorf("the snapshot %q has changed since the plan: it was deleted, and another one with that name was taken at %s. "+
 			"Nothing was changed. Plan again", name, SnapshotTime(found))
 	}
 	return nil
 }
 
-// SnapshotTime returns when a snapshot was taken, in RFC 3339. It tells snapshots of one name apart.
+// SnapshotTime returns when a snapshot was taken, in RFC 3339. The time distinguishes snapshots that had the same
+// name.
 func SnapshotTime(s proxmox.Snapshot) string {
 	return time.Unix(int64(s.Time), 0).UTC().Format(time.RFC3339)
 }
 
-// SetSnapshotDescription changes the description of a snapshot that isMeant accepts.
-func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string, isMeant func(proxmox.Snapshot) bool) error {
+// SetSnapshotDescription changes the description of the named snapshot, provided that isExpected returns true for it.
+func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string, isExpected func(proxmox.Snapshot) bool) error {
 	_, err := lifecycle.Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
-		if err := checkSnapshot(ctx, c, own.Config(), name, isMeant); err != nil {
+		if err := checkSnapshot(ctx, c, own.Config(), name, isExpected); err != nil {
 			return err
 		}
 		return c.Guests(guest.GuestKind()).SetSnapshotDescription(ctx, own, name, description)
@@ -140,9 +142,9 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 	return err
 }
 
-// DeleteSnapshot deletes a snapshot if isMeant accepts it. It reports false, and deletes nothing,
-// if a different snapshot has the name. It succeeds if there is none.
-func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool) (same bool, _ error) {
+// DeleteSnapshot deletes the named snapshot, provided that isExpected returns true for it. If a different snapshot
+// has the name, it deletes nothing and returns false. It succeeds if no snapshot has the name.
+func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isExpected func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
 	service := c.Guests(guest.GuestKind())
 	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
@@ -152,8 +154,8 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	var stale *lifecycle.StaleLockError
 	var foreign []string
 	config, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
-		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isMeant)
-		same = !exists || isMeant(found)
+		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isExpected)
+		same = !exists || isExpected(found)
 		if err != nil || !exists || !same {
 			return err
 		}
@@ -176,8 +178,8 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return same, err
 }
 
-// lockLeftBy returns nil unless a snapshot's deletion timed out on a storage's lock,
-// and left the guest locked.
+// lockLeftBy returns a stale lock error if a snapshot's deletion has timed out on a storage's lock and left the guest
+// locked. Otherwise it returns nil.
 func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) *lifecycle.StaleLockError {
 	var failed *apierrors.TaskError
 	if !errors.As(cause, &failed) || !apierrors.IsLockTimeout(failed) {
@@ -189,9 +191,9 @@ func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cau
 	return nil
 }
 
-// freeSavedMemory deletes the volume for the memory that a failed snapshot left, which would fail
-// every later snapshot of that name. It is ours if the task timed out deleting a volume: the task
-// creates no other.
+// freeSavedMemory deletes the volume for the VM's memory that a failed snapshot has left behind, because that volume
+// would make every later snapshot with the same name fail. The volume is ours if the task timed out deleting a
+// volume, since the task creates no other volume.
 func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, cause error) error {
 	var failed *apierrors.TaskError
 	if !r.Memory || !errors.As(cause, &failed) {
@@ -207,9 +209,10 @@ func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 	return t.CleanUp(ctx, cause)
 }
 
-// Rollback rolls a guest back to a snapshot that isMeant accepts. PVE stops the guest for that, so it
-// is restarted if it was running. Rollback first waits for any backup or migration.
-func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isMeant func(proxmox.Snapshot) bool, progress func(string)) error {
+// Rollback rolls a guest back to the named snapshot, provided that isExpected returns true for it. PVE stops the
+// guest for a rollback, so the guest is started again if it was running. Rollback first waits for any backup or
+// migration.
+func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isExpected func(proxmox.Snapshot) bool, progress func(string)) error {
 	service := c.Guests(guest.GuestKind())
 	status, err := lifecycle.AwaitIdle(ctx, c, guest, progress)
 	if err != nil {
@@ -220,7 +223,7 @@ func Rollback(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name 
 		return err
 	}
 	before, err := lifecycle.PerformIdle(ctx, c, limiter.Site{Node: guest.Node}, guest, own, progress, func(own *proxmox.Owned) error {
-		if err := checkSnapshot(ctx, c, own.Config(), name, isMeant); err != nil {
+		if err := checkSnapshot(ctx, c, own.Config(), name, isExpected); err != nil {
 			return err
 		}
 		if _, err := CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotRollback); err != nil {

@@ -16,8 +16,8 @@ func attachedForeign(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Collect(maps.Values(config.Volumes())), func(volid string) bool { return !codec.IsForeign(volid, config.VMID) })
 }
 
-// CheckSnapshotName returns an error if a held volume of the guest may contain an earlier VM's
-// snapshot with that name. It skips holders that cannot be read, for which [Snapshot] warns.
+// CheckSnapshotName returns an error if one of the guest's volumes that a holder VM owns may still contain an earlier
+// VM's snapshot with that name. It skips holders that cannot be read, for which [Snapshot] warns.
 func CheckSnapshotName(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string) error {
 	held, _ := heldAmong(ctx, c, config.VMID, attachedForeign(config))
 	return checkSnapshotName(held, config, name)
@@ -30,17 +30,17 @@ func checkSnapshotName(held []HeldVolume, config *guestconfig.Config, name strin
 	return err
 }
 
-// HeldSnapshots are a VM's snapshots that include a held volume, attached or not. Destroying the VM
-// would leave them inside the volume.
+// HeldSnapshots are a VM's snapshots that include a volume owned by a holder VM, whether or not the volume is still
+// attached. Destroying the VM would leave these snapshots inside the volume.
 type HeldSnapshots struct {
 	config *guestconfig.Config
 	names  []string
-	// volumes have such snapshots, or a record of some.
+	// volumes are the held volumes that contain snapshots of the VM, or whose holder's notes record some.
 	volumes []string
 }
 
-// FindHeldSnapshots makes no call for a VM that has neither a parent snapshot nor a volume of
-// another guest.
+// FindHeldSnapshots finds the [HeldSnapshots] of a VM. It makes no API call for a VM that has neither a parent
+// snapshot nor a volume of another guest.
 func FindHeldSnapshots(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (HeldSnapshots, error) {
 	s, attached := HeldSnapshots{config: config}, attachedForeign(config)
 	if config.Get("parent") == "" && len(attached) == 0 {

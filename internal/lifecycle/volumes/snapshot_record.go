@@ -12,16 +12,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// A VM's snapshots stay inside a held volume when the VM is destroyed, and no API call lists them.
-// A qcow2 file accepts the same name again, and a rollback then applies the older snapshot. So the
-// holder's notes have a [records.Snapshots] for each VM with snapshots in a volume.
+// When a VM is destroyed, its snapshots stay inside the volumes that holder VMs own, and no API call lists them. A
+// qcow2 file accepts a second snapshot with the same name, and a rollback then applies the older snapshot. So the
+// holder's notes have a [records.Snapshots] line for each VM with snapshots in a volume.
 
 // snapshotRecords returns what the holder's notes record of the snapshots in the volume.
 func (v HeldVolume) snapshotRecords() []records.Snapshots {
 	return records.SnapshotsIn(v.config.Description(), v.ID())
 }
 
-// recordedSnapshots returns the names that are recorded for the VM with that UID.
+// recordedSnapshots returns the snapshot names that the holder's notes record for the VM with the given UID.
 func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
 	for _, r := range v.snapshotRecords() {
 		if r.UID == uid {
@@ -31,7 +31,7 @@ func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
 	return names
 }
 
-// checkSnapshotName returns an error if the volume may contain a snapshot with that name of a VM
+// checkSnapshotName returns an error if the volume may contain a snapshot with that name which was taken by a VM
 // other than user.
 func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) error {
 	marker, _ := user.Marker()
@@ -46,23 +46,25 @@ func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) err
 	return nil
 }
 
-// recordChange is what an operation does to a VM's recorded names. It leaves the others, which may
-// be those of snapshots that are being taken at the same time.
+// recordChange describes how an operation changes the snapshot names that a holder's notes record for a VM. All other
+// names stay, because they may belong to snapshots that are being taken at the same time.
 type recordChange struct {
-	// adds is a snapshot that is about to be taken, and drops one that may no longer exist. They may be "".
+	// adds is the name of a snapshot that is about to be taken. drops is the name of a snapshot that may no longer
+	// exist. Either may be "".
 	adds, drops string
 	// dropsAll is set if the VM is being destroyed, and so gets no further snapshot.
 	dropsAll bool
 }
 
-// apply returns the names to record, which include those of the existing snapshots.
+// apply returns the snapshot names to record after the change. They always include the names of the existing
+// snapshots.
 func (r recordChange) apply(recorded, existing []string) []string {
 	kept := slices.DeleteFunc(recorded, func(name string) bool { return r.dropsAll || name == r.drops })
 	names := slices.DeleteFunc(slices.Concat(kept, existing, []string{r.adds}), func(name string) bool { return name == "" })
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// recordSnapshots changes the names that are recorded for the VM with that UID.
+// recordSnapshots updates the snapshot names that the holder's notes record for the VM with the given UID.
 func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid string, existing []string, change recordChange) error {
 	if slices.Equal(v.recordedSnapshots(uid), change.apply(v.recordedSnapshots(uid), existing)) {
 		return nil
@@ -82,8 +84,8 @@ func isNotHeld(c *proxmox.Client, volid string, err error) bool {
 	return errors.Is(err, ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone) || !c.VMIDRange().Contains(codec.VolumeOwner(volid))
 }
 
-// heldAmong returns the held volumes among those that a guest refers to. After an error it still
-// returns those whose holders it could read.
+// heldAmong returns the volumes among volids that a holder VM owns, ignoring those of the guest vmid itself. After an
+// error, it still returns the volumes whose holders it could read.
 func heldAmong(ctx context.Context, c *proxmox.Client, vmid int, volids []string) (held []HeldVolume, unread error) {
 	for _, volid := range slices.Compact(slices.Sorted(slices.Values(volids))) {
 		if !codec.IsForeign(volid, vmid) {
@@ -99,8 +101,8 @@ func heldAmong(ctx context.Context, c *proxmox.Client, vmid int, volids []string
 	return held, unread
 }
 
-// recordSnapshotsOf records in each holder which of a guest's snapshots include its volume, and the
-// change.
+// recordSnapshotsOf records in the holder VM of each held volume which of a guest's snapshots include the volume, and
+// applies change to these names.
 func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, held []HeldVolume, change recordChange) error {
 	if len(held) == 0 {
 		return nil

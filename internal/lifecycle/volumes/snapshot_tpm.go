@@ -11,12 +11,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// ErrNewestTPMSnapshot means that PVE deletes a snapshot only once its VM is stopped, or has a newer one.
+// ErrNewestTPMSnapshot reports that PVE deletes a snapshot only once its VM is stopped or has a newer snapshot.
 var ErrNewestTPMSnapshot = errors.New("it cannot be deleted while the VM is running")
 
-// checkTPMSnapshot returns an error for a deletion that PVE rejects: that of a running VM's newest snapshot, if it
-// includes the VM's TPM state as a volume chain. volumes are those in the snapshot. What cannot be read is left to
-// PVE, which checks before it changes anything.
+// checkTPMSnapshot returns an error if PVE would reject a snapshot's deletion because it is the newest snapshot of a
+// running VM, and includes the VM's TPM state as a volume chain. volumes are the volumes in the snapshot. If
+// something cannot be read, the check is left to PVE, which runs it before it changes anything.
 func checkTPMSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, volumes []string) error {
 	tpm := codec.Disk{Volume: codec.VolumeIn(config.Get("tpmstate0"))}
 	if config.Get("parent") != name || !slices.Contains(volumes, tpm.Volume) || tpm.VolumeFormat() != "qcow2" {

@@ -15,7 +15,7 @@ import (
 // owns those volumes nor who uses them now.
 type SnapshotChange int
 
-// The changes of a snapshot.
+// The operations that write to the volumes in a snapshot.
 const (
 	SnapshotDeletion SnapshotChange = iota
 	SnapshotRollback
@@ -55,9 +55,9 @@ func CheckSnapshotVolumes(ctx context.Context, c *proxmox.Client, config *guestc
 	return foreign, nil
 }
 
-// checkForeignVolume checks a volume in a guest's snapshot that the guest does not own. A rollback
-// may reach only a held volume that the guest has attached. A deletion leaves the data as it is, so
-// either of the two suffices.
+// checkForeignVolume checks a volume in a guest's snapshot that the guest does not own. A rollback is allowed only if
+// a holder VM owns the volume and the guest still has it attached. Deleting the snapshot leaves the volume's data as
+// it is, so for a deletion either of these two conditions suffices.
 func checkForeignVolume(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid, name string, change SnapshotChange) error {
 	attached := slices.Contains(slices.Collect(maps.Values(config.Volumes())), volid)
 	v, err := LookUpVolume(ctx, c, volid)
@@ -77,7 +77,7 @@ func checkForeignVolume(ctx context.Context, c *proxmox.Client, config *guestcon
 			return &VolumeInUseError{Volume: volid, Users: users}
 		}
 		if proxmox.IsUncheckedVMs(err) {
-			return nil // Otherwise any node being down would block the destroy of the volume's user.
+			return nil // Otherwise any node that is down would block the destroy of the VM that uses the volume.
 		}
 		return err
 	}

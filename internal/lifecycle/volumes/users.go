@@ -17,10 +17,10 @@ import (
 
 // VolumeUser is a guest, other than the holder, that references a volume.
 type VolumeUser struct {
-	// Guest has a UID if it is managed.
+	// Guest has a UID only if the provider manages the guest.
 	Guest proxmox.Guest
 	Name  string
-	// Slot contains the volume. It is "" if only Snapshots reference it.
+	// Slot is where the guest has the volume attached. It is "" if only the guest's Snapshots reference the volume.
 	Slot      string
 	Snapshots []string
 }
@@ -47,9 +47,9 @@ func (e *VolumeInUseError) Error() string {
 	return fmt.Sprintf("%s is in use by %s", e.Volume, strings.Join(names, ", "))
 }
 
-// attachedGuests lists the guests other than except that have a volume in a current or pending
-// slot. node is one that has the volume. If a node does not respond, it returns the guests found so
-// far and a [*proxmox.UncheckedVMsError].
+// attachedGuests lists the guests, other than the VMID except, that have a volume in a current or pending slot. node
+// is a node on which the volume exists. If a node does not respond, it returns the guests found so far and a
+// [*proxmox.UncheckedVMsError].
 func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, except int) ([]VolumeUser, error) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.View.SharesStorage(ctx, node, storage)
@@ -75,7 +75,8 @@ func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, 
 	return append(users, containers...), cmp.Or(err, unchecked)
 }
 
-// userOf builds a VolumeUser, treating a marked guest outside the range as unmanaged.
+// userOf builds a VolumeUser. A guest outside the provider's VMID range counts as unmanaged, even if it has an
+// ownership marker.
 func userOf(c *proxmox.Client, guest proxmox.Guest, name, slot string) VolumeUser {
 	if !c.VMIDRange().Contains(guest.VMID) {
 		guest.UID = ""
@@ -94,7 +95,7 @@ func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 		if guest.VMID == v.Holder.VMID || slices.ContainsFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == guest.VMID }) {
 			return VolumeUser{}, nil
 		}
-		// Even a guest without a parent may have snapshots, on a branch that it was rolled back from.
+		// Even a guest without a parent snapshot may have snapshots, on a branch that it was rolled back from.
 		kind := guestconfig.Kind(guest.Type)
 		snapshots, err := c.View.SnapshotsByVolume(ctx, kind, guest.Node, guest.VMID)
 		if err != nil || len(snapshots[v.ID()]) == 0 {
@@ -149,7 +150,8 @@ func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, rea
 	return users, cmp.Or(err, cmp.Or(unchecked...))
 }
 
-// readUser describes a guest, with the mount point that contains a volume, if any.
+// readUser reads a guest and returns it as a VolumeUser. Its Slot is the mount point that contains the volume, if
+// any.
 func readUser(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, volid string) (VolumeUser, error) {
 	kind := guestconfig.Kind(guest.Type)
 	config, err := c.View.GuestConfig(ctx, kind, guest.Node, guest.VMID)
@@ -178,9 +180,9 @@ func CheckVolumeFree(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid 
 	return checkUsers(ctx, c, v, vmid, true)
 }
 
-// checkUsers returns a [*VolumeInUseError] if a guest other than vmid has the volume. On a node
-// that does not respond, only the VM that attached the volume last counts; otherwise any node being
-// down would block every attachment.
+// checkUsers returns a [*VolumeInUseError] if a guest other than vmid has the volume. Among the guests of a node that
+// does not respond, only the VM that attached the volume last counts. Otherwise any node that is down would block
+// every attachment.
 func checkUsers(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int, withSnapshots bool) (err error) {
 	var users []VolumeUser
 	if withSnapshots {
@@ -208,8 +210,8 @@ func checkUsers(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int, 
 	return nil
 }
 
-// checkNotedUser returns an error if another VM attached the volume last and either still has it or
-// cannot be read.
+// checkNotedUser returns an error if the holder's notes say that a VM other than vmid attached the volume last, and
+// that VM either still has the volume or cannot be read.
 func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
 	last := v.LastUser()
 	if last == 0 || last == vmid {

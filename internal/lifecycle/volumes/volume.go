@@ -1,5 +1,6 @@
-// Package volumes manages volumes that outlive their VM, each owned by a holder, and takes, deletes
-// and rolls back snapshots, which must not harm such volumes.
+// Package volumes manages the volumes that outlive the VMs which use them. Each such volume is owned by a holder, a
+// VM that never starts. The package also takes, deletes and rolls back snapshots, because those operations must not
+// harm such volumes.
 package volumes
 
 import (
@@ -18,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// VolumeSpec describes a new volume with its own holder.
+// VolumeSpec describes a new volume, for which a holder VM is created.
 type VolumeSpec struct {
 	Name, Node, Storage string
 	// Format and Pool may be "".
@@ -26,11 +27,11 @@ type VolumeSpec struct {
 	Size         codec.Size
 }
 
-// volumeSlot is the slot of the volume in a new holder.
+// volumeSlot is the slot in which a new holder VM has its volume.
 const volumeSlot = "scsi0"
 
-// CreateVolume creates a volume. If a killed run left an unused one with the same name, it takes
-// that over instead and returns a warning.
+// CreateVolume creates a volume and its holder VM. If a killed run has left an unused volume with the same name,
+// CreateVolume adopts that volume instead and returns a warning.
 func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVolume, []string, error) {
 	v, warnings, err := takeOverVolume(ctx, c, s)
 	if err != nil || v.Secured {
@@ -38,7 +39,7 @@ func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 	}
 	v, more, err := createEmptyVolume(ctx, c, s)
 	var unfinished *lifecycle.UnfinishedError
-	if errors.As(err, &unfinished) { // PVE was still creating it during the first check.
+	if errors.As(err, &unfinished) { // PVE was still creating the killed run's holder during the first check.
 		c.View.Drop(unfinished.Node)
 		if v, warnings, again := takeOverVolume(ctx, c, s); again != nil || v.Secured {
 			return v, warnings, again
@@ -59,8 +60,8 @@ func createEmptyVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (He
 	return createHolder(ctx, c, s, proxmox.Guest{UID: records.NewUID()}, disk, records.NeverAttached)
 }
 
-// RestoreHolder gives an existing volume its holder again, under the VMID in the volume's name. The
-// holder is created on the node of s, unless it exists and only lacks the volume.
+// RestoreHolder recreates the holder VM of an existing volume, on s.Node and under the VMID in the volume's name. If
+// the holder still exists and only lacks the volume, the volume is attached to it again.
 func RestoreHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder proxmox.Guest, volid string) error {
 	_, err := lifecycle.Configure(ctx, c, holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if config.RefersTo(volid) {
@@ -80,8 +81,8 @@ func RestoreHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder 
 	return err
 }
 
-// createHolder creates the holder of a disk. holder has its UID, and its VMID unless one is to be
-// allocated. user is the last field of the volume's line.
+// createHolder creates a holder VM with one disk. holder has the UID to use, and the VMID, or 0 to allocate one. user
+// is recorded in the holder's notes as the last user of the volume.
 func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder proxmox.Guest, disk, user string) (HeldVolume, []string, error) {
 	settings, _, err := NewGuards(ctx, c, s)
 	if err != nil {
@@ -113,8 +114,8 @@ func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder p
 	return v, created.Warnings, nil
 }
 
-// takeOverVolume finds a volume that a killed run created for the same request, and returns it as
-// Secured. The holder gets a new UID, so that two states never share it.
+// takeOverVolume finds a volume that a killed run has created for the same spec, and adopts it. The result has
+// Secured set if there was such a volume. Its holder VM gets a new UID, so that two states never share the volume.
 func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ HeldVolume, warnings []string, _ error) {
 	listed, err := c.View.Guests(ctx)
 	if err != nil {
@@ -151,7 +152,7 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 	return HeldVolume{}, warnings, nil
 }
 
-// fits reports whether a volume is what the request would create.
+// fits reports whether a volume has the node, storage, size and format that the spec requests.
 func (s VolumeSpec) fits(v HeldVolume) bool {
 	isInPlace := v.Holder.Node == s.Node && v.Disk.Storage() == s.Storage
 	hasSize := v.Disk.Size != nil && v.Disk.Size.Satisfies(s.Size)
@@ -159,8 +160,8 @@ func (s VolumeSpec) fits(v HeldVolume) bool {
 	return isInPlace && hasSize && hasFormat
 }
 
-// takeOverHolder takes over the holder of an interrupted creation if its volume is unused. If the
-// volume does not match the request, it is deleted.
+// takeOverHolder adopts the holder VM of an interrupted creation, if no guest uses its volume. If the volume does not
+// match the spec, the volume is deleted instead.
 func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v HeldVolume) (_ HeldVolume, found bool, _ error) {
 	if !s.fits(v) {
 		return HeldVolume{}, false, DeleteVolume(ctx, c, v)
@@ -187,7 +188,7 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 	}
 	err := withReceipt(c, uid, func() error { return changeVolume(ctx, c, v, build) })
 	if proxmox.HasOwnership(err, proxmox.Gone) || proxmox.HasOwnership(err, proxmox.Stub) {
-		return HeldVolume{}, false, nil // This run was deleting it.
+		return HeldVolume{}, false, nil // This run was deleting the holder.
 	}
 	v.Holder.UID, v.Secured = uid, true
 	if proxmox.HasOwnership(err, proxmox.Unmanaged) {
@@ -198,12 +199,13 @@ func takeOverHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, v Held
 	return v, err == nil, err
 }
 
-// GrowVolume grows a volume through the managed VM that has it attached, so that a running VM sees
-// the new size. If there is none, it uses the holder. v has the actual size, see [ReadVolume].
+// GrowVolume grows a volume through the managed VM that has it attached, so that a running VM sees the new size. If
+// no such VM exists, it grows the volume through its holder VM. v must have the actual size: see [ReadVolume].
 func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
 	defer c.View.DropDisks(v.Disk.Storage())
 	err := growWhereAttached(ctx, c, v, size)
-	// The same apply may migrate or destroy that VM, or detach the volume, while the resize waits for the VM's lock.
+	// While the resize waits for the lock of the VM that uses the volume, the same apply may migrate or destroy that
+	// VM, or detach the volume.
 	for attempt := 1; attempt < growAttempts && (apierrors.IsNotFound(err) || proxmox.HasOwnership(err, proxmox.Gone)); attempt++ {
 		c.View.Drop("")
 		err = growWhereAttached(ctx, c, v, size)
@@ -220,7 +222,8 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 	})
 }
 
-// growAttempts allows for a VM that both migrates and detaches the volume.
+// growAttempts is how often a resize is tried. It allows for an apply that both migrates the VM and detaches the
+// volume.
 const growAttempts = 3
 
 func growWhereAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
@@ -234,8 +237,8 @@ func growWhereAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, siz
 	}
 }
 
-// ResizingUser returns the VM through which to resize a volume, or nil for its holder. It fails if
-// another running guest has the volume open, because resizing an open image can corrupt it.
+// ResizingUser returns the VM through which to resize a volume, or nil to resize it through its holder VM. It fails
+// if another running guest has the volume open, because resizing an open image can corrupt it.
 func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*VolumeUser, error) {
 	users, err := VolumeUsers(ctx, c, v)
 	if err != nil {
@@ -261,8 +264,8 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 	return through, nil
 }
 
-// growThrough resizes a volume through a VM. Unlike [Grow], it ignores the size in the VM's
-// configuration, which a rollback through another VM leaves too large.
+// growThrough resizes a volume through the VM through. Unlike [lifecycle.Grow], it ignores the size in that VM's
+// configuration, which is too large after a snapshot rollback through another VM.
 func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through proxmox.Guest, size codec.Size) error {
 	_, err := lifecycle.Perform(ctx, c, through, nil, func(own *proxmox.Owned) error {
 		slots := guestconfig.SlotsOf(own.Config().Current, v.ID())
@@ -293,8 +296,8 @@ func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through p
 	return err
 }
 
-// DeleteVolume deletes a volume that no guest references, its old copies, and its holder unless
-// that has other disks. After a failure, the holder's protection is restored.
+// DeleteVolume deletes a volume that no guest references, together with its [HeldVolume.OldCopies]. It also destroys
+// the holder VM, unless the holder has other disks. After a failure, the holder's protection is restored.
 func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	for _, volid := range append(v.OldCopies(), v.ID()) {
 		each := v
@@ -311,8 +314,8 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	if err != nil {
 		return err
 	}
-	if onlyHolds(before, v) == nil {
-		_, err = lifecycle.Destroy(ctx, c, v.Holder, lifecycle.DestroyOptions{Check: func(config *guestconfig.Config) error { return onlyHolds(config, v) }})
+	if checkHoldsOnly(before, v) == nil {
+		_, err = lifecycle.Destroy(ctx, c, v.Holder, lifecycle.DestroyOptions{Check: func(config *guestconfig.Config) error { return checkHoldsOnly(config, v) }})
 		var left *lifecycle.LeftoverError
 		if err != nil && !errors.As(err, &left) {
 			_, again := setProtection(ctx, c, v.Holder, true)
@@ -323,7 +326,7 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	list := append(lifecycle.DeletionsIn(before, guestconfig.SlotsOf(before.Current, v.ID())...), proxmox.AsUnused(v.OldCopies()...)...)
 	err = lifecycle.DeleteVolumes(ctx, c, v.Holder, nil, list)
 	_, again := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		// Keep the last line: without any, the holder would look like an ordinary VM.
+		// Keep the last volume line in the notes: without any, the holder would look like an ordinary VM.
 		if config.Get(v.Slot) != "" || len(records.VolumesIn(config.Description())) == 1 {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
 		}
@@ -334,8 +337,8 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	return errors.Join(err, again)
 }
 
-// onlyHolds returns an error if a holder owns any volume other than v and its old copies.
-func onlyHolds(config *guestconfig.Config, v HeldVolume) error {
+// checkHoldsOnly returns an error if a holder VM owns any volume other than v and its old copies.
+func checkHoldsOnly(config *guestconfig.Config, v HeldVolume) error {
 	if others := otherVolumes(config, v); len(others) > 0 {
 		return fmt.Errorf("the helper VM that owns the volume is not destroyed, because it also owns %s", others[0])
 	}
