@@ -29,7 +29,8 @@ func (v *vmFacts) isARM(c *guestplan.Change, values predict.Values) predict.Fact
 	case !isKnown:
 		own = v.architecture
 	}
-	hasOpenNode := own == "" && c.Creates() && c.Plan.Node() == "" && len(c.Decided.ARMNodes) > 0
+	isUnplaced := c.Creates() && c.Plan.Node() == ""
+	hasOpenNode := own == "" && isUnplaced && len(c.Decided.ARMNodes) > 0
 	return predict.Known(vmsettings.IsARM(own, c.IsOnARMNode())).Unless(hasOpenNode)
 }
 
@@ -104,7 +105,10 @@ func warnOfForeignImage(ctx context.Context, c *guestplan.Change, f *guestplan.F
 // VM's type. Package startcheck then judges it.
 func suitsOtherArchitecture(c *guestplan.Change, model string) bool {
 	ofModel := proxmox.ArchitectureOfCPUModel(model)
-	return !settings.IsNull(c.Config.Values["architecture"]) || ofModel != "" && (ofModel == proxmox.ARM) != c.IsOnARMNode()
+	if !settings.IsNull(c.Config.Values["architecture"]) {
+		return true
+	}
+	return ofModel != "" && (ofModel == proxmox.ARM) != c.IsOnARMNode()
 }
 
 // warnOfStagingOnIDE warns if a reinstall has to copy a disk of an ARM VM into an IDE slot. That works unless the VM has to

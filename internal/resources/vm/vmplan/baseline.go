@@ -41,7 +41,9 @@ func keepBootHardware(c *guestplan.Change, origin *guestplan.Origin, values *pre
 	const bios = vmmodel.FirmwareKey
 	isUnproven, hasEFIDisk := origin.Problem != "" || origin.IsRebuilt, hasDeviceAfter(c, vmsettings.EFIGroup.Device) && !c.Kind.OnlyTemplates
 	losesEFIDisk := c.Device(vmsettings.EFIGroup.Device) != "" && !hasEFIDisk
-	if isUnproven && !losesEFIDisk || origin.IsNone && hasEFIDisk && values.Get(bios).Text == "" {
+	mayNeedFirmware := isUnproven && !losesEFIDisk
+	wouldLoseUEFI := origin.IsNone && hasEFIDisk && values.Get(bios).Text == ""
+	if mayNeedFirmware || wouldLoseUEFI {
 		values.Set(bios, predict.Value{Text: c.State.Text(bios)})
 	}
 	if isUnproven && slices.ContainsFunc(disksAfter(c, nil), func(slot string) bool { return strings.HasPrefix(slot, "scsi") }) {
@@ -145,7 +147,8 @@ func disksAfter(c *guestplan.Change, source map[string]string) []string {
 func hasDeviceAfter(c *guestplan.Change, slot string) bool {
 	isRemoved := slices.ContainsFunc(c.Removals(), func(r guestplan.Removal) bool { return r.Slot == slot })
 	exists := c.Device(slot) != "" || c.Kind.OnlyTemplates // A template's state lists no devices.
-	return c.Kind.ConfiguresSlot(c.Config, slot) || exists && !isRemoved
+	stays := exists && !isRemoved
+	return c.Kind.ConfiguresSlot(c.Config, slot) || stays
 }
 
 // inheritedBootOrder returns the devices that a source boots from. It translates the legacy form, letters such as
@@ -170,7 +173,8 @@ func inheritedBootOrder(source map[string]string) (order []string) {
 func checkStayingBootDisk(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for slot, disk := range c.State.Disks() {
 		fields := settings.Fields(disk)
-		needsEntry := vmmodel.IsHeld(fields) && c.OwnVolume(slot) == "" || isLUN(fields) || c.Config.CDROMs()[slot] != nil
+		belongsToHolder := vmmodel.IsHeld(fields) && c.OwnVolume(slot) == ""
+		needsEntry := belongsToHolder || isLUN(fields) || c.Config.CDROMs()[slot] != nil
 		if c.Stays(slot) && needsEntry {
 			f.AddAttributeError(settings.At("disks"), slot+" cannot be removed: it is the boot disk",
 				"Keep its entry. To boot from another disk, change boot_order first, in an apply that keeps the entry, and reboot the VM if it is running.")

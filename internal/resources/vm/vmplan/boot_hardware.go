@@ -20,13 +20,14 @@ import (
 // planned template. The revert of an unfinished reinstall brings back the system from before it.
 func (d *vmDraft) isReinstalledFromTemplate() predict.Fact {
 	wasReinstalled := !settings.IsNull(d.State.Values[vmmodel.ReinstallationName])
-	if !wasReinstalled && !inPlace(d.Change) || !vmmodel.IsClone(d.Plan) || vmmodel.HasUnknownSource(d.Plan) {
+	mayBeReinstalled := wasReinstalled || inPlace(d.Change)
+	if !mayBeReinstalled || !vmmodel.IsClone(d.Plan) || vmmodel.HasUnknownSource(d.Plan) {
 		return predict.No
 	}
 	r := d.reinstalls // The reinstall itself is planned later, because it depends on the disks that stay.
 	r.Decide(d.Config, d.Plan, d.State)
 	usesImage := !vmmodel.IsClone(d.Config) && len(vmmodel.ConfiguredImages(d.Config)) > 0
-	if usesImage || r.Wanted && r.Reverts(d.Plan) {
+	if usesImage || (r.Wanted && r.Reverts(d.Plan)) {
 		return predict.No
 	}
 	return predict.Known(wasReinstalled || r.Wanted).Unless(r.Possible)
@@ -73,7 +74,8 @@ func (v *vmFacts) warnOfOtherFirmware(ctx context.Context, c *guestplan.Change, 
 
 // warnOfRollbackHardware warns that a rollback starts the old disks with the new firmware or controller.
 func (v *vmFacts) warnOfRollbackHardware(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	staysOnNewDisks := !vmmodel.RollsBack(c.Plan) || c.State.Status() == guests.PowerStopped && !v.reinstalls.StartsAgain()
+	staysStopped := c.State.Status() == guests.PowerStopped && !v.reinstalls.StartsAgain()
+	staysOnNewDisks := !vmmodel.RollsBack(c.Plan) || staysStopped
 	if v.reinstalled == nil || c.Decided.RestoresOldDisks || staysOnNewDisks {
 		return
 	}

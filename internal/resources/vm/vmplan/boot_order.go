@@ -17,7 +17,9 @@ import (
 func (v *vmFacts) systemDisk(c *guestplan.Change) string {
 	boot, images := vmmodel.BootDisk(v.reinstalled, c.Plan), vmmodel.ConfiguredImages(c.Plan)
 	maps.DeleteFunc(images, func(slot, _ string) bool { return v.reinstalled.Get(slot) == "" })
-	if _, imported := images[boot]; imported || len(images) == 0 || vmmodel.IsClone(c.Plan) || !settings.IsNull(c.Config.Values["boot_order"]) {
+	_, imported := images[boot]
+	hasImageElsewhere := !imported && len(images) > 0
+	if !hasImageElsewhere || vmmodel.IsClone(c.Plan) || !settings.IsNull(c.Config.Values["boot_order"]) {
 		return boot
 	}
 	return vmmodel.FirstToBoot(images)
@@ -37,7 +39,8 @@ func warnOfNewBootDisk(c *guestplan.Change, f *guestplan.Findings, fresh []strin
 	deleted := slices.DeleteFunc(c.Applied.Slots(settings.At("disks")), func(slot string) bool {
 		return c.Device(slot) == "" || c.Config.Disks()[slot] != nil
 	})
-	if !c.UpdatesInPlace() || c.RunsReinstall || len(fresh) == 0 || len(deleted) == 0 {
+	exchangesDisks := len(fresh) > 0 && len(deleted) > 0
+	if !c.UpdatesInPlace() || c.RunsReinstall || !exchangesDisks {
 		return
 	}
 	disks, order := disksAfter(c, nil), settings.ItemsOf(c.Predicted("boot_order"))

@@ -20,7 +20,8 @@ import (
 func checkBootDevices(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	order := c.Plan.List("boot_order")
 	isKnown := settings.IsFullyKnown(c.Plan.Values["boot_order"]) //nolint:contextcheck // It sends no request.
-	if len(order) == 0 || !isKnown || !c.Differs("boot_order") || f.HasError() {
+	hasNewOrder := len(order) > 0 && isKnown && c.Differs("boot_order")
+	if !hasNewOrder || f.HasError() {
 		return
 	}
 	before, after := c.Before(), c.After()
@@ -39,11 +40,13 @@ func checkBootDevices(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	former, isKnown := before.Wanted.Get(guests.BootKey).Property("order")
 	dropsDevice := slices.ContainsFunc(missing, func(slot string) bool { return before.Wanted.Get(slot).Exists() == predict.Yes })
-	isWritten := isKnown && former != strings.Join(order, ";") || dropsDevice
+	changesOrder := isKnown && former != strings.Join(order, ";")
+	isWritten := changesOrder || dropsDevice
 	// With -replace, the CLI plans an update first, and the order may be meant for a template in ignore_changes.
 	updatesClone := !c.Creates() && inherits(c.Plan)
 	namesNoDisk := !slices.ContainsFunc(order, func(slot string) bool { return slices.Contains(disks, slot) })
-	mayFitOtherTemplate := updatesClone && c.Reinstall.Happens == predict.No && namesNoDisk && !dropsDevice
+	keepsClonedSystem := updatesClone && c.Reinstall.Happens == predict.No
+	mayFitOtherTemplate := keepsClonedSystem && namesNoDisk && !dropsDevice
 	switch isBuilt := c.Creates() && !inherits(c.Plan); {
 	case isWritten && mayFitOtherTemplate:
 		f.AddAttributeWarning(settings.At("boot_order"), "The apply fails unless the VM is replaced: it lacks a boot device", detail)

@@ -181,7 +181,8 @@ func checkInheritedImages(ctx context.Context, c *guestplan.Change, f *guestplan
 	after, here := c.After(), settings.At("cdrom")
 	for _, slot := range after.Wanted.Keys(guestconfig.DiskSlots) {
 		volid := after.Volume(slot)
-		if c.Config.CDROMs()[slot] != nil || volid != c.Before().Volume(slot) || !vmsettings.IsImage(volid) || !lacksImage(ctx, c, f, volid) {
+		isInherited := c.Config.CDROMs()[slot] == nil && volid == c.Before().Volume(slot)
+		if !isInherited || !vmsettings.IsImage(volid) || !lacksImage(ctx, c, f, volid) {
 			continue
 		}
 		detail := fmt.Sprintf("The VM %q cannot start with the image %s, which it inherits in %s from %s. "+

@@ -37,7 +37,8 @@ func checkProcessor(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		}
 	})
 	isMeantToRun := !c.Kind.OnlyTemplates && c.Plan.Power() != guests.PowerStopped
-	if changesCount && isMeantToRun || c.Creates() && boots(c) {
+	needsOtherCount := changesCount && isMeantToRun
+	if needsOtherCount || bootsNewVM(c) {
 		checkCPUCount(ctx, c, f)
 	}
 	checkCPUFeatures(ctx, c, f)
@@ -78,12 +79,19 @@ const amdFeature, tsxFeature = "sse4a", "rtm"
 
 const aesModel = "x86-64-v2-AES"
 
+// bootsNewVM reports whether the plan creates a VM and boots it.
+func bootsNewVM(c *guestplan.Change) bool { return c.Creates() && boots(c) }
+
 // checkCPUFeatures rejects the start of a VM whose CPU type has a feature that the node's processor lacks. Every node lists
 // all types, but PVE tells QEMU to enforce their features.
 func checkCPUFeatures(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	model := settings.TextOf(c.Predicted("cpu.type"))
 	needed := neededFeatures(model)
-	if len(needed) == 0 || !boots(c) || !settings.IsTrue(c.Predicted("kvm")) || c.IsOnARMNode() || f.HasError() || handover.IsRepeated(ctx) {
+	if len(needed) == 0 || !boots(c) {
+		return
+	}
+	runsOnX86Processor := settings.IsTrue(c.Predicted("kvm")) && !c.IsOnARMNode()
+	if !runsOnX86Processor || f.HasError() || handover.IsRepeated(ctx) {
 		return
 	}
 	// Most templates have the AES model and nearly all nodes run it, so it is worth a call only where it is chosen.
@@ -146,7 +154,8 @@ func runsWithAffinity(ctx context.Context, c *guestplan.Change, affinity string)
 		return before.Up == predict.Yes && before.Node == c.Node && before.Current.Get("affinity").Text == affinity
 	}
 	old := c.OldGuest(ctx)
-	return old != nil && old.Node == c.Node && c.Data.Run().Guest(old.VMID).WasUp && old.Get("affinity") == affinity
+	runsOnNode := old != nil && old.Node == c.Node && c.Data.Run().Guest(old.VMID).WasUp
+	return runsOnNode && old.Get("affinity") == affinity
 }
 
 // checkCPUCount rejects a running VM with more vCPUs than the node has processors, because PVE would
@@ -198,7 +207,8 @@ func checkCPUFlags(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	for _, flag := range flags {
 		name := strings.TrimLeft(flag, "+-")
 		isAllowed := slices.Contains(cpuFlags, name)
-		if name == "" || isAllowed && name != nestedVirtualization {
+		isAllowedInAllVersions := isAllowed && name != nestedVirtualization
+		if name == "" || isAllowedInAllVersions {
 			continue
 		}
 		version, err := c.Client.View.NodeVersion(ctx, c.Node)
@@ -220,7 +230,10 @@ func checkCPUFlags(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 // its memory and swap together, so the memory that other guests use does not count.
 func warnOfTooMuchMemory(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isNewSize := c.Creates() || c.Differs("memory")
-	if !isNewSize || f.HasError() || handover.IsRepeated(ctx) || !boots(c) && c.After().Up != predict.Yes {
+	if !isNewSize || f.HasError() || handover.IsRepeated(ctx) {
+		return
+	}
+	if !boots(c) && c.After().Up != predict.Yes {
 		return
 	}
 	nodes := []string{c.Node}

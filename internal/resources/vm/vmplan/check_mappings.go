@@ -35,14 +35,17 @@ var allMappedDevices = []mappedDevices{
 // The run may create or change a mapping that the CLI has not planned yet.
 func checkMappings(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	after, starts := c.After(), boots(c)
-	if !starts && after.Up != predict.Yes || f.HasError() {
+	runs := starts || after.Up == predict.Yes
+	if !runs || f.HasError() {
 		return
 	}
 	for _, devices := range allMappedDevices {
 		for _, slot := range after.Wanted.Keys(devices.slots) {
 			name, _ := devices.property.Get(after.Wanted.Get(slot).Text)
 			former, _ := devices.property.Get(c.Before().Wanted.Get(slot).Text)
-			if name == "" || !after.Wanted.Get(slot).Knows(devices.property.Name) || name == former && !starts {
+			hasMapping := name != "" && after.Wanted.Get(slot).Knows(devices.property.Name)
+			isLookedUp := starts || name != former
+			if !hasMapping || !isLookedUp {
 				continue
 			}
 			problem, remedy := devices.problem(ctx, c, f, name)
@@ -59,7 +62,7 @@ func checkMappings(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 // warnOfBusyPCIDevices warns of a new VM whose PCI mapping has no device that other running VMs leave free.
 // They may stop before the apply. An estimate is not worth a warning that a read has failed.
 func warnOfBusyPCIDevices(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Creates() || !boots(c) || f.HasError() || handover.IsRepeated(ctx) {
+	if !bootsNewVM(c) || f.HasError() || handover.IsRepeated(ctx) {
 		return
 	}
 	wanted := c.After().Wanted
@@ -101,7 +104,9 @@ func usersOfPCIMapping(ctx context.Context, c *guestplan.Change, name string) (u
 			continue
 		}
 		reported, _ := other.Reported()
-		if planned := c.Data.Run().Guest(other.VMID); reported.Status != guests.PowerRunning || planned.IsDestroyed || planned.IsReplaced || planned.Update != nil {
+		planned := c.Data.Run().Guest(other.VMID)
+		mayReleaseDevice := planned.IsDestroyed || planned.IsReplaced || planned.Update != nil
+		if reported.Status != guests.PowerRunning || mayReleaseDevice {
 			continue
 		}
 		config, err := c.Client.View.VMConfig(ctx, other.Node, other.VMID)

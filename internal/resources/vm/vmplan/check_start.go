@@ -103,7 +103,8 @@ func checkMediated(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		return
 	}
 	mapping, err := c.Client.View.Object(ctx, "/cluster/mapping/pci", "id", name)
-	if !f.CouldNotCheck("whether the PCI mapping is mediated", err) && mapping != nil && mapping["mdev"] != "1" && mapping["mdev"] != proxmox.UnknownValue {
+	mayBeMediated := mapping == nil || mapping["mdev"] == "1" || mapping["mdev"] == proxmox.UnknownValue
+	if !f.CouldNotCheck("whether the PCI mapping is mediated", err) && !mayBeMediated {
 		f.MayNotRun(forecast.Settings.Finds(at.AtName("mdev"), "mdev needs a mapping of mediated devices",
 			fmt.Sprintf("The PCI mapping %s is not mediated, so Proxmox VE would not start the VM. Remove mdev, or use a mapping with mediated = true.", name)))
 	}

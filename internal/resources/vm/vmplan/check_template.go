@@ -175,7 +175,11 @@ func (v *vmFacts) usableTemplate(c *guestplan.Change, f *guestplan.Findings, vmi
 // cannot wait for a replacement: only the second plan learns of -replace, and the CLI drops its warnings.
 func warnTemplateMayBeGone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isUndecided := c.Config.Values["template"].IsUnknown() && !handover.PlanOf(ctx).IsNewTemplate("template")
-	if !isUndecided || c.Client == nil || c.Imported || settings.IsNull(c.State.Values["template"]) || guests.IsRestored(c.Plan) {
+	if !isUndecided || c.Client == nil {
+		return
+	}
+	hasLastTemplate := !c.Imported && !settings.IsNull(c.State.Values["template"])
+	if !hasLastTemplate || guests.IsRestored(c.Plan) {
 		return
 	}
 	if _, listed, err := c.Client.View.Guest(ctx, c.State.Integer("template")); listed || err != nil {

@@ -33,8 +33,10 @@ func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 			return
 		}
 		if !exists {
-			mayBeInherited := c.Creates() && inherits(c.Plan) && (c.Inherited == nil || c.Inherited.Get(slot) != "")
-			isEmpty := guestconfig.DiskSlots.Has(slot) && !mayBeInherited && settings.IsNull(volume["import_from"]) && settings.IsNull(volume["attach"])
+			sourceMayHaveSlot := c.Inherited == nil || c.Inherited.Get(slot) != ""
+			mayBeInherited := c.Creates() && inherits(c.Plan) && sourceMayHaveSlot
+			hasSource := !settings.IsNull(volume["import_from"]) || !settings.IsNull(volume["attach"])
+			isEmpty := guestconfig.DiskSlots.Has(slot) && !mayBeInherited && !hasSource
 			checkFormat(ctx, c, f, at, volume, storageOfNew(c, slot), isEmpty)
 			return
 		}
@@ -118,7 +120,8 @@ func movesStoppedOnly(c *guestplan.Change) predict.Fact {
 	}
 	hasUnknownDrive := hasUnknownDriveLocation(c.Config) || c.HasUnknown(vmsettings.CloudInitGroup.Name)
 	mayMoveDrive := hasUnknownDrive && vmmodel.DriveInState(c.State).Slot != ""
-	return predict.No.Unless(mayMoveDrive || hasTPM && (settings.IsUnknown(tpm) || settings.IsUnknown(storage)))
+	mayMoveTPM := hasTPM && (settings.IsUnknown(tpm) || settings.IsUnknown(storage))
+	return predict.No.Unless(mayMoveDrive || mayMoveTPM)
 }
 
 // describeStoppedOnly names those of the two that the update is known to move, or returns "".
@@ -211,7 +214,8 @@ func checkBackupEFIDisk(f *guestplan.Findings, backup *guestconfig.Config) {
 func checkMovesOfPending(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	eachVolume(c, func(slot string, at path.Path, volume map[string]attr.Value) {
 		storage, pending := settings.TextOf(volume["storage"]), c.Before().Wanted.Get(slot)
-		if storage == "" || storage == pending.Storage() || !keepsRunning(c) || !c.Before().IsIncoming(slot) {
+		moves := storage != "" && storage != pending.Storage()
+		if !moves || !keepsRunning(c) || !c.Before().IsIncoming(slot) {
 			return
 		}
 		// A volume that does not exist has an error of its own, because a reboot would be the wrong advice.

@@ -42,13 +42,15 @@ func (d *vmDraft) warnOfUnmovedDrive() {
 
 // warnOfKeptDriveSlot warns that the drive stays in a slot that the configuration no longer names, unless that is the default.
 func (d *vmDraft) warnOfKeptDriveSlot() {
-	if !d.State.Exists() || !d.State.Provisioned() || !d.UpdatesInPlace() || d.Imported || d.RunsReinstall {
+	updatesFinishedVM := d.State.Exists() && d.State.Provisioned() && d.UpdatesInPlace()
+	if !updatesFinishedVM || d.Imported || d.RunsReinstall {
 		return
 	}
 	at, slot := settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveInState(d.State).Slot
 	isRemoved := settings.IsKnown(d.Stored(at)) && !d.Config.Values[vmsettings.CloudInitGroup.Name].IsUnknown() && settings.IsNull(d.Config.At(at))
 	isTaken := !settings.IsNull(d.Config.Values["seed"]) || !isUnclaimed(d.Change, slot) || slices.Contains(settings.ItemsOf(d.Config.Values["drop_inherited"]), slot)
-	if isRemoved && slot != "" && slot != vmmodel.CloudInitSlots(false)[0] && !isTaken {
+	isInOtherSlot := slot != "" && slot != vmmodel.CloudInitSlots(false)[0]
+	if isRemoved && isInOtherSlot && !isTaken {
 		d.Diags.AddAttributeWarning(at, "A removed attribute keeps its value in Proxmox VE",
 			fmt.Sprintf("The cloud-init drive of %s stays in %s. To move it, set %s to another slot.", d.Kind.Describe(d.State), slot, at))
 	}

@@ -20,7 +20,8 @@ import (
 
 // warnNextBoot warns of what cloud-init does with the update at the next boot of the VM's present system.
 func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Changes() || !c.State.Provisioned() || c.RunsReinstall || v.undoesCloudInitChanges(c, c.Before()) {
+	updatesPresentSystem := c.Changes() && c.State.Provisioned() && !c.RunsReinstall
+	if !updatesPresentSystem || v.undoesCloudInitChanges(c, c.Before()) {
 		return
 	}
 	warnSharedSeedMACs(ctx, c, f)
@@ -155,8 +156,9 @@ func (v *vmFacts) describeOwnDrive(c *guestplan.Change, boot *seedconfig.NextBoo
 	if settings.IsNull(snippets["user"]) {
 		boot.Before, boot.After = loginIn(before), loginIn(after)
 		boot.NewPassword = v.changesPassword(c) && !settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"])
-		changes = changes || c.Differs("name") || v.getsOtherPassword(c) || differ(before, after, "user", "ssh_keys", "upgrade") ||
-			differ(settings.Fields(before["dns"]), settings.Fields(after["dns"]), "domain")
+		changesHostName := c.Differs("name") || differ(settings.Fields(before["dns"]), settings.Fields(after["dns"]), "domain")
+		changesUserSettings := changesHostName || differ(before, after, "user", "ssh_keys", "upgrade")
+		changes = changes || changesUserSettings || v.getsOtherPassword(c)
 	}
 	if settings.IsNull(snippets["network"]) {
 		changes = changes || differ(before, after, "interfaces", "dns") || changesMAC(c, maps.Keys(settings.Entries(after["interfaces"])))

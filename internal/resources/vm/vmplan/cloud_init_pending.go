@@ -21,7 +21,8 @@ func (v *vmFacts) noteCloudInitChanges(_ context.Context, c *guestplan.Change, f
 	if name := vmsettings.CloudInitGroup.Name; c.Changes() && !c.Creates() && !v.undoesCloudInitChanges(c, c.Before()) {
 		before, after := c.Before(), c.After()
 		changes := len(c.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtCloudInit)) > 0 || before.CloudInitDrive() != after.CloudInitDrive()
-		if c.Differs(name) && changes && !vmmodel.HasSeedImage(c.Plan) || v.getsOtherPassword(c) {
+		changesDriveData := c.Differs(name) && changes && !vmmodel.HasSeedImage(c.Plan)
+		if changesDriveData || v.getsOtherPassword(c) {
 			names = append(names, name)
 		}
 		if c.Differs("name") && before.CloudInitDrive() != "" {
@@ -111,7 +112,11 @@ func (d *vmDraft) changesSeed(ctx context.Context) bool {
 	otherHostName := d.Differs("name") && planned.HostName.IsNull()
 	otherMAC := changesMAC(d.Change, maps.Keys(planned.Interfaces.Elements()))
 	readsOther := vmmodel.HasDriveAgain(d.State) || d.seed.IsDisplaced(d.State)
-	return !had || !vmmodel.HasSeedImage(d.State) || readsOther || otherID || !planned.SameInputs(prior.Model) || otherHostName || otherMAC
+	if !had || !vmmodel.HasSeedImage(d.State) || readsOther {
+		return true
+	}
+	otherIdentity := otherID || otherHostName || otherMAC
+	return otherIdentity || !planned.SameInputs(prior.Model)
 }
 
 // changesMAC reports whether one of these existing network devices may get another MAC address.

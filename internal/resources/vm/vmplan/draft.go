@@ -28,7 +28,8 @@ func (d *vmDraft) fill(ctx context.Context) {
 	if vmmodel.MovesCloudInitDrive(d.Config, d.State) { // Any update would have to move it.
 		isDue = !keepsRunning(d.Change) || d.Config.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Config)
 	}
-	if d.OnlyImported() && !d.reinstalls.Unfinished && !isDue && len(d.seed.Due()) == 0 {
+	needsNoUpdate := !d.reinstalls.Unfinished && !isDue && len(d.seed.Due()) == 0
+	if d.OnlyImported() && needsNoUpdate {
 		d.warnOfUnmovedDrive()
 		return
 	}
@@ -111,10 +112,11 @@ func storagesOf(c *guestplan.Change) map[string]path.Path {
 		storage := volume["storage"]
 		disk, exists := diskInState(c, slot)
 		isThere := exists && disk.Storage() == settings.TextOf(storage)
+		createsWithoutSource := c.Creates() && !inherits(c.Plan)
 		switch {
 		case settings.IsKnown(storage) && !isThere:
 			wanted[settings.TextOf(storage)] = at.AtName("storage")
-		case settings.IsNull(storage) && c.Creates() && !inherits(c.Plan) && own != "":
+		case settings.IsNull(storage) && createsWithoutSource && own != "":
 			wanted[own] = settings.At("storage")
 		case settings.IsNull(storage) && addsVolume(c, slot, volume) && storageOfNew(c, slot) != "":
 			wanted[storageOfNew(c, slot)] = at.AtName("storage")

@@ -30,6 +30,9 @@ func checkCertificates(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	keys, _ := settings.Prop{Name: "pre-enrolled-keys"}.Get(disk)
 	hasKeys := keys == "1" || settings.IsTrue(given["pre_enrolled_keys"]) || settings.IsUnknown(given["pre_enrolled_keys"])
 	isAttached := disk != "" && codec.VolumeIn(disk) == codec.VolumeIn(vm.Get(efi.Device))
+	lacksCertificates := current != vmsettings.AllCertificates
+	mayUseBitLocker := !c.Creates() || vm.Get(vmsettings.TPMGroup.Device) != ""
+	isPending := func() bool { return !isAttached && (disk != "" || changesRunning(c)) }
 	switch known := settings.IsKnown(wanted); {
 	case known && settings.TextOf(wanted) == current:
 	case known && settings.TextOf(wanted) != vmsettings.AllCertificates:
@@ -38,10 +41,10 @@ func checkCertificates(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	case known && !hasKeys:
 		f.AddAttributeError(at, "Cannot enroll certificates: the EFI disk has no pre-enrolled keys",
 			`Proxmox VE ignores ms_cert for such a disk. Remove ms_cert, or create the disk with type = "4m" and pre_enrolled_keys = true.`)
-	case known && !isAttached && (disk != "" || changesRunning(c)):
+	case known && isPending():
 		f.AddAttributeError(at, "Cannot enroll certificates: the EFI disk is pending until the VM's next start",
 			"Proxmox VE would record ms_cert without enrolling anything. Apply without ms_cert, restart the VM, and then set it.")
-	case isAttached && current != vmsettings.AllCertificates && (!c.Creates() || vm.Get(vmsettings.TPMGroup.Device) != ""):
+	case isAttached && lacksCertificates && mayUseBitLocker:
 		f.AddAttributeWarning(at, "New Secure Boot certificates make BitLocker ask for its recovery key",
 			fmt.Sprintf("VM %q boots with Microsoft's 2023 certificates from its next start, which changes what its TPM measures. If it uses BitLocker, first run "+
 				"`manage-bde -protectors -disable C:` in it, for each encrypted drive, or have the recovery key ready. Other disks that the TPM unlocks need their passphrase too.", c.Plan.Name()))

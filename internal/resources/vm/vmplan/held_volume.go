@@ -157,7 +157,10 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	// A managed VM may be destroyed, or detach the volume, before this one attaches it.
 	first := inUse.Users[0]
 	isReplaced := c.Creates() && first.Name == c.Plan.Name()
-	if len(inUse.Users) > 1 || first.Guest.UID == "" || first.Slot == "" && !isReplaced && !c.Data.Run().Guest(first.Guest.VMID).IsRemoved {
+	hasOneManagedUser := len(inUse.Users) == 1 && first.Guest.UID != ""
+	mayDetachOrBeReplaced := first.Slot != "" || isReplaced
+	mayBeReleased := hasOneManagedUser && (mayDetachOrBeReplaced || c.Data.Run().Guest(first.Guest.VMID).IsRemoved)
+	if !mayBeReleased {
 		f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume that is in use", inUse.Error()+". "+vmmodel.FreeingAdvice(inUse)+".")
 		return
 	}

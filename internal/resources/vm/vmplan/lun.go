@@ -81,7 +81,8 @@ func checkLUNs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		}
 	})
 	for slot, disk := range c.Elements(vmsettings.DisksGroup.Name) {
-		if isLUN(disk) && c.Inherited != nil && c.Inherited.Get(slot) != "" && !guests.IsRestored(c.Plan) {
+		isInherited := c.Inherited != nil && c.Inherited.Get(slot) != ""
+		if isLUN(disk) && isInherited && !guests.IsRestored(c.Plan) {
 			rejectTakenSlot(f, slot, "a copy of the template's "+codec.VolumeIn(c.Inherited.Get(slot)))
 		}
 		volid := vmmodel.LUNIn(c.Config, slot)
@@ -90,7 +91,8 @@ func checkLUNs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			Capability: "vm.lun", Action: "use the LUN " + volid, Scope: privileges.Scope{vmmodel.Kind.Content: {codec.Disk{Volume: volid}.Storage()}},
 			Skip: func(need privileges.Need) bool { return need.Object() != vmmodel.Kind.Content },
 		}
-		if volid != "" && (isNew || changed[slot]) && use.Check(ctx, c.Client, &f.Diagnostics) && isNew {
+		isWritten := volid != "" && (isNew || changed[slot])
+		if isWritten && use.Check(ctx, c.Client, &f.Diagnostics) && isNew {
 			clustercheck.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), &f.Diagnostics)
 			checkNoStorageOn(ctx, c, f, lunAt(slot), volid)
 			checkLUNUsers(ctx, c, f, slot, volid, disk["shared"])

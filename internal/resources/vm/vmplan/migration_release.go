@@ -25,7 +25,8 @@ func (d *vmDraft) planReleases() {
 			continue
 		}
 		drive, isConfigured := d.Config.CDROMs()[slot]
-		mayChange := settings.IsUnknown(d.Config.Values["cdrom"]) || isConfigured && settings.TextOf(settings.Fields(drive)["volume_id"]) != image
+		getsOtherImage := isConfigured && settings.TextOf(settings.Fields(drive)["volume_id"]) != image
+		mayChange := settings.IsUnknown(d.Config.Values["cdrom"]) || getsOtherImage
 		if mayChange || mayRemove(d.Change, slot) {
 			d.Decided.Ejects = append(d.Decided.Ejects, slot)
 		}

@@ -50,8 +50,11 @@ func (v *vmFacts) checkNew(ctx context.Context, c *guestplan.Change, f *guestpla
 			f.AddAttributeError(at, "The new volume needs a storage", "Set the storage attribute of this volume or of the VM, or set the provider's defaults.storage.")
 		}
 	})
-	if !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]) && targetStorage(c) == "" && volumes == 0 && settings.IsNull(settings.Fields(c.Config.Values[vmsettings.CloudInitGroup.Name])[vmsettings.DriveStorageName]) &&
-		!settings.IsUnknown(c.Config.Values["storage"]) && !c.HasUnknown("disks") {
+	cloudInit := c.Config.Values[vmsettings.CloudInitGroup.Name]
+	driveNeedsStorage := !settings.IsNull(cloudInit) && settings.IsNull(settings.Fields(cloudInit)[vmsettings.DriveStorageName])
+	mayHaveVolume := volumes > 0 || c.HasUnknown("disks")
+	mayHaveStorage := targetStorage(c) != "" || settings.IsUnknown(c.Config.Values["storage"])
+	if driveNeedsStorage && !mayHaveVolume && !mayHaveStorage {
 		f.AddAttributeError(settings.At(vmsettings.CloudInitGroup.Name), "The cloud-init drive needs a storage", "Set the VM's storage attribute, or the provider's defaults.storage.")
 	}
 	v.checkSystem(c, f)

@@ -125,7 +125,8 @@ func writeCloudInitDrive(c *guestplan.Change, values *predict.Values, isARM pred
 	actual, wanted := vmmodel.DriveLocationOf(&guestconfig.Config{Current: texts}), vmmodel.DriveLocationIn(c.Config)
 	hasUnknownSlot := given.IsUnknown() || settings.IsUnknown(settings.Field(given, vmsettings.DriveSlotName))
 	hasOpenDefault := wanted.Slot == "" && isARM == predict.Maybe
-	if hasUnknownSlot || actual.Slot == "" && (hasOpenDefault || !values.KnowsSlots(guestconfig.DiskSlots)) {
+	getsUnknownSlot := actual.Slot == "" && (hasOpenDefault || !values.KnowsSlots(guestconfig.DiskSlots))
+	if hasUnknownSlot || getsUnknownSlot {
 		if actual.Slot != "" {
 			values.Set(actual.Slot, predict.Unknown)
 		}

@@ -48,7 +48,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		return
 	}
 	d.Decided.OldDisks = d.decideOldDisks(d.Change)
-	if r.Saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks && !r.Wanted && !r.Possible {
+	stillKeepsOldDisks := r.Saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks
+	if stillKeepsOldDisks && !r.Wanted && !r.Possible {
 		d.RunsReinstall = false // This is an update like any other.
 		return
 	}
@@ -67,7 +68,8 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 // warnTriggerOfUnfinished warns that a new trigger has no effect on a VM whose creation is not finished.
 func (d *vmDraft) warnTriggerOfUnfinished() {
 	had, want := vmmodel.TriggerOf(d.State), vmmodel.TriggerOf(d.Config)
-	if d.State.Provisioned() || len(d.Replaces) > 0 || had == nil || settings.IsNull(want) || want.Equal(had) {
+	changesTrigger := had != nil && !settings.IsNull(want) && !want.Equal(had)
+	if d.State.Provisioned() || len(d.Replaces) > 0 || !changesTrigger {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("trigger"), "The VM is not reinstalled by this apply",
@@ -109,7 +111,8 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(vmreinstall.EFISlot))
 		effects[vmreinstall.EFISlot], lines = types.StringValue(vmmodel.DiskCopied), append(lines, "  "+vmreinstall.EFISlot+": copied with its data, so that it no longer depends on the template")
 	}
-	if !r.Possible && d.sourcesKnown && vmmodel.KnowsKeep(d.Plan) && !mayMoveLinkedEFIDisk(d.Change) {
+	knowsDisks := !r.Possible && d.sourcesKnown && vmmodel.KnowsKeep(d.Plan)
+	if knowsDisks && !mayMoveLinkedEFIDisk(d.Change) {
 		d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
 	d.Reinstall.How += "\n\n" + strings.Join(lines, "\n")
@@ -132,10 +135,16 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 		return vmmodel.DiskReplaced, ""
 	case replaced:
 		return vmmodel.DiskReplaced, " by an empty disk"
-	case !v.sourcesKnown && slices.Contains(c.Known.Slots, slot) && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot) && codec.MayBelongTo(v.reinstalled.Volumes()[slot], v.reinstalled.VMID):
+	case !v.sourcesKnown && v.isReplaceable(c, slot):
 		return vmmodel.DiskReplaced, " if the new template has a disk in that slot"
 	}
 	return vmmodel.DiskKept, ""
+}
+
+// isReplaceable reports whether a slot has a disk of the VM's own that the template or the configuration has put there,
+// and that reinstall.keep does not list.
+func (v *vmFacts) isReplaceable(c *guestplan.Change, slot string) bool {
+	return slices.Contains(c.Known.Slots, slot) && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot) && codec.MayBelongTo(v.reinstalled.Volumes()[slot], v.reinstalled.VMID)
 }
 
 // findSources reads the VM and its template, and reports whether the VM could be read.
@@ -166,8 +175,9 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		}
 		return len(d.NewDisks) > 0
 	}
-	d.sourcesKnown = !settings.IsUnknown(d.Plan.Values["template"]) && !d.HasUnknown("disks") && !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) &&
-		!slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "") && vmmodel.KnowsKeep(d.Plan)
+	knowsImages := !d.HasUnknown("disks") && !slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "")
+	knowsKeptDisks := !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) && vmmodel.KnowsKeep(d.Plan)
+	d.sourcesKnown = !settings.IsUnknown(d.Plan.Values["template"]) && knowsImages && knowsKeptDisks
 	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	d.sourcesKnown = d.sourcesKnown && err == nil
 	if d.FinishesTemplate(d.reinstallFrom) {

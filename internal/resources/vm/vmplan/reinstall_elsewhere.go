@@ -30,7 +30,8 @@ func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Chang
 // checkRoomForCopy rejects a reinstall whose temporary clone is migrated through a storage that has no room.
 func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	template := v.reinstallFrom
-	if template == nil || v.reinstalled == nil || c.Decided.RestoresOldDisks || template.Node == c.Node {
+	copiesTemplate := template != nil && v.reinstalled != nil && !c.Decided.RestoresOldDisks
+	if !copiesTemplate || template.Node == c.Node {
 		return
 	}
 	route, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, c.Node)

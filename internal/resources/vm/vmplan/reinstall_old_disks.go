@@ -39,13 +39,18 @@ func (v *vmFacts) keepableDisks(c *guestplan.Change) []string {
 func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
 	r := v.reinstalls
 	wasSwapped := r.Saved.Swapped || r.Saved.Again
-	if len(v.keepableDisks(c)) == 0 || !wasSwapped || c.Decided.RestoresOldDisks || r.Saved.Returned && !r.ReplacesDisks(c.Plan) {
+	if len(v.keepableDisks(c)) == 0 || !wasSwapped {
+		return guests.DeleteOldDisks
+	}
+	staysRolledBack := r.Saved.Returned && !r.ReplacesDisks(c.Plan)
+	if c.Decided.RestoresOldDisks || staysRolledBack {
 		return guests.DeleteOldDisks
 	}
 	resumes := r.StartsAgain()
 	runs := c.WillRun(resumes)
 	// The reinstall of a stopped VM never waits, so its system has not failed.
-	neverTried := r.Saved.Stopped && !r.Saved.Again && !r.Saved.Kept && c.State.Status() == guests.PowerStopped
+	isFirstAttempt := !r.Saved.Again && !r.Saved.Kept
+	neverTried := r.Saved.Stopped && isFirstAttempt && c.State.Status() == guests.PowerStopped
 	hadChecks := r.Saved.Kept || guestplan.ChecksReadiness(c.State)
 	dropsChecks := hadChecks && !r.ReplacesDisks(c.Plan)
 	switch {
@@ -61,7 +66,9 @@ func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
 func (v *vmFacts) mayDecideOldDisksAgain(c *guestplan.Change, hasUnknownSource bool) bool {
 	hasUnknownChecks := c.HasUnknown("wait_for") || !settings.IsFullyKnown(c.Config.Values[guestschema.RollingName])
 	dependsOnSource := c.Decided.OldDisks != guests.DeleteOldDisksOnceReady
-	return len(v.keepableDisks(c)) > 0 && (c.HasUnknownPower() || hasUnknownChecks || hasUnknownSource && dependsOnSource)
+	awaitsSource := hasUnknownSource && dependsOnSource
+	isUndecided := c.HasUnknownPower() || hasUnknownChecks || awaitsSource
+	return len(v.keepableDisks(c)) > 0 && isUndecided
 }
 
 // usesStagedDisk reports whether the new disk that an unfinished reinstall has left in a spare slot is swapped in.
@@ -158,7 +165,8 @@ func (d *vmDraft) planUnfinishedDeletions() {
 // disks, which PVE does not allow then.
 func (v *vmFacts) checkOldDisksDeletable(c *guestplan.Change, f *guestplan.Findings) {
 	isRejected := v.reinstalled != nil && !c.Decided.RestoresOldDisks && v.reinstalled.Get("protection") == "1" // By checkReinstall.
-	if c.RunsReinstall && len(c.Decided.Deletes) > 0 && !isRejected && settings.IsTrue(c.Predicted("protection")) {
+	deletesOldDisks := c.RunsReinstall && len(c.Decided.Deletes) > 0
+	if deletesOldDisks && !isRejected && settings.IsTrue(c.Predicted("protection")) {
 		f.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", c.State.VMID()),
 			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
 	}

@@ -45,7 +45,9 @@ func (d *vmDraft) planDeletionOnReturn(slot, when string) {
 func (d *vmDraft) hasOpenUnusedSlots(hasUnknownSource bool) bool {
 	saved := d.reinstalls.Saved
 	sparesAttached := slices.ContainsFunc(d.Decided.SparedDisks, func(volid string) bool { return !slices.Contains(saved.Detached, volid) })
-	return sparesAttached || hasUnknownSource && (saved.Swapped || saved.Again) && len(saved.Irreplaceable) > len(saved.Originals)
+	wasSwapped := saved.Swapped || saved.Again
+	maySpareMore := hasUnknownSource && wasSwapped && len(saved.Irreplaceable) > len(saved.Originals)
+	return sparesAttached || maySpareMore
 }
 
 // announceSpared names the spared disks.

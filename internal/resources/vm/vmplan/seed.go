@@ -63,7 +63,8 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 		d.Config.Values["seed"] = vmmodel.SeedValue(ctx, d.Config, given, d.Diags)
 	}
 	isSecretOrPinned := given.UsesSecrets() || pinned
-	keepsContext := c != nil && (isSecretOrPinned && !d.Differs("name") || given.BuiltFor(*c) == d.seed.WasBuiltFor(d.State, prior))
+	assumesSameContext := isSecretOrPinned && !d.Differs("name")
+	keepsContext := c != nil && (assumesSameContext || given.BuiltFor(*c) == d.seed.WasBuiltFor(d.State, prior))
 	d.seedDraft = &seedconfig.Draft{
 		Config: given.Model, State: d.seed.Former(d.State, prior), Exists: prior.VolumeID.ValueString() != "", Moved: d.leavesSeed || !given.Storage.Equal(prior.Storage),
 		HadInstanceID: d.seed.Given, Context: c, SameContext: ignored || keepsContext,
@@ -139,8 +140,9 @@ func checkSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 func (d *vmDraft) touchSeedDrive() {
 	drive, slot := vmmodel.DriveInState(d.State).Slot, settings.TextOf(d.Plan.Seed()["slot"])
 	hasImage := settings.IsKnown(d.Plan.Values["seed"]) && vmmodel.HasSeedImage(d.Plan)
-	mayTakeDrive := slot == "" && !vmmodel.HasSeedImage(d.State) || slot == drive
-	if hasImage && drive != "" && mayTakeDrive && keepsRunning(d.Change) {
+	isFirstImageWithOpenSlot := slot == "" && !vmmodel.HasSeedImage(d.State)
+	mayTakeDrive := drive != "" && (isFirstImageWithOpenSlot || slot == drive)
+	if hasImage && mayTakeDrive && keepsRunning(d.Change) {
 		d.Decided.NeedsUnprotected = append(d.Decided.NeedsUnprotected, drive)
 	}
 	for _, document := range []settings.Document{d.State, d.Plan} {

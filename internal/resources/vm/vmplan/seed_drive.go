@@ -47,7 +47,8 @@ func (d *vmDraft) resolveDisplacedDrive(ctx context.Context) {
 // removeDisplacedDrive predicts that a new VM loses its cloud-init drive. before has the values from before the
 // settings were written.
 func (v *vmFacts) removeDisplacedDrive(c *guestplan.Change, values *predict.Values, before map[string]string) {
-	if !c.IsAsCopied() || c.Kind.OnlyTemplates || v.keepsDrive || !mayGetSeed(c) {
+	isNewVM := c.IsAsCopied() && !c.Kind.OnlyTemplates
+	if !isNewVM || v.keepsDrive || !mayGetSeed(c) {
 		return
 	}
 	slot := vmmodel.DisplacedDrive(before, "", c.Config)

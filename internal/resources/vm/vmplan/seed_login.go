@@ -14,8 +14,12 @@ import (
 // warnOfLostLogin warns of a clone whose first seed sets up no login, although it inherits one from its template.
 // Proxmox VE still shows that login, but passes it to the guest only through its own cloud-init drive.
 func warnOfLostLogin(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	getsFirstSeed := vmmodel.HasSeedImage(c.Plan) && (c.Creates() || !vmmodel.HasSeedImage(c.State) && vmmodel.DriveInState(c.State).Slot != "")
-	if !getsFirstSeed || settings.IsNull(c.Config.Values["template"]) || f.HasError() || plansWindows(c) || !inheritsLogin(c) {
+	hasOnlyDrive := !vmmodel.HasSeedImage(c.State) && vmmodel.DriveInState(c.State).Slot != ""
+	getsFirstSeed := vmmodel.HasSeedImage(c.Plan) && (c.Creates() || hasOnlyDrive)
+	if !getsFirstSeed || settings.IsNull(c.Config.Values["template"]) || f.HasError() {
+		return
+	}
+	if plansWindows(c) || !inheritsLogin(c) {
 		return
 	}
 	if given, ok := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics); !ok || !given.GivesNoLogin(ctx) {
@@ -33,6 +37,7 @@ func warnOfLostLogin(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 // inheritsLogin reports whether a VM is known to have SSH keys or a password that its configuration has not set.
 func inheritsLogin(c *guestplan.Change) bool {
 	configured, before := settings.Fields(c.State.Values[vmsettings.CloudInitGroup.Name]), c.Before().Wanted
-	return before.Get("sshkeys").Exists() == predict.Yes && settings.IsNull(configured["ssh_keys"]) ||
-		before.Get("cipassword").Exists() == predict.Yes && settings.IsNull(configured["password_wo_version"])
+	inheritsKeys := before.Get("sshkeys").Exists() == predict.Yes && settings.IsNull(configured["ssh_keys"])
+	inheritsPassword := before.Get("cipassword").Exists() == predict.Yes && settings.IsNull(configured["password_wo_version"])
+	return inheritsKeys || inheritsPassword
 }

@@ -69,13 +69,15 @@ func keepsOwnDriveIfSame(ctx context.Context, c *guestplan.Change, diags *diag.D
 // keepsOwnDrive reports whether an existing VM stays with Proxmox VE's cloud-init drive, from which
 // it has already got its data.
 func keepsOwnDrive(c *guestplan.Change, given, prior vmmodel.SeedModel) bool {
-	isFirstOrSame := settings.IsNull(c.State.Values["seed"]) || !vmmodel.HasSeedImage(c.State) && given.SameInputs(prior.Model)
+	isFirstOrSame := settings.IsNull(c.State.Values["seed"]) || (!vmmodel.HasSeedImage(c.State) && given.SameInputs(prior.Model))
 	asksForDrive := !given.Slot.IsNull() || !given.InstanceID.IsNull()
-	return given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive && c.State.Provisioned() && vmmodel.DriveInState(c.State).Slot != ""
+	needsNoImage := given.ReplaceOnChange.ValueBool() && isFirstOrSame && !asksForDrive
+	return needsNoImage && c.State.Provisioned() && vmmodel.DriveInState(c.State).Slot != ""
 }
 
 // mayKeepOwnDrive reports whether [keepsOwnDrive] depends on values that are unknown.
 func mayKeepOwnDrive(c *guestplan.Change, given vmmodel.SeedModel) bool {
-	isUndecided := given.ReplaceOnChange.IsUnknown() || given.ReplaceOnChange.ValueBool() && !c.Config.IsFullyKnown()
+	dependsOnUnknown := given.ReplaceOnChange.ValueBool() && !c.Config.IsFullyKnown()
+	isUndecided := given.ReplaceOnChange.IsUnknown() || dependsOnUnknown
 	return isUndecided && !vmmodel.HasSeedImage(c.State) && vmmodel.DriveInState(c.State).Slot != ""
 }

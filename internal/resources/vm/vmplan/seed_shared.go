@@ -66,7 +66,8 @@ func warnSharedSeedMACs(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	for _, slot := range plannedDrives(c) {
 		change, isPlanned := sharedSeedPlan(c, slot)
 		isUpdated := change.Plan.VolumeID.IsUnknown()
-		if !isPlanned || !isUpdated && guestplan.HasUnknownMedium(c.Plan, slot) {
+		mayGetOtherSeed := !isUpdated && guestplan.HasUnknownMedium(c.Plan, slot)
+		if !isPlanned || mayGetOtherSeed {
 			continue
 		}
 		change.Guest = vmmodel.Kind.Describe(c.State)
