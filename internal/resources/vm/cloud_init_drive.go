@@ -140,7 +140,8 @@ func outdatesImage(config *guestconfig.Config, update proxmox.ConfigUpdate) bool
 // start.
 func (d *cloudInitDrive) regenerate(ctx context.Context) error {
 	before := d.State.Status()
-	if !d.isOutdated || before == "" || before == guests.PowerStopped || d.Power.Status() == guests.PowerStopped {
+	wasUp := before != "" && before != guests.PowerStopped
+	if !d.isOutdated || !wasUp || d.Power.Status() == guests.PowerStopped {
 		return nil
 	}
 	err := lifecycle.RegenerateCloudInit(ctx, d.Client, d.Guest, nil)
@@ -192,9 +193,9 @@ func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.
 func (s *seedWork) changes() guests.CloudInitChanges {
 	planned, prior := s.Plan.Seed(), s.State.Seed()
 	image := guests.CloudInitChange{Before: seedconfig.Identity(settings.TextOf(prior["sha256"])), After: seedconfig.Identity(s.wanted.SHA256.ValueString())}
-	restored := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(s.State) && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), func(name string) bool {
-		return !planned[name].IsUnknown() && !planned[name].Equal(prior[name])
-	})
+	isEdited := func(name string) bool { return !planned[name].IsUnknown() && !planned[name].Equal(prior[name]) }
+	hasLostImage := prior != nil && image.Before == "" && !vmmodel.HasDriveAgain(s.State)
+	restored := hasLostImage && !slices.ContainsFunc(slices.Collect(maps.Keys(prior)), isEdited)
 	if (restored || s.isRepeated) && !s.wasDisplaced {
 		image.Before = image.After
 	}

@@ -96,7 +96,7 @@ func (a *vmApply) write(ctx context.Context) error {
 	}
 	order := settings.At("boot_order")
 	switch {
-	case err != nil || !a.writesDrive && len(a.Decided.Ejects) == 0:
+	case err != nil || !a.touchesCDROM():
 		return err
 	case settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order):
 		return a.seed.keepBootOrder(ctx)
@@ -367,3 +367,6 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 	}
 	return config, err
 }
+
+// touchesCDROM reports whether the apply writes or ejects a CD-ROM drive, which PVE then appends to the boot order.
+func (a *vmApply) touchesCDROM() bool { return a.writesDrive || len(a.Decided.Ejects) > 0 }

@@ -73,7 +73,8 @@ func (r *reinstallWork) run(ctx context.Context) error {
 	if err != nil {
 		r.seed.deleteAhead(ctx)
 		wasSwapped := begun.Again || begun.Swapped(config)
-		wasStoppedForSwap := r.Power.Status() == guests.PowerStopped && r.State.Status() == guests.PowerRunning && !swap.Stopped && r.Plan.Power() != guests.PowerStopped
+		hasGoneDown := r.Power.Status() == guests.PowerStopped && r.State.Status() == guests.PowerRunning
+		wasStoppedForSwap := hasGoneDown && !swap.Stopped && r.Plan.Power() != guests.PowerStopped
 		return r.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
 	}
 	if err := r.serve(ctx, swap); err != nil {
@@ -287,7 +288,8 @@ func (r *reinstallWork) unstageIfHalted(ctx context.Context, err error, swapped,
 		return err
 	}
 	ctx = proxmox.Recovering(ctx)
-	if config, unread := r.DiskSwap.ReadStaged(ctx); unread != nil || wasStoppedForSwap && !vmreinstall.HasStaged(config) {
+	config, unread := r.DiskSwap.ReadStaged(ctx)
+	if unread != nil || (wasStoppedForSwap && !vmreinstall.HasStaged(config)) {
 		return errors.Join(err, unread)
 	}
 	r.Permission.Take()

@@ -237,7 +237,8 @@ func (s *seedWork) saveTo(ctx context.Context, state settings.Document) {
 // of the seed like any other, whose plan tells that the user data runs again.
 func (s *seedWork) saveSwapped(ctx context.Context, state settings.Document, config *guestconfig.Config) {
 	wanted, prior := s.wanted, s.State.Seed()
-	if wanted == nil || prior == nil || !s.State.Provisioned() || s.Decided.RunsReinstall {
+	keepsSystem := s.State.Provisioned() && !s.Decided.RunsReinstall
+	if wanted == nil || prior == nil || !keepsSystem {
 		return
 	}
 	isOther := settings.IsKnown(wanted.VolumeID) && !wanted.VolumeID.Equal(prior["volume_id"])

@@ -43,7 +43,8 @@ func (s *seedWork) upload(ctx context.Context, config *guestconfig.Config) error
 // If that fails, the VM is still on its node with its seed.
 func (s *seedWork) sendAhead(ctx context.Context, target string) error {
 	planned, ok := vmmodel.SeedOf(ctx, s.Plan.Values["seed"], s.Diags)
-	if !ok || s.Unprovisioned || s.uploaded.Node == target || !vmmodel.HasSeedImage(s.Plan) || !planned.VolumeID.IsUnknown() {
+	getsNewImage := ok && vmmodel.HasSeedImage(s.Plan) && planned.VolumeID.IsUnknown()
+	if !getsNewImage || s.Unprovisioned || s.uploaded.Node == target {
 		return nil
 	}
 	config, err := s.Permission.Obtain(ctx)
@@ -107,7 +108,7 @@ func (s *seedWork) buildImage(ctx context.Context, config *guestconfig.Config, n
 	}
 	repeats, builtFor := planned.Repeats(prior.Model), given.BuiltFor(c)
 	c.RepeatsSecrets = repeats && planned.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: s.State.Name(), MACs: guestnet.MACs(s.State)})
-	s.isRepeated = c.RepeatsSecrets || repeats && builtFor == s.saved.WasBuiltFor(s.State, prior)
+	s.isRepeated = c.RepeatsSecrets || (repeats && builtFor == s.saved.WasBuiltFor(s.State, prior))
 	made, err := given.Image(c)
 	if err != nil {
 		return records.Seed{}, made, fmt.Errorf("cannot build the seed: %w", err)

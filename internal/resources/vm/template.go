@@ -213,7 +213,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		return update, err
 	}
 	err = a.Configure(ctx, compare)
-	if err == nil && (a.writesDrive || len(a.Decided.Ejects) > 0) && !settings.IsNull(a.Managed.Values["boot_order"]) {
+	if err == nil && a.touchesCDROM() && !settings.IsNull(a.Managed.Values["boot_order"]) {
 		a.Rewrite(settings.At("boot_order"))
 		err = a.Configure(ctx, compare) // PVE has appended the CD-ROM drive to the boot order.
 	}

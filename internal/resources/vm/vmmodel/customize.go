@@ -26,7 +26,8 @@ func DriveSlotsOf(d settings.Document, isARM bool) []string {
 	customizes := !settings.IsNull(d.Values[CustomizeName])
 	isQ35 := strings.Contains(settings.TextOf(settings.Fields(d.Values["machine"])["type"]), "q35")
 	hasVirtIO := strings.HasPrefix(cmp.Or(d.Text("scsi_controller"), NewController), "virtio")
-	if !isARM && customizes && hasVirtIO && (isQ35 || d.Text("bios") == "ovmf") {
+	mayMissIDEDrive := !isARM && (isQ35 || d.Text("bios") == "ovmf")
+	if mayMissIDEDrive && customizes && hasVirtIO {
 		return slices.Concat(scsiDriveSlots, ideDriveSlots)
 	}
 	return CloudInitSlots(isARM)

@@ -27,7 +27,8 @@ func DiskSources(config, plan settings.Document, known []string, vm, template *g
 	for slot, disk := range vm.Disks() {
 		given := settings.Fields(config.Disks()[slot])
 		planned := settings.Fields(plan.Disks()[slot])
-		isOwn := disk.Storage() != "" && codec.MayBelongTo(disk.Volume, vm.VMID) && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
+		belongsToVM := disk.Storage() != "" && codec.MayBelongTo(disk.Volume, vm.VMID)
+		isOwn := belongsToVM && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
 		isKnown := given != nil || slices.Contains(known, slot)
 		if !isOwn || !isKnown || slices.Contains(KeptDisks(plan), slot) {
 			continue
@@ -262,7 +263,8 @@ func (r *ReinstallDecision) HasSwapped(plan settings.Document) bool {
 
 // Reverts reports whether the plan names the source of the disks from before an unfinished reinstall.
 func (r *ReinstallDecision) Reverts(plan settings.Document) bool {
-	return r.Saved.From != "" && !r.Possible && r.Saved.From == r.SourceOf(plan) && !r.HasSwapped(plan)
+	namesOldSource := r.Saved.From != "" && !r.Possible && r.Saved.From == r.SourceOf(plan)
+	return namesOldSource && !r.HasSwapped(plan)
 }
 
 // ReplacesDisks reports whether the apply may swap in other disks.

@@ -42,7 +42,10 @@ func isTaken(config, plan settings.Document, vm *guestconfig.Config, slot string
 	hasOtherSource := slices.ContainsFunc([]string{"import_from", "attach", "host_device", vmsettings.HeldName, vmsettings.LUNName},
 		func(name string) bool { return !settings.IsNull(given[name]) })
 	hasDrive := vm.Get(slot)+vm.Wanted(slot) != "" && !vmreinstall.IsStaged(vm.Wanted(slot))
-	return hasDrive || hasOtherSource || config.CDROMs()[slot] != nil || slot == DriveLocationIn(config).Slot || slot == settings.TextOf(plan.Seed()["slot"])
+	if hasDrive || hasOtherSource || config.CDROMs()[slot] != nil {
+		return true
+	}
+	return slot == DriveLocationIn(config).Slot || slot == settings.TextOf(plan.Seed()["slot"])
 }
 
 // ListedDisks returns the slots that disks or reinstall.keep list in a configuration, or disks in a state. A disk that a

@@ -48,7 +48,8 @@ func (r *ReinstallDecision) recognizeSource(plan, state settings.Document) {
 	// A failed reinstall is repeated with the new list. Without a way back, the current disks may be those that a revert has restored.
 	isRepeated := saved.From != "" && digestKeeping(state, kept) != saved.Source
 	// After a single swap, a state that does not name the old disks names the current ones, whatever has happened to kept disks since.
-	isInState := saved.Kept && !saved.Again && saved.From != "" && saved.From != SourceDigest(state) && !r.Wanted
+	wasSwappedOnce := saved.Kept && !saved.Again && saved.From != ""
+	isInState := wasSwappedOnce && saved.From != SourceDigest(state) && !r.Wanted
 	switch {
 	case isOld && !isCurrent:
 		r.recognized = saved.From

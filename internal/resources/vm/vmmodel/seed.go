@@ -199,7 +199,8 @@ func InheritedSeeds(values map[string]string, uid string, config settings.Docume
 	return func(yield func(string, records.Seed) bool) {
 		for _, slot := range vmsettings.CDROMGroup.Slots.Found(values) {
 			name, isSeed := records.ParseSeed(MediumIn(values[slot]))
-			if isSeed && name.UID != uid && config.CDROMs()[slot] == nil && !yield(slot, name) {
+			isInherited := isSeed && name.UID != uid && config.CDROMs()[slot] == nil
+			if isInherited && !yield(slot, name) {
 				return
 			}
 		}
@@ -241,7 +242,7 @@ func HasSeed(d settings.Document) bool {
 // another VM's seed.
 func HasOwnCloudInitData(plan, config settings.Document) bool {
 	cloudInit := config.Values[vmsettings.CloudInitGroup.Name]
-	return HasSeed(plan) || !settings.IsNull(cloudInit) && !settings.IsUnknown(cloudInit)
+	return HasSeed(plan) || settings.IsKnown(cloudInit)
 }
 
 // DisplacedDrive returns the slot of the cloud-init drive that a new VM with a seed does without, or "". Both have the

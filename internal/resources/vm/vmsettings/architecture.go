@@ -15,7 +15,10 @@ const ArchitectureKey = "arch"
 
 // IsARM reports whether a VM is an ARM VM. own is its key arch, without which get_vm_arch takes the node's architecture.
 func IsARM(own string, isOnARMNode bool) bool {
-	return own == string(proxmox.ARM) || own == "" && isOnARMNode
+	if own == "" {
+		return isOnARMNode
+	}
+	return own == string(proxmox.ARM)
 }
 
 func isOnARMNode(vm settings.Surroundings) bool { return vm.Get(settings.OnARMNode) != "" }

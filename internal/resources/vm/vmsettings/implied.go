@@ -24,7 +24,10 @@ func impliedKVM(text string, vm settings.Surroundings) bool { return text == "1"
 
 // impliedCPU holds only with KVM. The default is qemu64 without it. That of an ARM VM has changed within Proxmox VE 9.2.
 func impliedCPU(text string, vm settings.Surroundings) bool {
-	return text == DefaultCPU && vm.Get("kvm") != "0" && !isARM(vm) && !isEmulated(vm)
+	if text != DefaultCPU {
+		return false
+	}
+	return vm.Get("kvm") != "0" && !isARM(vm) && !isEmulated(vm)
 }
 
 func impliedVCPUs(text string, vm settings.Surroundings) bool {
@@ -41,7 +44,8 @@ func impliedVCPUs(text string, vm settings.Surroundings) bool {
 
 // impliedMachine does not hold for Windows, which gets a fixed version. default_machine_for_arch has the two defaults.
 func impliedMachine(text string, vm settings.Surroundings) bool {
-	return (text == "pc" || text == "virt") && !isWindows(vm) && isARM(vm) == (text == "virt")
+	mayBeDefault := text == "pc" || text == "virt"
+	return mayBeDefault && !isWindows(vm) && isARM(vm) == (text == "virt")
 }
 
 // hasPrimaryGPU reports whether a PCI device is the VM's primary GPU.
@@ -81,7 +85,10 @@ func impliedDisplay(text string, vm settings.Surroundings) bool {
 	if other := displayBesideGPU(vm); other != nil || text == "none" {
 		return text == settings.TextOf(other)
 	}
-	getsCirrus := slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) || !isWindows(vm) && oldMachine.MatchString(vm.Get("machine"))
+	if slices.Contains([]string{"wxp", "w2k", "w2k3"}, vm.Get("ostype")) {
+		return false
+	}
+	getsCirrus := !isWindows(vm) && oldMachine.MatchString(vm.Get("machine"))
 	return !getsCirrus && !isARM(vm)
 }
 
@@ -98,7 +105,10 @@ func hiddenByOthers(vm settings.Surroundings) attr.Value {
 
 func impliedHidden(text string, vm settings.Surroundings) bool {
 	other := hiddenByOthers(vm)
-	return text == "0" && other == nil || text == "1" && settings.IsTrue(other)
+	if text == "0" {
+		return other == nil
+	}
+	return text == "1" && settings.IsTrue(other)
 }
 
 // impliedSockets does not hold if the legacy key smp has another number.
@@ -121,7 +131,10 @@ func impliedDriftFix(text string, vm settings.Surroundings) bool {
 }
 
 func impliedCloudInitType(text string, vm settings.Surroundings) bool {
-	return text == "nocloud" && !isWindows(vm) || text == "configdrive2" && isWindows(vm)
+	if text == "nocloud" {
+		return !isWindows(vm)
+	}
+	return text == "configdrive2" && isWindows(vm)
 }
 
 // impliedCache does not hold on Btrfs, where a disk uses the page cache. If the storage is not known, a raw file may
