@@ -21,8 +21,9 @@ func (a *containerApply) restoreGateways(values map[string]string) (err error) {
 		for family, property := range map[string]string{"ipv4": "gw", "ipv6": "gw6"} {
 			address, place := settings.Fields(settings.Fields(device)[family]), settings.Prop{Name: property}
 			_, has := place.Get(values[slot])
-			if has || values[slot] == "" || !settings.IsKnown(address["gateway"]) || !settings.IsKnown(address["method"]) ||
-				a.Leaves(settings.At(ctmodel.NetworkGroup.Name).AtMapKey(slot).AtName(family).AtName("method")) {
+			lacksGateway := !has && values[slot] != ""
+			setsGatewayAndMethod := settings.IsKnown(address["gateway"]) && settings.IsKnown(address["method"])
+			if !lacksGateway || !setsGatewayAndMethod || a.Leaves(settings.At(ctmodel.NetworkGroup.Name).AtMapKey(slot).AtName(family).AtName("method")) {
 				continue
 			}
 			if values[slot], err = place.Put(values[slot], settings.TextOf(address["gateway"])); err != nil {

@@ -43,7 +43,8 @@ func NewDataSource() datasource.DataSource { return guestlookup.NewDataSource(ct
 // ModifyPlan builds the plan, and checks everything that can be checked before the apply.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	ctplan.Plan(ctx, &r.resourceFor(req.State.Raw, req.Config.Raw).Resource, req, resp)
-	if req.Plan.Raw.IsNull() && !req.State.Raw.IsNull() && r.Ready() && !resp.Diagnostics.HasError() {
+	destroys := req.Plan.Raw.IsNull() && !req.State.Raw.IsNull()
+	if destroys && r.Ready() && !resp.Diagnostics.HasError() {
 		r.planDelete(ctx, req, resp)
 	}
 }

@@ -22,7 +22,8 @@ import (
 // error, because dependent resources would go on after a warning.
 func (a *containerApply) allowForSetup() {
 	isRestore := !a.State.Exists() && guests.IsRestored(a.Plan)
-	if ctmodel.HasSetup(a.Plan) && (a.Unprovisioned || a.Decided.ReplacesVolumes) && !isRestore {
+	hasNewSystem := a.Unprovisioned || a.Decided.ReplacesVolumes
+	if ctmodel.HasSetup(a.Plan) && hasNewSystem && !isRestore {
 		a.Extend(ctmodel.SetupTimeout(a.Plan))
 		a.FailsOnTimeout = true
 	}

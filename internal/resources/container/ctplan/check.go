@@ -70,8 +70,9 @@ func warnOfUnusedSource(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 func checkMount(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, mount map[string]attr.Value) {
 	volume := mount["volume"]
 	isNew := settings.IsNull(volume) && isNewVolume(c, slot)
+	keepsFinishedContainer := !c.Creates() && !c.Unfinished() && !c.RunsReinstall
 	switch {
-	case isNew && c.Applied.Has(at) && !c.Creates() && !c.Unfinished() && !c.RunsReinstall:
+	case isNew && c.Applied.Has(at) && keepsFinishedContainer:
 		f.AddAttributeError(at, slot+" was removed from the container outside Terraform",
 			"The provider does not replace it with an empty volume. Attach its volume again in Proxmox VE. To get a new, empty volume instead, "+
 				"remove the mount point from the configuration, apply, and add it again.")
@@ -125,7 +126,8 @@ func checkBackups(_ context.Context, c *guestplan.Change, f *guestplan.Findings)
 	var open []string
 	for slot, mount := range c.Elements("mount_points") {
 		_, before := c.State.MountPoints()[slot]
-		if !before && isNewVolume(c, slot) && settings.IsNull(mount["backup"]) && !ctmodel.IsHostPath(settings.TextOf(mount["volume"])) {
+		isAdded := !before && isNewVolume(c, slot)
+		if isAdded && settings.IsNull(mount["backup"]) && !ctmodel.IsHostPath(settings.TextOf(mount["volume"])) {
 			open = append(open, slot)
 		}
 	}
@@ -138,14 +140,16 @@ func checkBackups(_ context.Context, c *guestplan.Change, f *guestplan.Findings)
 // checkWaitHasAddress warns if a new container waits for an address but configures none. PVE does not
 // bring up an interface without an address, unless the OS type is unmanaged.
 func checkWaitHasAddress(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Creates() || !guests.Waits(c.Plan) || c.Plan.Power() == guests.PowerStopped || settings.TextOf(c.Predicted("os_type")) == ctmodel.UnmanagedOS {
+	waitsAfterCreation := c.Creates() && guests.Waits(c.Plan) && c.Plan.Power() != guests.PowerStopped
+	if !waitsAfterCreation || settings.TextOf(c.Predicted("os_type")) == ctmodel.UnmanagedOS {
 		return
 	}
 	after := c.After().Wanted
 	mayHaveAddress := func(slot string) bool {
 		device := after.Get(slot)
 		how := guestnet.AddressingOf(device.Text)
-		return !device.Knows("ip") || !device.Knows("ip6") || how.Dynamic || len(how.Static) > 0
+		knowsAddressing := device.Knows("ip") && device.Knows("ip6")
+		return !knowsAddressing || how.Dynamic || len(how.Static) > 0
 	}
 	if !after.KnowsSlots(guestconfig.NetworkSlots) || slices.ContainsFunc(after.Keys(guestconfig.NetworkSlots), mayHaveAddress) {
 		return
@@ -158,7 +162,8 @@ func checkWaitHasAddress(_ context.Context, c *guestplan.Change, f *guestplan.Fi
 // checkCreateOnly warns about changes to settings that only apply at creation.
 func checkCreateOnly(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isFirstRecorded := settings.IsNull(c.State.Values["ssh_keys"]) && (c.Imported || c.Adopting != "") // Proxmox VE does not report the keys.
-	if c.Creates() || c.RunsReinstall || isFirstRecorded || !c.Differs("ssh_keys") {
+	writesKeys := c.Creates() || c.RunsReinstall
+	if writesKeys || isFirstRecorded || !c.Differs("ssh_keys") {
 		return
 	}
 	f.AddAttributeWarning(settings.At("ssh_keys"), "Changing ssh_keys does not update the keys inside the container",
@@ -214,8 +219,10 @@ func renamedSlots(c *guestplan.Change) []string {
 // warnOfLostImageSettings warns that removing a setting does not bring back the value of an OCI image.
 func warnOfLostImageSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	template := c.State.Text("template")
-	isCopy := ctmodel.IsClone(c.Plan) || guests.IsRestored(c.Plan) && !guests.IsFromOwnBackup(c.State, c.State.VMID())
-	if isCopy || c.RunsReinstall || template != "" && !ctmodel.MayBeOCIImage(template) {
+	isFromOtherBackup := guests.IsRestored(c.Plan) && !guests.IsFromOwnBackup(c.State, c.State.VMID())
+	isCopy := ctmodel.IsClone(c.Plan) || isFromOtherBackup
+	isFromOSTemplate := template != "" && !ctmodel.MayBeOCIImage(template)
+	if isCopy || c.RunsReinstall || isFromOSTemplate {
 		return
 	}
 	for _, s := range ctmodel.ImageSettings {
@@ -241,11 +248,13 @@ func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		actual, size, here := codec.ParseMount(deviceOf(c, slot)), settings.BytesOf(want), ctmodel.VolumeAt(slot).AtName("size_gib")
 		prior := ctmodel.VolumeValues(c.State, "size_gib")[slot]
 		stops := !c.KeepsRunning() || c.Decided.StopsToMove // Otherwise a size for a pending volume is rejected anyway.
-		if stops && actual.Size == nil && settings.IsKnown(want) && c.OwnVolume(slot) != "" && c.Before().IsIncoming(slot) {
+		needsListedSize := stops && actual.Size == nil && settings.IsKnown(want)
+		if needsListedSize && c.OwnVolume(slot) != "" && c.Before().IsIncoming(slot) {
 			actual.Size = c.ListedSize(ctx, f, actual.Volume) // PVE writes the size of a pending mount point only when it takes effect.
 		}
+		changesSize := settings.IsKnown(want) && !want.Equal(prior)
 		switch {
-		case codec.RequestsVolume(deviceOf(c, slot)) && keepsVolume(c, slot) && settings.IsKnown(want) && !want.Equal(prior):
+		case codec.RequestsVolume(deviceOf(c, slot)) && keepsVolume(c, slot) && changesSize:
 			f.AddAttributeError(here, slot+" cannot be resized: its new volume is pending",
 				fmt.Sprintf("Proxmox VE creates %s at the container's next start. Reboot the container first, or revert the pending change in Proxmox VE.", actual.Volume))
 		case !settings.IsKnown(want), !keepsVolume(c, slot), actual.Size != nil && actual.Size.Satisfies(size):

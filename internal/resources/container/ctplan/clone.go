@@ -81,7 +81,8 @@ func checkCloned(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 // Resolve reads the container that a new one is cloned from, and plans the node if that follows from it.
 func (d *containerDraft) Resolve(ctx context.Context) {
 	here, config := settings.At("clone_from"), d.Config.Values["clone_from"]
-	if !d.Creates() || guests.IsRestored(d.Config) || d.Client == nil || !settings.IsKnown(config) {
+	createsClone := d.Creates() && !guests.IsRestored(d.Config) && settings.IsKnown(config)
+	if !createsClone || d.Client == nil {
 		return
 	}
 	vmid := d.Config.Integer("clone_from")

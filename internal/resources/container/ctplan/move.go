@@ -37,7 +37,8 @@ func movesOf(c *guestplan.Change) map[string]path.Path {
 
 // planProtectedMoves records the moves that protection prevents from PVE 9.3 on. It does not prevent those of a migration.
 func (d *containerDraft) planProtectedMoves(ctx context.Context) {
-	isNew := d.RunsReinstall || d.Unfinished() && d.IsAsCopied() // The apply protects it after the moves.
+	isUnconfigured := d.Unfinished() && d.IsAsCopied()
+	isNew := d.RunsReinstall || isUnconfigured // The apply protects it after the moves.
 	if d.Client == nil || !d.UpdatesInPlace() || isNew {
 		return
 	}
@@ -78,13 +79,14 @@ func checkMoves(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		actual, given := codec.ParseMount(deviceOf(c, slot)), volumes[slot]
 		here := ctmodel.VolumeAt(slot)
 		staysHostPath := ctmodel.IsHostPath(actual.Volume) && ctmodel.IsHostPath(settings.TextOf(given))
+		asksForOwnVolume := settings.IsNull(given) && settings.IsKnown(storage)
 		switch {
 		case ctmodel.IsElsewhere(actual, storage) && keepsVolume(c, slot) && guestcheck.RejectForeign(c, f, here.AtName("storage"), slot, "move"), c.RunsReinstall:
 		case staysHostPath:
 		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != ctmodel.RawLine.Decode(actual.Volume):
 			f.AddAttributeError(here.AtName("volume"), slot+" already has another volume",
 				fmt.Sprintf("Its current volume is %s. Set volume to that id, or remove the attribute. To mount a different volume, use a new slot.", actual.Volume))
-		case settings.IsNull(given) && settings.IsKnown(storage) && !actual.IsVolume() && !c.Unfinished():
+		case asksForOwnVolume && !actual.IsVolume() && !c.Unfinished():
 			f.AddAttributeError(here.AtName("storage"), slot+" cannot become a volume: it is a bind mount or a device",
 				fmt.Sprintf("It mounts %s of the node. To get a new, empty volume instead, give the mount point a new slot. To keep it, remove storage and size_gib.", actual.Volume))
 		case !ctmodel.IsElsewhere(actual, storage):

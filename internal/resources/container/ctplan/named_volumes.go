@@ -16,7 +16,8 @@ import (
 
 // checkNamedVolumes reports a mount point of a new or reinstalled container whose existing volume is gone.
 func checkNamedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Creates() && !c.RunsReinstall || f.HasError() || handover.IsRepeated(ctx) {
+	createsContainer := c.Creates() || c.RunsReinstall
+	if !createsContainer || f.HasError() || handover.IsRepeated(ctx) {
 		return
 	}
 	for slot, mount := range c.Elements("mount_points") {

@@ -66,13 +66,14 @@ func (predictor) WriteBaseline(_ *guestplan.Change, _ *guestplan.Origin, _ *pred
 // AddSteps adds what a container gets from its OS template, and a reinstall.
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && !settings.IsNull(c.Config.Values["reinstall"])
+	mayReinstall := c.RunsReinstall && !c.Decided.ReplacesVolumes
 	steps.Recreate = predict.Recreate{
-		Happens: predict.Known(c.RunsReinstall).Unless(c.RunsReinstall && !c.Decided.ReplacesVolumes || mayResume),
+		Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume),
 		Mounts:  slices.Collect(maps.Keys(c.Config.MountPoints())),
 	}
 	addSetupSteps(c, steps)
 	steps.Gateways = ctmodel.GatewaysIn(c.Config)
-	isUnpacked := c.Creates() && !inherits(c.Config) || steps.Recreate.Happens != predict.No
+	isUnpacked := createsFromOSTemplate(c) || steps.Recreate.Happens != predict.No
 	writeSettings := steps.Write
 	steps.Write = func(values *predict.Values) {
 		if isUnpacked {
@@ -105,7 +106,9 @@ func restoreGateways(c *guestplan.Change, values *predict.Values) {
 		for family, property := range map[string]string{"ipv4": "gw", "ipv6": "gw6"} {
 			address, value := settings.Fields(device[family]), values.Get(slot)
 			written, isKnown := value.Property(property)
-			if !isKnown || written != "" || !settings.IsKnown(address["gateway"]) || !settings.IsKnown(address["method"]) {
+			lacksGateway := isKnown && written == ""
+			setsGatewayAndMethod := settings.IsKnown(address["gateway"]) && settings.IsKnown(address["method"])
+			if !lacksGateway || !setsGatewayAndMethod {
 				continue
 			}
 			value.Text, _ = settings.Prop{Name: property}.Put(value.Text, settings.TextOf(address["gateway"])) // Both were parsed.

@@ -18,10 +18,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
+// continuesUnfinished reports whether the plan keeps a container that is not fully provisioned, and has a client to read it.
+func (d *containerDraft) continuesUnfinished() bool {
+	return d.Unfinished() && d.Client != nil && len(d.Replaces) == 0
+}
+
 // planUndo plans to undo an unfinished reinstall that the configuration no longer asks for, if the
 // old container still exists.
 func (d *containerDraft) planUndo(ctx context.Context) {
-	if !d.Unfinished() || d.Client == nil || len(d.Replaces) > 0 || d.HasUnknown("template") || d.HasUnknown("reinstall") {
+	if !d.continuesUnfinished() || d.HasUnknown("template") || d.HasUnknown("reinstall") {
 		return
 	}
 	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.VMID(), Node: d.State.Node(), UID: d.State.UID()}
@@ -75,7 +80,8 @@ func isLostSinceRefresh(ctx context.Context, c *guestplan.Change, guest proxmox.
 func (d *containerDraft) checkStillKept(holders []ctreinstall.Holder) {
 	for _, holder := range holders {
 		for _, slot := range ctmodel.KeptSlots(d.Plan) {
-			if holder.OldConfig != nil && slot != "" && holder.OldConfig[slot] == "" && deviceOf(d.Change, slot) == "" {
+			wasEmpty := holder.OldConfig != nil && holder.OldConfig[slot] == ""
+			if slot != "" && wasEmpty && deviceOf(d.Change, slot) == "" {
 				rejectMissingKept(slot, d.Diags)
 			}
 		}
@@ -98,7 +104,8 @@ func heldMountPoints(holders []ctreinstall.Holder) (slots []string) {
 // checkResumedKeep rejects the edits of reinstall.keep and mount_points that an unfinished reinstall cannot
 // follow. The state lacks a held volume, so no plan can show that it is removed or rebuilt.
 func (d *containerDraft) checkResumedKeep() {
-	if !d.HasHolder && !d.ResumesReinstall || !knowsKeptVolumes(d.Change) || d.Diags.HasError() {
+	hasUnfinishedReinstall := d.HasHolder || d.ResumesReinstall
+	if !hasUnfinishedReinstall || !knowsKeptVolumes(d.Change) || d.Diags.HasError() {
 		return
 	}
 	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.UndoesReinstall
@@ -127,7 +134,7 @@ func (d *containerDraft) checkResumedKeep() {
 // planResumedDeletions names the volumes of an old container that an unfinished reinstall has yet to
 // destroy.
 func (d *containerDraft) planResumedDeletions(ctx context.Context) {
-	mayResume := d.Unfinished() && d.Client != nil && len(d.Replaces) == 0 && !settings.IsNull(d.Plan.Values["reinstall"])
+	mayResume := d.continuesUnfinished() && !settings.IsNull(d.Plan.Values["reinstall"])
 	if !mayResume || d.Decided.UndoesReinstall {
 		return
 	}
@@ -150,7 +157,8 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 // checkVolumesInState rejects the reinstall of a container that has got its volumes after the last apply stopped
 // waiting. A plan names the volumes of the state, and the apply may delete no others.
 func (d *containerDraft) checkVolumesInState(config *guestconfig.Config) {
-	if d.State.Devices() != nil || d.IsLost() || config.Lock() != "" || config.Get(ctmodel.RootSlot) == "" {
+	hasGotVolumes := config.Lock() == "" && config.Get(ctmodel.RootSlot) != ""
+	if d.State.Devices() != nil || d.IsLost() || !hasGotVolumes {
 		return
 	}
 	d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall "+ctmodel.Kind.Describe(d.State)+": its volumes are not in the state yet",

@@ -45,7 +45,8 @@ func (d *containerDraft) planFailedSetup() {
 // planSetup decides whether the apply finishes the setup of an earlier one, and adds the boot for a script to the
 // warning of a reinstall.
 func (d *containerDraft) planSetup() {
-	isOpen := d.setupStage == ctmodel.SetupBegun || d.setupStage == ctmodel.SetupDue && ctmodel.HasSetup(d.Plan)
+	isDue := d.setupStage == ctmodel.SetupDue && ctmodel.HasSetup(d.Plan)
+	isOpen := d.setupStage == ctmodel.SetupBegun || isDue
 	d.ResumesSetup = d.Unfinished() && isOpen && d.Reinstall.Happens == predict.No
 	if d.Reinstall.Happens != predict.No && settings.IsKnown(d.Plan.Values[ctmodel.SetupName]) {
 		d.Reinstall.How += "\n\nThe new container boots once to run its setup script, also if it is to stay stopped."
@@ -71,11 +72,16 @@ func (d *containerDraft) warnOfEditedScript() {
 		value := settings.Field(planned, name)
 		return !settings.IsUnknown(value) && !settings.IsSame(value, settings.Field(prior, name))
 	}
-	isEdited := settings.IsKnown(planned) && (settings.IsNull(prior) || differs("script") || differs("script_wo_version"))
+	hasOtherScript := settings.IsNull(prior) || differs("script") || differs("script_wo_version")
+	isEdited := settings.IsKnown(planned) && hasOtherScript
 	isFirstRecorded := settings.IsNull(prior) && (d.Imported || d.Adopting != "")
-	getsRootVolume := len(d.Replaces) > 0 || d.IsGone() || d.RunsReinstall || d.ResumesReinstall || d.Unfinished() && d.IsLost()
+	isCreatedAgain := len(d.Replaces) > 0 || d.IsGone()
+	isReinstalled := d.RunsReinstall || d.ResumesReinstall
+	isLostUnfinished := d.Unfinished() && d.IsLost()
+	getsRootVolume := isCreatedAgain || isReinstalled || isLostUnfinished
 	isDue := d.Unfinished() && (d.setupStage == ctmodel.SetupDue || d.setupStage.HasFailed())
-	if !isEdited || isFirstRecorded || getsRootVolume || isDue {
+	runsScript := getsRootVolume || isDue
+	if !isEdited || isFirstRecorded || runsScript {
 		return
 	}
 	effect := "This apply only records the script, because " + ctmodel.Kind.Describe(d.State) + " already has its root volume."
@@ -94,7 +100,8 @@ func mayRunSetup(c *guestplan.Change) bool {
 	if c.Creates() {
 		return !guests.IsRestored(c.Config)
 	}
-	return c.RunsReinstall || c.Unfinished() && (c.Decided.ReplacesVolumes || !guests.IsRestored(c.State))
+	finishesNewSystem := c.Unfinished() && (c.Decided.ReplacesVolumes || !guests.IsRestored(c.State))
+	return c.RunsReinstall || finishesNewSystem
 }
 
 // checkSetup rejects a setup script for a container that does not boot with its own init.

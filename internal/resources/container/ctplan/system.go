@@ -34,7 +34,12 @@ func checkSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 
 // unpacksTemplate reports whether the apply unpacks an OS template into the container.
 func unpacksTemplate(c *guestplan.Change) bool {
-	return c.Creates() && !inherits(c.Config) || c.RunsReinstall
+	return createsFromOSTemplate(c) || c.RunsReinstall
+}
+
+// createsFromOSTemplate reports whether the plan creates a container that is neither cloned nor restored.
+func createsFromOSTemplate(c *guestplan.Change) bool {
+	return c.Creates() && !inherits(c.Config)
 }
 
 // keepsTemplate reports whether a reinstall unpacks the template that the container already has.
@@ -136,7 +141,9 @@ func leavesSLAACToPVE(device predict.Value) bool {
 	method, _ := device.Property("ip6")
 	hostManaged, knowsManager := device.Property("host-managed")
 	linkDown, knowsLink := device.Property("link_down")
-	return method == "auto" && knowsManager && hostManaged == "" && knowsLink && linkDown != "1"
+	omitsHostManaged := knowsManager && hostManaged == ""
+	isConnected := knowsLink && linkDown != "1"
+	return method == "auto" && omitsHostManaged && isConnected
 }
 
 // leastForSystemd is the memory in MiB below which systemd and its services hardly start.

@@ -31,8 +31,10 @@ func describesMount(entry map[string]attr.Value, mounted string) bool {
 	mount := codec.ParseMount(mounted)
 	mountedAt, _ := settings.Prop{Name: "mp"}.Get(mounted)
 	size := settings.BytesOf(entry["size_gib"])
-	shrinks := settings.IsKnown(entry["size_gib"]) && mount.Size != nil && size < *mount.Size && !mount.Size.Satisfies(size)
+	isLarger := mount.Size != nil && size < *mount.Size && !mount.Size.Satisfies(size)
+	shrinks := settings.IsKnown(entry["size_gib"]) && isLarger
 	isOtherVolume := !settings.IsNull(entry["volume"]) && settings.TextOf(entry["volume"]) != mount.Volume
 	isSamePath := path.Clean(ctmodel.RawLine.Encode(settings.TextOf(entry["path"]))) == path.Clean(mountedAt)
-	return isSamePath && !shrinks && !isOtherVolume && !ctmodel.IsElsewhere(mount, entry["storage"])
+	fitsVolume := !shrinks && !isOtherVolume && !ctmodel.IsElsewhere(mount, entry["storage"])
+	return isSamePath && fitsVolume
 }

@@ -25,7 +25,8 @@ var timeZones string
 // but no other area.
 func checkTimeZone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	zone, zones := c.Config.Text("timezone"), strings.Fields(timeZones)
-	if zone == "" || zone == "host" || zone == "UTC" || slices.Contains(zones, zone) {
+	isAccepted := zone == "host" || zone == "UTC" || slices.Contains(zones, zone)
+	if zone == "" || isAccepted {
 		return
 	}
 	if had, _ := c.Before().Wanted.Get("timezone").Plain(); had == zone {
