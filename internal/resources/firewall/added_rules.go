@@ -38,7 +38,7 @@ func (j *job) recordAdded(had, has ruleset) {
 
 // addedRules warns of the rules that were added outside Terraform, and that an update removes.
 func (c *check) addedRules() {
-	if len(c.added) == 0 || !c.want.managed || c.planned.marker() != "" || c.planned.Rules.IsUnknown() {
+	if len(c.added) == 0 || !c.managesAllRules() || c.planned.Rules.IsUnknown() {
 		return
 	}
 	var removed []string

@@ -99,7 +99,8 @@ func (c *check) inRange(data *tfbase.ProviderData) {
 // kindOfGuest rejects scope.vm for a container, and the reverse, unless the run may give the VMID to another guest.
 func (c *check) kindOfGuest(ctx context.Context, data *tfbase.ProviderData) {
 	planned := data.Run().Guest(c.scope.VMID)
-	if data.Command.Destroys || planned.IsNew || planned.IsReplaced || planned.IsDestroyed {
+	mayBeOtherGuest := planned.IsNew || planned.IsReplaced || planned.IsDestroyed
+	if data.Command.Destroys || mayBeOtherGuest {
 		return
 	}
 	explain.AddAttributeError(c.diags, path.Root("scope"), "manage the firewall of "+c.scope.String(), otherKind(ctx, c.client, c.scope))
@@ -162,10 +163,16 @@ func (c *check) privileges(ctx context.Context) {
 	use.Check(ctx, c.client, c.diags)
 }
 
+// managesAllRules reports whether the resource manages the whole list of rules, and not only those with its marker.
+func (c *check) managesAllRules() bool { return c.want.managed && c.planned.marker() == "" }
+
+// isOfUnlocatedGuest reports whether the firewall belongs to a guest whose node is not known.
+func (c *check) isOfUnlocatedGuest() bool { return c.scope.IsGuest() && c.scope.Node == "" }
+
 // takeover names the existing rules that a resource will remove when it begins to manage the list. The
 // apply repeats the plan, and so also names those that were added since.
 func (c *check) takeover(ctx context.Context) {
-	if !c.want.managed || c.planned.marker() != "" || c.scope.IsGuest() && c.scope.Node == "" {
+	if !c.managesAllRules() || c.isOfUnlocatedGuest() {
 		return
 	}
 	has, err := readNormalizedRules(ctx, c.client, c.scope)
@@ -186,7 +193,8 @@ func (c *check) takeover(ctx context.Context) {
 // nodeLockout warns about node rules that may block the provider, since they are evaluated before
 // the cluster's rules. Whether the node's firewall is active depends on the cluster's.
 func (c *check) nodeLockout(ctx context.Context, run *plannedDefinitions) {
-	if c.scope.Kind != proxmox.FirewallNode || !c.want.managed || c.planned.AcceptRisk.ValueBool() || !c.fullyKnown() {
+	managesNodeRules := c.scope.Kind == proxmox.FirewallNode && c.want.managed
+	if !managesNodeRules || c.planned.AcceptRisk.ValueBool() || !c.fullyKnown() {
 		return
 	}
 	from, err := c.client.LocalAddress(ctx)
@@ -212,8 +220,10 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	if !isGroup && c.scope.Kind != proxmox.FirewallCluster {
 		return
 	}
-	run.add(c.defined(), !c.fullyKnown() || isGroup && c.planned.marker() != "")
-	if isGroup && creates || c.planned.AcceptRisk.ValueBool() {
+	isPartOfGroup := isGroup && c.planned.marker() != ""
+	run.add(c.defined(), !c.fullyKnown() || isPartOfGroup)
+	isNewGroup := isGroup && creates
+	if isNewGroup || c.planned.AcceptRisk.ValueBool() {
 		return
 	}
 	planned, undecided := run.merged()

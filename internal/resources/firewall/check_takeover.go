@@ -37,7 +37,7 @@ func (c *check) secondOwner(ctx context.Context) {
 // The state has nothing of them, so the plan shows no removal. What cannot be read is left to the apply.
 func (c *check) takeoverOfNames(ctx context.Context) {
 	isUndecided := hasUnknown(c.planned.IPSets) || hasUnknown(c.planned.Spoofing) || hasUnknown(c.planned.Aliases)
-	if isUndecided || c.scope.IsGuest() && c.scope.Node == "" {
+	if isUndecided || c.isOfUnlocatedGuest() {
 		return
 	}
 	was := c.state.ruleset()

@@ -30,7 +30,8 @@ func (r ruleset) contains(s subject) bool {
 	_, alias := r.aliases[s.alias]
 	_, set := r.sets[s.set]
 	_, member := r.sets[s.set][s.member]
-	return alias || member || set && s.member == ""
+	wholeSet := set && s.member == ""
+	return alias || member || wholeSet
 }
 
 // commentOn returns the subject's comment in PVE, or "" if it has none.

@@ -13,7 +13,9 @@ import (
 // inUse warns if an IP set or alias of the cluster is renamed while other firewalls refer to it. The apply leaves the
 // old one in place.
 func (c *check) inUse(ctx context.Context) {
-	if old, ok := c.state.scope(ctx, c.diags); ok && old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope) && c.fullyKnown() {
+	old, ok := c.state.scope(ctx, c.diags)
+	staysOnCluster := ok && old.Kind == proxmox.FirewallCluster && c.planned.Scope.Equal(c.state.Scope)
+	if staysOnCluster && c.fullyKnown() {
 		c.namesInUse(ctx)
 	}
 }

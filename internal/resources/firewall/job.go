@@ -94,8 +94,9 @@ func (j *job) run(ctx context.Context) error {
 
 // shouldRetry reports whether the job should reread the firewall and continue after an error.
 func shouldRetry(err error) bool {
-	return errors.Is(err, errRulesChanged) || apierrors.IsDigestMismatch(err) || apierrors.IsLostResponse(err) ||
-		apierrors.CanResendChange(err) || apierrors.IsLockTimeout(err) || apierrors.IsExists(err)
+	isOutdated := errors.Is(err, errRulesChanged) || apierrors.IsDigestMismatch(err) || apierrors.IsExists(err)
+	isTransient := apierrors.IsLostResponse(err) || apierrors.CanResendChange(err) || apierrors.IsLockTimeout(err)
+	return isOutdated || isTransient
 }
 
 // change makes one mutating call, with a fresh permission.
@@ -105,7 +106,8 @@ func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) 
 		return err
 	}
 	err = call(permission)
-	j.changed = j.changed || err == nil || apierrors.IsLostResponse(err) || ctx.Err() != nil
+	mayHaveWorked := err == nil || apierrors.IsLostResponse(err) || ctx.Err() != nil
+	j.changed = j.changed || mayHaveWorked
 	return err
 }
 

@@ -25,7 +25,8 @@ func (j *job) checkLateEntries(context.Context) error {
 
 // lateRules ignores a list that the resource only now takes over, of which the state has nothing.
 func (j *job) lateRules() []string {
-	takesOver := !j.was.managed || j.update != nil && j.update.state.marker() != j.own
+	changesMarker := j.update != nil && j.update.state.marker() != j.own
+	takesOver := !j.was.managed || changesMarker
 	if !j.want.managed || takesOver {
 		return nil
 	}

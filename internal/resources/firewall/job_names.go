@@ -74,7 +74,9 @@ func (j *job) usages() usages {
 // of returns the usage of a name, given what the rules do with it. A network device's source filter allows traffic, and the
 // cluster's names are assumed to unless a rule blocks by them.
 func (u usages) of(name string, found usage) usage {
-	if u.isOfGuest && strings.HasPrefix(name, "+"+filterSet) || !found.blocks && !u.isOfGuest {
+	isSourceFilter := u.isOfGuest && strings.HasPrefix(name, "+"+filterSet)
+	isAssumedToAllow := !u.isOfGuest && !found.blocks
+	if isSourceFilter || isAssumedToAllow {
 		found.allows = true
 	}
 	return found

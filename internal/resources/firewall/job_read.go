@@ -102,7 +102,10 @@ func (j *job) aliasDigest(ctx context.Context) (string, error) {
 
 // ensureGroup creates the security group, or updates its comment.
 func (j *job) ensureGroup(ctx context.Context) error {
-	if j.scope.Kind != proxmox.FirewallGroup || j.cur.groupExists && j.cur.comment == j.commentWanted() {
+	if j.scope.Kind != proxmox.FirewallGroup {
+		return nil
+	}
+	if j.cur.groupExists && j.cur.comment == j.commentWanted() {
 		return nil
 	}
 	err := j.change(ctx, func(p proxmox.FirewallPermission) error {

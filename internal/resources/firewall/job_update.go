@@ -41,7 +41,8 @@ func (j *job) keepUnplanned(ctx context.Context) error {
 	if j.want.comment == j.was.comment {
 		j.want.comment = has.comment
 	}
-	if j.want.managed && j.was.managed && slices.Equal(j.want.rules, j.was.rules) && !slices.Equal(j.want.rules, has.rules) {
+	planKeepsRules := j.want.managed && j.was.managed && slices.Equal(j.want.rules, j.was.rules)
+	if planKeepsRules && !slices.Equal(j.want.rules, has.rules) {
 		j.want.rules, drifted = has.rules, true
 	}
 	if drifted && !j.checkLockout(ctx, j.update.planned, j.update.state) {
@@ -66,7 +67,8 @@ func (j *job) savePaused(names map[string]bool) {
 func keepUnchanged[T any](want, was, has map[string]T, same func(a, b T) bool) (drifted bool) {
 	for name, wanted := range want {
 		before, planned := was[name]
-		if now, exists := has[name]; planned && exists && same(wanted, before) && !same(wanted, now) {
+		planKeepsEntry := planned && same(wanted, before)
+		if now, exists := has[name]; planKeepsEntry && exists && !same(wanted, now) {
 			want[name], drifted = now, true
 		}
 	}

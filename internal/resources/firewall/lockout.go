@@ -171,7 +171,8 @@ const (
 // block it, and an unknown name may match anything.
 func (a connection) allowedBy(rules []proxmox.FirewallRule, policy string) bool {
 	for _, rule := range rules {
-		if !rule.Enabled || rule.Type != directionIn && rule.Type != directionGroup {
+		mayMatchIncoming := rule.Type == directionIn || rule.Type == directionGroup
+		if !rule.Enabled || !mayMatchIncoming {
 			continue
 		}
 		match := a.match(rule)

@@ -323,7 +323,7 @@ func (m *model) refreshRules(had, has []proxmox.FirewallRule) {
 func (m *model) refreshOptions(has map[string]string) {
 	values := m.Options.Attributes()
 	for _, o := range options {
-		if m.whole || !values[o.name].IsNull() && o.pve(values[o.name]) != has[o.key] {
+		if m.whole || (!values[o.name].IsNull() && o.pve(values[o.name]) != has[o.key]) {
 			values[o.name] = o.attribute(has[o.key])
 		}
 	}
@@ -439,6 +439,10 @@ func (r ruleset) equal(want ruleset) bool {
 			return false
 		}
 	}
-	return (!want.managed || slices.Equal(r.rules, want.rules)) && (want.comment == "" || want.comment == r.comment) &&
-		maps.EqualFunc(r.sets, want.sets, maps.Equal[members, members]) && maps.Equal(r.aliases, want.aliases) && maps.Equal(r.comments, want.comments)
+	hasRules := !want.managed || slices.Equal(r.rules, want.rules)
+	hasComment := want.comment == "" || want.comment == r.comment
+	if !hasRules || !hasComment {
+		return false
+	}
+	return maps.EqualFunc(r.sets, want.sets, maps.Equal[members, members]) && maps.Equal(r.aliases, want.aliases) && maps.Equal(r.comments, want.comments)
 }

@@ -40,8 +40,8 @@ func acceptsAll(rule map[string]tftypes.Value) bool {
 	limits := func(name string) bool {
 		return !rule[name].IsNull() && !rule[name].Equal(emptyText)
 	}
-	return !slices.ContainsFunc(conditions, limits) && textOf(rule["action"]) == actionAccept &&
-		(rule["enabled"].IsNull() || rule["enabled"].Equal(tftypes.NewValue(tftypes.Bool, true)))
+	isEnabled := rule["enabled"].IsNull() || rule["enabled"].Equal(tftypes.NewValue(tftypes.Bool, true))
+	return !slices.ContainsFunc(conditions, limits) && textOf(rule["action"]) == actionAccept && isEnabled
 }
 
 var emptyText = tftypes.NewValue(tftypes.String, "")

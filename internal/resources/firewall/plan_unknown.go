@@ -23,7 +23,8 @@ func (d *draft) mayKeep(ctx context.Context, req resource.ModifyPlanRequest) (pa
 	}
 	filled := fields(unchanged.Raw)
 	for name, isSame := range best.ruleset().sameAs(d.before.ruleset()) {
-		if isSame && !d.plan[name].IsFullyKnown() && !d.state[name].IsNull() && !hasNullEntry(filled[name]) {
+		mayStaySame := isSame && !d.plan[name].IsFullyKnown()
+		if mayStaySame && !d.state[name].IsNull() && !hasNullEntry(filled[name]) {
 			paths.Append(path.Root(name))
 		}
 	}

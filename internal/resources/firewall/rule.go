@@ -159,7 +159,8 @@ func checkRule(kind proxmox.FirewallKind, r proxmox.FirewallRule) []problem {
 	if r.Type == directionGroup {
 		return append(found, checkReference(r)...)
 	}
-	if !slices.Contains(policies, r.Action) || r.Type == directionForward && r.Action == "REJECT" {
+	rejectsForwarded := r.Type == directionForward && r.Action == "REJECT"
+	if !slices.Contains(policies, r.Action) || rejectsForwarded {
 		found = append(found, problem{"action", "must be ACCEPT, DROP or REJECT; forwarded traffic cannot be rejected"})
 	}
 	if r.Macro != "" && !macroForm.MatchString(r.Macro) {
@@ -309,7 +310,9 @@ func checkNetwork(item string, alone bool) (version, wrong string) {
 	if first, last, isRange := strings.Cut(item, "-"); isRange {
 		from, err := netip.ParseAddr(first)
 		to, err2 := netip.ParseAddr(last)
-		if err != nil || err2 != nil || !alone || from.Is4() != to.Is4() || to.Less(from) {
+		areAddresses := err == nil && err2 == nil
+		isAscending := areAddresses && from.Is4() == to.Is4() && !to.Less(from)
+		if !isAscending || !alone {
 			return "", fmt.Sprintf("%q is not a valid address range, or is combined with other addresses", item)
 		}
 		return versionOf(from), ""

@@ -134,7 +134,8 @@ func (v *validation) rules() {
 
 func (v *validation) names() {
 	m := v.model
-	if (setsAny(m.IPSets) || setsAny(m.Aliases)) && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
+	setsNames := setsAny(m.IPSets) || setsAny(m.Aliases)
+	if setsNames && !v.ofGuest() && v.kind != proxmox.FirewallCluster {
 		v.reject(path.Root("ip_sets"), "and aliases are only valid for guests and the cluster")
 	}
 	if setsAny(m.Spoofing) && !v.ofGuest() {

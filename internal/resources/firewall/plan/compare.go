@@ -93,18 +93,21 @@ func covers(wide, narrow Rule) bool {
 		return wide.Macro == "" && wide.Protocol == "" && narrow.Macro != ""
 	}
 	if wide.Macro != "" {
-		return wide.Protocol == narrow.Protocol && wide.SourcePort == narrow.SourcePort &&
-			wide.DestinationPort == narrow.DestinationPort && wide.ICMPType == narrow.ICMPType
+		hasSamePorts := wide.SourcePort == narrow.SourcePort && wide.DestinationPort == narrow.DestinationPort
+		return wide.Protocol == narrow.Protocol && hasSamePorts && wide.ICMPType == narrow.ICMPType
 	}
-	return blankOr(wide.Protocol, narrow.Protocol, equal) && blankOr(wide.ICMPType, narrow.ICMPType, equal) &&
-		blankOr(wide.SourcePort, narrow.SourcePort, portsCover) && blankOr(wide.DestinationPort, narrow.DestinationPort, portsCover)
+	coversProtocol := blankOr(wide.Protocol, narrow.Protocol, equal) && blankOr(wide.ICMPType, narrow.ICMPType, equal)
+	return coversProtocol && blankOr(wide.SourcePort, narrow.SourcePort, portsCover) && blankOr(wide.DestinationPort, narrow.DestinationPort, portsCover)
 }
 
 func equal(a, b string) bool { return a == b }
 
 // blankOr reports whether one restriction covers another. An empty restriction covers everything.
 func blankOr(wide, narrow string, cover func(wide, narrow string) bool) bool {
-	return wide == "" || wide == narrow || narrow != "" && cover(wide, narrow)
+	if wide == "" || wide == narrow {
+		return true
+	}
+	return narrow != "" && cover(wide, narrow)
 }
 
 // networksCover reports whether each address or network of the narrow list lies within one of the
@@ -122,7 +125,9 @@ func portsCover(wide, narrow string) bool {
 		first, last, numeric := PortRange(inner)
 		return some(wide, func(outer string) bool {
 			low, high, ok := PortRange(outer)
-			return inner == outer || numeric && ok && low <= first && last <= high
+			areNumeric := numeric && ok
+			isWithin := areNumeric && low <= first && last <= high
+			return inner == outer || isWithin
 		})
 	})
 }
@@ -139,7 +144,10 @@ func some(list string, holds func(string) bool) bool {
 func Contains(outer, inner string) bool {
 	wide, ok := Network(outer)
 	narrow, ok2 := Network(inner)
-	return ok && ok2 && wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr())
+	if !ok || !ok2 {
+		return false
+	}
+	return wide.Bits() <= narrow.Bits() && wide.Contains(narrow.Addr())
 }
 
 // Network parses a network, or an address as a single-host network.
