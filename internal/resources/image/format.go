@@ -129,15 +129,20 @@ func publishedName(text string) string {
 // namesImage reports whether a name has the ending of an image, which may be packed.
 func namesImage(name string) bool {
 	format, lower := imagefile.Named(name), strings.ToLower(name)
-	return format != "" && format != imagefile.Page && format != imagefile.Companion || strings.HasSuffix(lower, ".img") || strings.HasSuffix(lower, ".iso")
+	isImageFormat := format != "" && format != imagefile.Page && format != imagefile.Companion
+	return isImageFormat || strings.HasSuffix(lower, ".img") || strings.HasSuffix(lower, ".iso")
 }
 
 // isReadable reports whether the provider reads the source itself, and knows how.
 func (m model) isReadable() bool {
-	if m.SourceFile.IsUnknown() || m.URL.IsUnknown() || m.Content.IsUnknown() || m.Compression.IsUnknown() || m.VerifyCertificates.IsUnknown() || m.MaxSizeGiB.IsUnknown() {
+	hasUnknownSource := m.SourceFile.IsUnknown() || m.URL.IsUnknown()
+	hasUnknownFormat := m.Content.IsUnknown() || m.Compression.IsUnknown()
+	hasUnknownOptions := m.VerifyCertificates.IsUnknown() || m.MaxSizeGiB.IsUnknown()
+	if hasUnknownSource || hasUnknownFormat || hasUnknownOptions {
 		return false
 	}
-	return !m.SourceFile.IsNull() || !m.URL.IsNull() && m.isStaged()
+	isDownloadedByProvider := !m.URL.IsNull() && m.isStaged()
+	return !m.SourceFile.IsNull() || isDownloadedByProvider
 }
 
 // inspect returns the format of the source's first bytes, after unpacking.
@@ -185,10 +190,13 @@ func (d *draft) checkNewFormat(ctx context.Context) {
 	if local := m.SourceFile.ValueString(); local != "" {
 		err = checkFile(local)
 	}
-	if err == nil && found == "" && m.isReadable() && !m.FileName.IsUnknown() {
+	canReadFormat := m.isReadable() && !m.FileName.IsUnknown()
+	if err == nil && found == "" && canReadFormat {
 		found, err = glance(ctx, m.origin(ctx))
 	}
-	if isUploadedAsItIs := !m.SourceFile.IsNull() && m.Compression.IsNull(); err == nil && isUploadedAsItIs && found != "" && m.checkFormat(found) == nil {
+	isUploadedAsItIs := !m.SourceFile.IsNull() && m.Compression.IsNull()
+	knowsFormat := err == nil && found != ""
+	if isUploadedAsItIs && knowsFormat && m.checkFormat(found) == nil {
 		err = m.checkLocalDisk(d.diags)
 	}
 	_, unread := errors.AsType[*imagefile.ReadError](err)
@@ -243,11 +251,16 @@ func (d *draft) warnOfKeptFormat(ctx context.Context) {
 // uploaded it unchecked or the URL's ending is in doubt. It asks the server only once.
 func refreshFormat(ctx context.Context, state model, resp *resource.ReadResponse) {
 	_, recorded := privateFormat.Lookup(ctx, resp.Private, &resp.Diagnostics)
-	if recorded || state.URL.IsNull() || !state.isStaged() || state.SHA256.IsNull() && state.checkFormat(state.formatByURL()) == nil {
+	isDownloadedByProvider := !state.URL.IsNull() && state.isStaged()
+	if recorded || !isDownloadedByProvider {
+		return
+	}
+	if state.SHA256.IsNull() && state.checkFormat(state.formatByURL()) == nil {
 		return
 	}
 	found := state.unrecordedFormat(ctx)
-	if found == imagefile.Empty || found == imagefile.Page && state.SizeBytes.ValueInt64() > maxPageSize {
+	isPageInPlaceOfFile := found == imagefile.Page && state.SizeBytes.ValueInt64() > maxPageSize
+	if found == imagefile.Empty || isPageInPlaceOfFile {
 		found = "" // The URL no longer leads to the file.
 	}
 	privateFormat.Set(ctx, resp.Private, found, &resp.Diagnostics)

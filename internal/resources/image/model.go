@@ -117,8 +117,9 @@ func (m model) isStaged() bool {
 	if m.Compression.IsNull() {
 		return m.DownloadBy.ValueString() == "provider"
 	}
-	return m.DownloadBy.ValueString() == "provider" || !m.SourceFile.IsNull() || m.Content.ValueString() != "iso" ||
-		slices.Contains([]string{"xz", "zip", "tar"}, m.Compression.ValueString())
+	nodeCanUnpack := m.SourceFile.IsNull() && m.Content.ValueString() == "iso" &&
+		!slices.Contains([]string{"xz", "zip", "tar"}, m.Compression.ValueString())
+	return m.DownloadBy.ValueString() == "provider" || !nodeCanUnpack
 }
 
 // origin returns the source that the provider reads itself.
@@ -149,7 +150,8 @@ func (m model) capability() string {
 	if !m.OCIReference.IsNull() {
 		return "image.oci"
 	}
-	if m.URL.IsNull() || m.isStaged() || m.DownloadBy.IsUnknown() || m.Compression.IsUnknown() {
+	mayBeStaged := m.isStaged() || m.DownloadBy.IsUnknown() || m.Compression.IsUnknown()
+	if m.URL.IsNull() || mayBeStaged {
 		return "image"
 	}
 	return "image.url"

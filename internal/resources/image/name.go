@@ -60,8 +60,10 @@ func (d *draft) defaultName(ctx context.Context) types.String {
 	}
 	ending := filepath.Ext(stem)
 	bare, lower := strings.TrimSuffix(stem, ending), strings.ToLower(ending)
+	dependsOnContent := archive != "" || lower == ".img" || lower != ending
+	mayBeUploaded := !d.config.SourceFile.IsNull() || d.config.isStaged() || d.config.DownloadBy.IsUnknown()
 	switch {
-	case d.config.Content.IsUnknown() && (archive != "" || lower == ".img" || lower != ending):
+	case d.config.Content.IsUnknown() && dependsOnContent:
 		return types.StringUnknown()
 	case content == "iso" && archive != "" && !extensions[content].form.MatchString(stem):
 		return types.StringValue(stem + ".iso")
@@ -71,7 +73,7 @@ func (d *draft) defaultName(ctx context.Context) types.String {
 		return types.StringValue(bare + lower)
 	case lower != ".img" && archive != "":
 		return d.nameByFormat(ctx, stem)
-	case lower == ".img" && (!d.config.SourceFile.IsNull() || d.config.isStaged() || d.config.DownloadBy.IsUnknown()):
+	case lower == ".img" && mayBeUploaded:
 		return d.nameByFormat(ctx, bare)
 	}
 	return types.StringValue(stem)
@@ -137,9 +139,10 @@ var nameForm = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 // checkName rejects a name that PVE would reject or change.
 func (d *draft) checkName() {
 	name, content := d.plan.FileName, d.plan.Content
+	renamesAppliance := !d.config.FileName.IsNull() && !d.config.FileName.Equal(d.config.Appliance)
 	switch {
 	case name.IsUnknown() || content.IsUnknown():
-	case !d.config.Appliance.IsNull() && (content.ValueString() != "vztmpl" || !d.config.FileName.IsNull() && !d.config.FileName.Equal(d.config.Appliance)):
+	case !d.config.Appliance.IsNull() && (content.ValueString() != "vztmpl" || renamesAppliance):
 		d.diags.AddAttributeError(path.Root("appliance"), "Invalid content or file_name for an appliance",
 			"An appliance is a container template with a fixed name: set content to vztmpl, and omit file_name.")
 	case !d.creates && name.Equal(d.state.FileName): // A file that was copied to the node can have any name.

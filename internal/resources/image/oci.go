@@ -29,7 +29,9 @@ func ociName(reference types.String) types.String {
 // checkOCI rejects a content type or a name that an OCI image cannot have.
 func (d *draft) checkOCI() bool {
 	name, content := d.plan.FileName, d.plan.Content
-	if d.config.OCIReference.IsNull() || (content.IsUnknown() || content.ValueString() == "vztmpl") && (name.IsUnknown() || strings.HasSuffix(name.ValueString(), ".tar")) {
+	mayBeTemplate := content.IsUnknown() || content.ValueString() == "vztmpl"
+	mayBeTar := name.IsUnknown() || strings.HasSuffix(name.ValueString(), ".tar")
+	if d.config.OCIReference.IsNull() || (mayBeTemplate && mayBeTar) {
 		return true
 	}
 	d.diags.AddAttributeError(path.Root("oci_reference"), "Invalid content or file_name for an OCI image",

@@ -56,7 +56,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !d.creates && len(d.replaces) == 0 && r.Ready() {
 		keptImages.Add(r.Data.Client.Facts, thingOf(d.state.Node.ValueString(), d.state.VolumeID.ValueString()).Name)
 	}
-	if d.creates && !resp.Diagnostics.HasError() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
+	needsCheck := d.creates && !resp.Diagnostics.HasError()
+	if needsCheck && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
 		d.recordFile(ctx, r.Data.Client.Planned())
@@ -244,7 +245,9 @@ func (d *draft) compareLocal() {
 		return
 	}
 	prior := cmp.Or(d.state.SHA256.ValueString(), d.local.SHA256)
-	if prior != "" && prior != found.SHA256 || d.state.wasListed() && found.Size != d.state.SizeBytes.ValueInt64() {
+	hasOtherDigest := prior != "" && prior != found.SHA256
+	hasOtherSize := d.state.wasListed() && found.Size != d.state.SizeBytes.ValueInt64()
+	if hasOtherDigest || hasOtherSize {
 		d.replace("sha256")
 	}
 }
@@ -272,7 +275,10 @@ func verifies(state, plan model) bool {
 // check checks that the file can be stored at its planned location.
 func (r *Resource) check(ctx context.Context, d *draft) {
 	client, node, storage, content := r.Data.Client.Planned(), d.through, d.plan.Storage.ValueString(), d.plan.Content.ValueString()
-	if node == "" || !clustercheck.CheckNode(ctx, client, node, path.Root("node"), d.diags) || storage == "" || content == "" {
+	if node == "" || !clustercheck.CheckNode(ctx, client, node, path.Root("node"), d.diags) {
+		return
+	}
+	if storage == "" || content == "" {
 		return
 	}
 	storages, err := client.View.Storages(ctx, node)

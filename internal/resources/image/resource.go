@@ -213,7 +213,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	// For a compressed file, the stored digest is the only way to detect a change since the upload.
 	prior := privateLocal.Get(ctx, req.Private, &resp.Diagnostics)
-	if local, err := readLocal(plan.SourceFile.ValueString(), localFile{}); err == nil && (plan.Compression.IsNull() || prior.SHA256 == "" || prior.SHA256 == local.SHA256) {
+	local, err := readLocal(plan.SourceFile.ValueString(), localFile{})
+	wouldHideChange := !plan.Compression.IsNull() && prior.SHA256 != "" && prior.SHA256 != local.SHA256
+	if err == nil && !wouldHideChange {
 		privateLocal.Set(ctx, resp.Private, local, &resp.Diagnostics)
 	}
 	if resp.Diagnostics.HasError() {

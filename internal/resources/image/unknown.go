@@ -46,10 +46,11 @@ func (d *draft) awaitUnknown() {
 func (d *draft) changesOnlyUnknown() bool {
 	prior := d.state.inputs()
 	for name, planned := range d.plan.inputs() {
-		if differs(*prior[name], *planned) || planned.IsUnknown() && prior[name].IsNull() {
+		mayBecomeSet := planned.IsUnknown() && prior[name].IsNull()
+		if differs(*prior[name], *planned) || mayBecomeSet {
 			return false
 		}
 	}
-	return d.plan.VerifyCertificates.Equal(d.state.VerifyCertificates) && d.plan.MaxSizeGiB.Equal(d.state.MaxSizeGiB) &&
-		d.plan.Overwrite.Equal(d.state.Overwrite) && d.plan.Timeouts.Equal(d.state.Timeouts)
+	keepsDownloadOptions := d.plan.VerifyCertificates.Equal(d.state.VerifyCertificates) && d.plan.MaxSizeGiB.Equal(d.state.MaxSizeGiB)
+	return keepsDownloadOptions && d.plan.Overwrite.Equal(d.state.Overwrite) && d.plan.Timeouts.Equal(d.state.Timeouts)
 }

@@ -92,7 +92,8 @@ func (r Request) send(ctx context.Context, method string, header http.Header) (*
 		return nil, err
 	}
 	resp.Body = &watchedBody{body: resp.Body, stall: stall, cancel: cancel}
-	if resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusPartialContent && header.Get("Range") != "" {
+	hasRequestedRange := resp.StatusCode == http.StatusPartialContent && header.Get("Range") != ""
+	if resp.StatusCode == http.StatusOK || hasRequestedRange {
 		return resp, nil
 	}
 	_ = resp.Body.Close()
@@ -140,5 +141,6 @@ func isTransient(err error) bool {
 		return !lookup.IsNotFound
 	}
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return !untrusted && !errors.Is(err, http.ErrSchemeMismatch) && !errors.Is(err, errInvalidURL) && !errors.Is(err, errRedirects) && !errors.Is(err, ErrChanged)
+	isWrongURL := errors.Is(err, http.ErrSchemeMismatch) || errors.Is(err, errInvalidURL) || errors.Is(err, errRedirects)
+	return !untrusted && !isWrongURL && !errors.Is(err, ErrChanged)
 }

@@ -153,7 +153,8 @@ func (r *Reader) connect() error {
 func (r *Reader) isContinuedBy(resp *http.Response) bool {
 	var first, last, size int64
 	_, err := fmt.Sscanf(resp.Header.Get("Content-Range"), "bytes %d-%d/%d", &first, &last, &size)
-	if err != nil || first != r.offset || r.size >= 0 && size != r.size {
+	hasOtherSize := r.size >= 0 && size != r.size
+	if err != nil || first != r.offset || hasOtherSize {
 		return false
 	}
 	if validator := versionOf(resp).validator(); validator != r.version.validator() && versionOf(resp) != (version{}) {

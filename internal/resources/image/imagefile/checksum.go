@@ -69,7 +69,8 @@ func (l listed) isFor(file string) bool {
 
 // isKeyID reports whether the line may be the id or the fingerprint of the key that signed the list.
 func (l listed) isKeyID() bool {
-	return l.file == "" && (len(l.value) == 16 || len(l.value) == 40) && algorithmName(l.algorithm) != "sha1"
+	hasLengthOfKeyID := len(l.value) == 16 || len(l.value) == 40
+	return l.file == "" && hasLengthOfKeyID && algorithmName(l.algorithm) != "sha1"
 }
 
 func algorithmName(spelled string) string {

@@ -79,7 +79,9 @@ func doubtOfLineEnds(head []byte) string {
 
 // isSavedAsText recognizes a byte order mark, and what a conversion to ASCII leaves of a boot sector's signature.
 func isSavedAsText(head string) bool {
-	return strings.HasPrefix(head, textfile.BOM) || textfile.IsUTF16(head) || strings.HasSuffix(head, "\x55?") || strings.HasSuffix(head, "\x55\x2a")
+	hasTextEncoding := strings.HasPrefix(head, textfile.BOM) || textfile.IsUTF16(head)
+	hasConvertedSignature := strings.HasSuffix(head, "\x55?") || strings.HasSuffix(head, "\x55\x2a")
+	return hasTextEncoding || hasConvertedSignature
 }
 
 // gptEnd returns where the backup of a disk's GPT header ends, or 0 if it has no GPT.
@@ -149,7 +151,9 @@ func checkQCOW2(file io.ReaderAt, size int64, head []byte) (dataEnd uint64, _ er
 	if header.Version == 2 { // Its header ends earlier.
 		header.Incompatible = 0
 	}
-	isKnown := err == nil && (header.Version == 2 || header.Version == 3) && header.ClusterBits >= 9 && header.ClusterBits <= 21
+	hasKnownVersion := header.Version == 2 || header.Version == 3
+	hasValidClusterSize := header.ClusterBits >= 9 && header.ClusterBits <= 21
+	isKnown := err == nil && hasKnownVersion && hasValidClusterSize
 	if !isKnown || header.Tables > maxTables || header.Incompatible&externalData != 0 {
 		return 0, nil
 	}
@@ -205,7 +209,8 @@ func checkVMDK(file io.ReaderAt, size int64, head []byte) (dataEnd uint64, _ err
 	const directoryAtEnd, tableEntries, maxSectors, compressed = 1<<64 - 1, 512, 1 << 37, 1 << 16
 	_, err := binary.Decode(head, binary.LittleEndian, &header)
 	isKnown := err == nil && string(header.Magic[:]) == "KDMV" && header.TableEntries == tableEntries
-	if !isKnown || header.GrainSectors < 8 || header.GrainSectors > maxSectors || header.Sectors > maxSectors {
+	hasValidSizes := header.GrainSectors >= 8 && header.GrainSectors <= maxSectors && header.Sectors <= maxSectors
+	if !isKnown || !hasValidSizes {
 		return 0, nil
 	}
 	end := uint64(size) //nolint:gosec // A size is not negative.

@@ -49,7 +49,8 @@ func checkTrailer(file *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
-	if file.Buffered() > 0 || bytes.Contains(trailer, []byte(gzipMagic)) || bytes.Contains(trailer, []byte(bzip2Block)) || hasDeflatedData(trailer) {
+	hasStreamMagic := bytes.Contains(trailer, []byte(gzipMagic)) || bytes.Contains(trailer, []byte(bzip2Block))
+	if file.Buffered() > 0 || hasStreamMagic || hasDeflatedData(trailer) {
 		return errAfterEnd
 	}
 	return nil
@@ -61,7 +62,8 @@ func hasDeflatedData(member []byte) bool {
 		rest, sum := bytes.NewReader(member[start:]), crc32.NewIEEE()
 		size, err := io.Copy(sum, flate.NewReader(rest)) // At most maxTrailer bytes are unpacked, and not kept.
 		var stated uint32
-		if err == nil && size > 0 && binary.Read(rest, binary.LittleEndian, &stated) == nil && stated == sum.Sum32() {
+		hasData := err == nil && size > 0
+		if hasData && binary.Read(rest, binary.LittleEndian, &stated) == nil && stated == sum.Sum32() {
 			return true
 		}
 	}
