@@ -153,7 +153,8 @@ func (e *networkEdit) refuseTakeovers(network proxmox.NetworkConfig) {
 		entry := e.planned[name]
 		isFree := current[name] == nil || isOnlyStaged(pending, current[name])
 		if current[name]["type"] == cardType {
-			isFree = isVacantCard(entry, current[name]) || isFree && isCard(entry) && isPending(pending, name)
+			isStagedCard := isFree && isCard(entry) && isPending(pending, name)
+			isFree = isVacantCard(entry, current[name]) || isStagedCard
 		}
 		if e.prior[name].Exists() || isFree || settings.IsUnknown(entry.Values["adopt"]) {
 			continue

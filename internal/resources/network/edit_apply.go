@@ -140,7 +140,9 @@ func (e *networkEdit) checkStaged(s *staging, changes layout) error {
 	staged := layoutOf(s.last)
 	for _, name := range changes.names() {
 		entry := e.planned[name]
-		if entry.Exists() && !describes(entry, staged[name]) || !entry.Exists() && staged[name] != nil {
+		hasOtherSettings := entry.Exists() && !describes(entry, staged[name])
+		isNotDeleted := !entry.Exists() && staged[name] != nil
+		if hasOtherSettings || isNotDeleted {
 			return fmt.Errorf("the pending configuration of %s is not the one that was sent", name)
 		}
 	}

@@ -20,10 +20,14 @@ func (e *networkEdit) foreignChanges(network proxmox.NetworkConfig) []pendingCha
 		switch {
 		case !isPending(pending, name):
 			return true
+		case prior.Exists() && !e.isUnfinished:
+			return true
 		case prior.Exists():
-			return !e.isUnfinished || current[name] != nil && !describes(prior, current[name])
+			return current[name] != nil && !describes(prior, current[name])
+		case !isOnlyStaged(pending, current[name]):
+			return true
 		}
-		return !isOnlyStaged(pending, current[name]) || planned.IsFullyKnown() && !describes(planned, current[name])
+		return planned.IsFullyKnown() && !describes(planned, current[name])
 	})
 	foreign := withoutWritesOf(pending, network, own)
 	for _, change := range pending {

@@ -91,7 +91,8 @@ func (e *networkEdit) isConnected(ctx context.Context, device guestDevice) bool 
 		return false
 	}
 	status, err := e.data.Client.Guests(device.guest.Kind).Status(ctx, e.node, device.guest.VMID)
-	return status.IsUp() || err != nil && !apierrors.IsNotFound(err)
+	mayBeUp := err != nil && !apierrors.IsNotFound(err)
+	return status.IsUp() || mayBeUp
 }
 
 // staying returns the labels of the guests that the plans so far do not destroy.
@@ -103,7 +104,8 @@ func (e *networkEdit) staying(guests []objects.User) []string {
 func (e *networkEdit) refuseUntaggedGuests(ctx context.Context, before, after netmodel.Network, devices []guestDevice) {
 	exposed := map[string][]objects.User{}
 	for _, device := range devices {
-		if device.vlan > 1 && before.IsVLANAware(device.bridge) && after.IsPlainBridge(device.bridge) && e.isConnected(ctx, device) {
+		losesVLAN := device.vlan > 1 && before.IsVLANAware(device.bridge) && after.IsPlainBridge(device.bridge)
+		if losesVLAN && e.isConnected(ctx, device) {
 			exposed[device.bridge] = append(exposed[device.bridge], inuse.UserOf(device.guest))
 		}
 	}
@@ -143,7 +145,10 @@ func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.N
 	affected := map[group][]objects.User{}
 	for _, device := range devices {
 		for _, effect := range []guestEffect{device.effectOnPath(before, after), device.effectOnVLANDevice(before, after), device.effectOnMTU(before, after)} {
-			if effect.summary == "" || effect.onlyIfConnected && !e.isConnected(ctx, device) {
+			if effect.summary == "" {
+				continue
+			}
+			if effect.onlyIfConnected && !e.isConnected(ctx, device) {
 				continue
 			}
 			key := group{device.bridge, effect}
@@ -164,7 +169,11 @@ func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.N
 // effectOnPath compares where the traffic of a device goes when its guest starts.
 func (d guestDevice) effectOnPath(before, after netmodel.Network) guestEffect {
 	lacksVLANs := func(n netmodel.Network) bool {
-		return n.IsPlainBridge(d.bridge) && (d.trunks != "" || d.vlan != 0 && len(n.Ports(d.bridge)) == 0)
+		if !n.IsPlainBridge(d.bridge) {
+			return false
+		}
+		lacksPortForVLAN := d.vlan != 0 && len(n.Ports(d.bridge)) == 0
+		return d.trunks != "" || lacksPortForVLAN
 	}
 	if lacksVLANs(after) && !lacksVLANs(before) {
 		return guestEffect{summary: guestsAreCutOff, what: "cannot start any more", remedy: "Their trunks need a VLAN-aware bridge, and their vlan needs that or a port. Remove these settings, or keep the bridge as it is."}

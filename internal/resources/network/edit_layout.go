@@ -194,7 +194,8 @@ func mtuProblem(limiting, limited proxmox.Object) string {
 	const ethernetMTU = 1500
 	limit, _ := strconv.Atoi(limiting["mtu"])
 	size, _ := strconv.Atoi(limited["mtu"])
-	if size <= cmp.Or(limit, ethernetMTU) || limit == 0 && limiting["type"] == "bond" {
+	isUnlimited := limit == 0 && limiting["type"] == "bond"
+	if size <= cmp.Or(limit, ethernetMTU) || isUnlimited {
 		return ""
 	}
 	text := fmt.Sprintf("The MTU of %s is %d, and cannot exceed that of %s, which is %d. Change one of the two.", limited["iface"], size, limiting["iface"], cmp.Or(limit, ethernetMTU))

@@ -18,7 +18,8 @@ func (e *networkEdit) warnOfDeletedLines(current, changes layout) {
 	for _, name := range changes.names() {
 		was, to := current[name], changes[name]
 		var lost []string
-		if to == nil || to["cidr"] == "" && to["cidr6"] != "" {
+		hasOnlyIPv6 := to["cidr"] == "" && to["cidr6"] != ""
+		if to == nil || hasOnlyIPv6 {
 			lost = append(lost, was["options"])
 		}
 		if to["cidr6"] == "" {
@@ -118,7 +119,8 @@ func movedLines(diff string) []string {
 				continue
 			}
 			inNew = cmp.Or(name, inNew)
-			isLoose = text == "" || isLoose && name == "" && !strings.HasPrefix(text, "source")
+			beginsSection := name != "" || strings.HasPrefix(text, "source")
+			isLoose = text == "" || (isLoose && !beginsSection)
 			if isLoose && text != "" && isNotComment(text) {
 				loose = append(loose, text)
 				newOwners[text] = inNew

@@ -65,7 +65,8 @@ func (e *networkEdit) losesDHCP(name string, current layout) bool {
 	loses := func(method, family string) bool {
 		return (method == "dhcp" || method == "auto") && settings.IsNull(entry.Values[family])
 	}
-	return entry.Exists() && !describes(entry, current[name]) && (loses(current[name]["method"], "ipv4") || loses(current[name]["method6"], "ipv6"))
+	isWritten := entry.Exists() && !describes(entry, current[name])
+	return isWritten && (loses(current[name]["method"], "ipv4") || loses(current[name]["method6"], "ipv6"))
 }
 
 func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
@@ -162,7 +163,8 @@ func (e *networkEdit) warnOfTypos(current, changes layout) {
 			subnet, _ := netip.ParsePrefix(to["cidr"+suffix])
 			gateway, _ := netip.ParseAddr(to["gateway"+suffix])
 			isNew := to["cidr"+suffix] != was["cidr"+suffix] || to["gateway"+suffix] != was["gateway"+suffix]
-			if e.allowsLockout && isNew && gateway.IsValid() && !gateway.IsLinkLocalUnicast() && !subnet.Contains(gateway) {
+			isOutsideSubnet := gateway.IsValid() && !gateway.IsLinkLocalUnicast() && !subnet.Contains(gateway)
+			if e.allowsLockout && isNew && isOutsideSubnet {
 				e.diags.AddAttributeWarning(e.pathOf(name), "The gateway of a node is outside its subnet",
 					fmt.Sprintf("%s of node %s gets the address %s and the gateway %s. Unless your hosting provider requires that, correct them: "+
 						"with a wrong gateway, the node is reachable only from its own subnet.", name, e.node, subnet, gateway))

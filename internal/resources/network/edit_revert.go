@@ -46,7 +46,8 @@ func (s *staging) takeBack(ctx context.Context, failure error) error {
 		return remainsError{fmt.Errorf("%w\n\nThe reload has started, and its result is unknown, so nothing was reverted. The next plan shows whether it has succeeded", failure)}
 	}
 	isAllOurs := s.before.PendingDiff == "" && len(s.foreign) == 0
-	if s.last.PendingDiff != "" && isAllOurs && s.discard(ctx) == nil && len(s.reverts()) == 0 {
+	mayDiscard := s.last.PendingDiff != "" && isAllOurs
+	if mayDiscard && s.discard(ctx) == nil && len(s.reverts()) == 0 {
 		return fmt.Errorf("%w\n\nThe pending changes were discarded, and the running network is unchanged", failure)
 	}
 	if len(s.reverts()) == 0 && !wasReloaded {

@@ -62,7 +62,10 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 }
 
 func (e *networkEdit) checkSingle(ctx context.Context) {
-	if e.node == "" || e.diags.HasError() || len(e.edited()) == 0 && !e.acceptsForeign {
+	if e.node == "" || e.diags.HasError() {
+		return
+	}
+	if len(e.edited()) == 0 && !e.acceptsForeign {
 		return
 	}
 	network, isRead := e.readInPlan(ctx)

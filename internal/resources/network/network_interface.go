@@ -206,7 +206,9 @@ var vlanRange = settings.Accepting(func(text string) bool {
 	from, to, isRange := strings.Cut(text, "-")
 	first, _ := strconv.Atoi(from)
 	last, _ := strconv.Atoi(to)
-	return first >= 2 && max(first, last) <= 4094 && (!isRange || first < last)
+	isInRange := first >= 2 && max(first, last) <= 4094
+	isAscending := !isRange || first < last
+	return isInRange && isAscending
 }, `a VLAN from 2 to 4094 or an ascending range of them, such as "20-29"`)
 
 // presenceFlag is a flag that PVE treats as true whenever it is sent, so that false is never sent.

@@ -117,7 +117,10 @@ func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string
 			c.RecordPlanned()
 		})
 	}
-	if e.node == "" || e.diags.HasError() || !e.data.RequireQuorum(ctx, e.diags) || !manageUse(e.node).Check(ctx, e.data.Client, e.diags) {
+	if e.node == "" || e.diags.HasError() {
+		return nil
+	}
+	if !e.data.RequireQuorum(ctx, e.diags) || !manageUse(e.node).Check(ctx, e.data.Client, e.diags) {
 		return nil
 	}
 	network, isRead := e.readInPlan(ctx)
