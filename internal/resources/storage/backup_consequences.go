@@ -18,11 +18,13 @@ import (
 // announceJob warns of the downtime and the lost backups that a plan adds to the later runs of a job.
 func announceJob(ctx context.Context, c *objects.Change) {
 	id, mode := cmp.Or(c.Plan.Text("id"), "(known after apply)"), c.Plan.Text("mode")
+	interrupts := mode != "" && mode != "snapshot"
+	isNewMode := mode != c.State.Text("mode") || settings.IsFalse(c.State.Values["enabled"])
 	switch at := path.Root("mode"); {
 	case settings.IsFalse(c.Plan.Values["enabled"]):
 	case c.Plan.Values["mode"].IsUnknown():
 		c.Diags.AddAttributeWarning(at, "A backup job may interrupt its guests at each run: "+id, `The mode is unknown until apply, and only "snapshot" keeps them running.`)
-	case mode != "" && mode != "snapshot" && (mode != c.State.Text("mode") || settings.IsFalse(c.State.Values["enabled"])):
+	case interrupts && isNewMode:
 		c.Diags.AddAttributeWarning(at, "A backup job interrupts its guests at each run: "+id, `To keep them running, set mode = "snapshot".`)
 	}
 	name := c.State.Text("storage")

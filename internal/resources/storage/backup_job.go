@@ -172,7 +172,10 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 	if ways > 1 || ways+unknown == 0 {
 		c.Diags.AddAttributeError(path.Root("guests"), "Invalid backup job: it needs exactly one selection of guests", "Set exactly one of guests, pool and all = true.")
 	}
-	if exclude := c.Plan.Values["exclude"]; !exclude.IsUnknown() && !rows.IsEmptySet(exclude) && !all.IsUnknown() && !settings.IsTrue(all) {
+	exclude := c.Plan.Values["exclude"]
+	excludesGuests := !exclude.IsUnknown() && !rows.IsEmptySet(exclude)
+	maySelectAll := all.IsUnknown() || settings.IsTrue(all)
+	if excludesGuests && !maySelectAll {
 		c.Diags.AddAttributeError(path.Root("exclude"), "Invalid backup job: exclude requires all = true", "Set all = true, or remove exclude.")
 	}
 	if fleecing := settings.Fields(c.Plan.Values["fleecing"]); settings.IsTrue(fleecing["enabled"]) && settings.IsNull(fleecing["storage"]) {

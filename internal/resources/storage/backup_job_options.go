@@ -59,7 +59,8 @@ func jobOption(name, key string, form settings.Form, doc string) settings.Settin
 // checkRootOptions rejects a change of the options that only root@pam may set or remove.
 func checkRootOptions(c *objects.Change) {
 	for _, name := range []string{"hook_script", "temporary_directory"} {
-		if !c.Client.IsRoot() && !c.Deletes && !settings.IsUnknown(c.Plan.Values[name]) && c.Plan.Text(name) != c.State.Text(name) {
+		isChanged := !settings.IsUnknown(c.Plan.Values[name]) && c.Plan.Text(name) != c.State.Text(name)
+		if !c.Client.IsRoot() && !c.Deletes && isChanged {
 			c.Diags.AddAttributeError(path.Root(name), "Only root@pam can change "+name+" of a backup job",
 				"Proxmox VE rejects every API token here. Log in as root@pam with its password, or configure the value that the job has in Proxmox VE, if any.")
 		}

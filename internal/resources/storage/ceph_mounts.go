@@ -27,7 +27,7 @@ func warnOfKeptMount(ctx context.Context, c *objects.Change) {
 	before, after := settings.Fields(c.State.Values["cephfs"]), settings.Fields(c.Plan.Values["cephfs"])
 	name := c.State.Text("name")
 	keepsName := c.Plan.Text("name") == name
-	if before == nil || keepsName && isSameMount(before, after) {
+	if before == nil || (keepsName && isSameMount(before, after)) {
 		return
 	}
 	found, _ := c.Current(ctx) // Without it, the command has the default path.

@@ -234,8 +234,9 @@ func checkPoolNumbers(c *objects.Change, found proxmox.Object) {
 // checkCodingStays rejects a change of erasure coding, or of what it fixes. PVE reports only the
 // number of chunks, so an imported pool accepts any erasure_coding with that number.
 func checkCodingStays(c *objects.Change, found proxmox.Object) {
-	if found["type"] == "erasure" && (plannedNumber(c.Plan, "size", defaultPoolSize) != plannedNumber(c.State, "size", defaultPoolSize) ||
-		c.Plan.Text("crush_rule") != "" && c.Plan.Text("crush_rule") != found["crush_rule"]) {
+	changesSize := plannedNumber(c.Plan, "size", defaultPoolSize) != plannedNumber(c.State, "size", defaultPoolSize)
+	changesRule := c.Plan.Text("crush_rule") != "" && c.Plan.Text("crush_rule") != found["crush_rule"]
+	if found["type"] == "erasure" && (changesSize || changesRule) {
 		c.Diags.AddError("Cannot change size or crush_rule of an erasure-coded pool", "Both follow from its profile. Keep the current values.")
 	}
 	planned, prior := c.Plan.Values["erasure_coding"], c.State.Values["erasure_coding"]
@@ -278,7 +279,9 @@ func (p *cephPools) warnOfRules(parts []string, diags *diag.Diagnostics) {
 	for _, part := range parts {
 		rule, isShared := p.byName[part]["crush_rule_name"], false
 		for name, other := range p.byName {
-			isShared = isShared || other["crush_rule_name"] == rule && !slices.Contains(parts, name)
+			if other["crush_rule_name"] == rule && !slices.Contains(parts, name) {
+				isShared = true
+			}
 		}
 		if p.byName[part]["type"] == "erasure" && rule != part && !isShared {
 			diags.AddWarning("A CRUSH rule is deleted with its Ceph pool",
@@ -302,7 +305,9 @@ func usersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, object
 func storagesOfPool(ctx context.Context, c *objects.Change) ([]string, error) {
 	name := c.State.Text("name")
 	return inuse.NamesWhere(ctx, c.Client, storagesPath, "storage", func(s proxmox.Object) bool {
-		isOnPool := s["pool"] == name || s["pool"] == "" && name == "rbd" || s["data-pool"] == name || s["data-pool"] == name+dataSuffix
+		isDefaultPool := s["pool"] == "" && name == "rbd"
+		isDataPool := s["data-pool"] == name || s["data-pool"] == name+dataSuffix
+		isOnPool := s["pool"] == name || isDefaultPool || isDataPool
 		return s["type"] == "rbd" && s["monhost"] == "" && isOnPool
 	})
 }

@@ -55,7 +55,9 @@ var replicationJob = objects.Kind{
 // configured node has a copy as long as the guest is on it, or one of the jobs targets it.
 func keepTarget(ctx context.Context, c *objects.Change) {
 	wanted, guest := c.Plan.Text("target"), guestOfReplication(c.State)
-	if !c.State.Exists() || wanted == "" || wanted == c.State.Text("target") || c.Plan.Text("id") != c.State.Text("id") || guest == nil {
+	isSameJob := c.State.Exists() && c.Plan.Text("id") == c.State.Text("id")
+	hasOtherTarget := wanted != "" && wanted != c.State.Text("target")
+	if !isSameJob || !hasOtherTarget || guest == nil {
 		return
 	}
 	jobs, err := c.Client.View.ReplicationJobs(ctx)

@@ -26,7 +26,9 @@ func warnIfInactive(ctx context.Context, c *objects.Change) {
 	nodes, _ := c.Client.View.Nodes(ctx) // The storage was saved; a node that cannot be read is not reported.
 	var inactive []string
 	for _, node := range nodes {
-		if only := c.State.List("nodes"); !node.Online() || len(only) > 0 && !slices.Contains(only, node.Node) {
+		only := c.State.List("nodes")
+		isExcluded := len(only) > 0 && !slices.Contains(only, node.Node)
+		if !node.Online() || isExcluded {
 			continue
 		}
 		storages, _ := c.Client.View.FreshStorages(ctx, node.Node)

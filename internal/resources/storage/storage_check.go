@@ -84,7 +84,8 @@ func validateStorage(config settings.Document, diags *diag.Diagnostics) {
 	keeps := settings.Fields(config.Values["retention"])
 	for key, value := range keeps {
 		given["retention"] = given["retention"] || settings.IsKnown(value)
-		if key != "keep_all" && settings.IsTrue(keeps["keep_all"]) && settings.IsKnown(value) && value.String() != "0" {
+		isLimit := key != "keep_all" && settings.IsKnown(value) && value.String() != "0"
+		if isLimit && settings.IsTrue(keeps["keep_all"]) {
 			diags.AddAttributeError(path.Root("retention").AtName(key), "Conflicting retention", "keep_all = true keeps every backup. Remove either keep_all or "+key+".")
 		}
 	}
@@ -122,11 +123,12 @@ func validateContent(config settings.Document, name string, diags *diag.Diagnost
 		}
 	}
 	enabled := config.Values["enabled"]
+	isDirectory := name == "dir" || name == "btrfs"
 	switch {
 	case !slices.Contains(content, "none"):
 	case len(content) > 1:
 		refuse("The content type \"none\" cannot be combined with other content types.")
-	case (name == "dir" || name == "btrfs") && !settings.IsFalse(enabled) && !rows.IsUnknown(enabled):
+	case isDirectory && !settings.IsFalse(enabled) && !rows.IsUnknown(enabled):
 		refuse("Proxmox VE cannot activate a directory storage whose content is \"none\". Set another content type, or set enabled = false.")
 	}
 }
@@ -245,12 +247,15 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	disabled := settings.IsFalse(c.Plan.Values["enabled"]) && !settings.IsFalse(c.State.Values["enabled"])
 	content, dropped := c.Plan.List("content"), inuse.RemovedNodes(c)
 	newContent := len(content) > 0 && !slices.Contains(content, "") && !settings.IsSame(c.Plan.Values["content"], c.State.Values["content"])
-	if !moved && !disabled && !newContent && dropped == nil {
+	hidesAll := moved || disabled
+	if !hidesAll && !newContent && dropped == nil {
 		return
 	}
 	guests := ownersOf(ctx, c, false, func(volume proxmox.Volume) bool {
 		guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
-		return moved || disabled || newContent && !proxmox.AllowsContent(content, volume.Content) || listed && dropped != nil && dropped(guest.Node)
+		losesContent := newContent && !proxmox.AllowsContent(content, volume.Content)
+		losesNode := listed && dropped != nil && dropped(guest.Node)
+		return hidesAll || losesContent || losesNode
 	})
 	c.WarnOfUsers(guests, objects.Effect{
 		Summary: "Guests lose access to their volumes on a changed storage", Consequence: haveVolumesOn + c.State.Text("name"),

@@ -75,7 +75,8 @@ func warnOfUnsentKey(ctx context.Context, c *objects.Change) {
 // warnings of the plan in which the provider does not know of that replacement yet.
 func warnOfUnprotectedKey(ctx context.Context, c *objects.Change) {
 	allowed, sendsKey := c.Plan.Values[allowKeyDeletion], keyVersionChanges(c) && !settings.IsNull(configuredKey(c))
-	if !settings.IsTrue(allowed) || settings.IsNull(c.State.Values["pbs"]) || sendsKey || c.ForcesReplacement() {
+	isUnprotected := settings.IsTrue(allowed) && !settings.IsNull(c.State.Values["pbs"])
+	if !isUnprotected || sendsKey || c.ForcesReplacement() {
 		return
 	}
 	found, _ := c.Current(ctx) // The refresh has reported an error.

@@ -135,7 +135,7 @@ func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected fun
 	volumes, unlistedOn, err := usedVolumes(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
 	var guests []objects.User
-	twinned := c.Rechecks || len(volumes) > 0 && hasTwin(ctx, c.Client, name) // The apply may have deleted the twin.
+	twinned := c.Rechecks || (len(volumes) > 0 && hasTwin(ctx, c.Client, name)) // The apply may have deleted the twin.
 	for _, volume := range volumes {
 		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
 			owner := ownerOf(volume)
@@ -163,7 +163,8 @@ func hasTwin(ctx context.Context, client *proxmox.Client, name string) bool {
 	at := slices.IndexFunc(configs, func(s proxmox.StorageConfig) bool { return s.Storage == name })
 	return at >= 0 && slices.ContainsFunc(configs, func(s proxmox.StorageConfig) bool {
 		own := configs[at]
-		return s.Storage != name && s.Type == own.Type && s.Path == own.Path && s.VolumeGroup == own.VolumeGroup && s.Pool == own.Pool
+		hasSameLocation := s.Path == own.Path && s.VolumeGroup == own.VolumeGroup && s.Pool == own.Pool
+		return s.Storage != name && s.Type == own.Type && hasSameLocation
 	})
 }
 

@@ -178,7 +178,8 @@ func createZpool(ctx context.Context, client *proxmox.Client, plan settings.Docu
 // name count as unused: that pool is either in the way, or replaced.
 func plannedDisks(ctx context.Context, c *objects.Change) (nodeDisks, error) {
 	at := zpoolAt(c.Plan)
-	if at["node"] == "" || at["name"] == "" || !settings.IsKnown(c.Plan.Values["disks"]) || !settings.IsFullyKnown(c.Plan.Values["disks"]) { //nolint:contextcheck // It makes no call.
+	knowsDisks := settings.IsKnown(c.Plan.Values["disks"]) && settings.IsFullyKnown(c.Plan.Values["disks"]) //nolint:contextcheck // It makes no call.
+	if at["node"] == "" || at["name"] == "" || !knowsDisks {
 		return nil, nil
 	}
 	all, err := listDisks(ctx, c.Client, at["node"], true)

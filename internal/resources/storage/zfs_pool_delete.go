@@ -71,7 +71,9 @@ func checkZpoolReplacement(ctx context.Context, c *objects.Change) error {
 	}
 	chosen, _ := plannedDisks(ctx, c) // The check of the new pool reports an error.
 	for _, disk := range chosen {
-		if disk.use != "" && (onDestroy(c.Plan) != wipePool || disk.isNVMe() && disk.parent == "") {
+		isWholeNVMe := disk.isNVMe() && disk.parent == ""
+		keepsPartitions := onDestroy(c.Plan) != wipePool || isWholeNVMe
+		if disk.use != "" && keepsPartitions {
 			return fmt.Errorf("the new pool needs %s, which would keep its partitions: only on_destroy = %q removes them, and not from an NVMe disk. "+
 				"Destroy the pool first, and wipe the disk under Disks in the node's web interface", disk.device, wipePool)
 		}

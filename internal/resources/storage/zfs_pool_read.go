@@ -87,7 +87,10 @@ func addZpoolDetails(ctx context.Context, client *proxmox.Client, at map[string]
 }
 
 func isLater(a, b codec.UPID) bool {
-	return a.Start.After(b.Start) || a.Start.Equal(b.Start) && a.PID > b.PID
+	if a.Start.Equal(b.Start) {
+		return a.PID > b.PID
+	}
+	return a.Start.After(b.Start)
 }
 
 // leavesOf returns the devices below a node of `zpool status`, including logs, caches and spares.

@@ -54,7 +54,10 @@ func isOnZpool(s proxmox.Object, pool string, all []proxmox.Object) bool {
 	}
 	isBelow := func(dir string) bool { return strings.HasPrefix(path.Clean(s["path"])+"/", path.Clean(dir)+"/") }
 	isMounted := func(other proxmox.Object) bool { return isDataset(other) && isBelow(other["mountpoint"]) }
-	return isDataset(s) || s["type"] == "dir" && (isBelow("/"+pool) || slices.ContainsFunc(all, isMounted))
+	if s["type"] == "dir" {
+		return isBelow("/"+pool) || slices.ContainsFunc(all, isMounted)
+	}
+	return isDataset(s)
 }
 
 // volumesOnZpool returns the volumes and files of the storages on a pool. For a pool that is kept, it skips
@@ -67,7 +70,8 @@ func volumesOnZpool(ctx context.Context, client *proxmox.Client, at map[string]s
 	var found []proxmox.Volume
 	vanished := map[string]bool{}
 	for _, s := range storages {
-		if !isOnZpool(s, at["name"], storages) || s["nodes"] != "" && !slices.Contains(strings.Split(s["nodes"], ","), at["node"]) {
+		excludesNode := s["nodes"] != "" && !slices.Contains(strings.Split(s["nodes"], ","), at["node"])
+		if !isOnZpool(s, at["name"], storages) || excludesNode {
 			continue
 		}
 		volumes, err := wholeContent(ctx, client, at["node"], s["storage"])
