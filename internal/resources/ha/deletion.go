@@ -62,7 +62,8 @@ func linkedTo(name string, rules []proxmox.HARule) (names []string) {
 	linked := slices.DeleteFunc(slices.Clone(rules), func(rule proxmox.HARule) bool { return rule.Name != name })
 	for i := 0; i < len(linked); i++ {
 		for _, rule := range rules {
-			if !rule.Disabled && rule.Name != name && !slices.Contains(names, rule.Name) && rule.AppliesTo(linked[i].Guests) {
+			isLinked := rule.Name == name || slices.Contains(names, rule.Name)
+			if !rule.Disabled && !isLinked && rule.AppliesTo(linked[i].Guests) {
 				linked, names = append(linked, rule), append(names, rule.Name)
 			}
 		}

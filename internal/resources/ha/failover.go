@@ -81,7 +81,10 @@ func (c *cluster) warnOfNoFreeNode(diags *diag.Diagnostics, checker *failover.Cl
 		return services[vmid].sid == "" && !run.Of(c.client.Facts).Guest(vmid).IsNew
 	})
 	count, nodes := len(running)+unlisted, checker.Permitted(failover.Guest{}, proxmox.HARule{})
-	if count >= len(nodes) && (slices.ContainsFunc(running, c.isChecked) || unlisted > 0 && c.checksNewGuests()) {
+	if count < len(nodes) {
+		return
+	}
+	if slices.ContainsFunc(running, c.isChecked) || (unlisted > 0 && c.checksNewGuests()) {
 		diags.AddWarning(noOtherNode, fmt.Sprintf("%q keeps %d guests apart on %d nodes, so the guest of a failed node stays down until that is back. "+
 			"To let it fail over, add a node, or take a guest out of the rule.%s", rule.Name, count, len(nodes), unlessDeliberate))
 	}
@@ -139,7 +142,10 @@ func (c *cluster) warnOfRisks(ctx context.Context, diags *diag.Diagnostics, chec
 func (c *cluster) isChecked(vmid int) bool {
 	isPlanned := run.Of(c.client.Facts).Guest(vmid).Failover != nil
 	isLeftAlone := slices.Contains([]string{proxmox.HAIgnored, proxmox.HADisabled}, c.status.Service(vmid).Requested)
-	return isPlanned || !isLeftAlone && !runfacts.UncheckedGuests.Has(c.client.Facts, strconv.Itoa(vmid))
+	if isPlanned {
+		return true
+	}
+	return !isLeftAlone && !runfacts.UncheckedGuests.Has(c.client.Facts, strconv.Itoa(vmid))
 }
 
 // guestAfterRun returns a guest as the run has planned it, or else as it is.

@@ -115,7 +115,8 @@ func reconcileAffinity(known settings.Document, found proxmox.Object) {
 // versions without negative rules reject the parameter.
 func omitDefaultAffinity(ctx context.Context, req objects.Request) error {
 	deleted := codec.SplitList(req.Params.Get("delete"))
-	if req.Params.Get("type") != "node-affinity" || req.Params.Get("affinity") != proxmox.HAPositive && !slices.Contains(deleted, "affinity") {
+	becomesPositive := req.Params.Get("affinity") == proxmox.HAPositive || slices.Contains(deleted, "affinity")
+	if req.Params.Get("type") != "node-affinity" || !becomesPositive {
 		return nil
 	}
 	req.Params.Del("affinity")

@@ -86,7 +86,9 @@ func (m manager) destinations(vmid int, targets map[int]string) []string {
 	}
 	rule := m.rules.NodeRuleOf(vmid, "")
 	_, listed := rule.NodesAmong(m.online)[own.node]
-	isTolerated := (listed || !rule.Strict) && (attracts[own.node] > 0 || !repels[own.node])
+	fitsNodeRule := listed || !rule.Strict
+	fitsOtherGuests := attracts[own.node] > 0 || !repels[own.node]
+	isTolerated := fitsNodeRule && fitsOtherGuests
 	if failback := own.failback && !rule.NoFailback; !failback && isTolerated {
 		return nil
 	}

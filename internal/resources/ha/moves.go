@@ -287,7 +287,9 @@ func guardRequest(ctx context.Context, req objects.Request, name string) error {
 // negative rule is checked against the nodes in its status. The first HA resource starts it.
 func (c *cluster) needsManager() bool {
 	rule := c.after[0]
-	return (rule.Affinity == proxmox.HANegative || rule.Avoids) && !rule.Disabled && c.status.Nodes == 0 && len(c.status.Services) > 0
+	isNegative := rule.Affinity == proxmox.HANegative || rule.Avoids
+	awaitsFirstRun := c.status.Nodes == 0 && len(c.status.Services) > 0
+	return isNegative && !rule.Disabled && awaitsFirstRun
 }
 
 // managerTimeout is how long the HA manager may take to start.

@@ -68,7 +68,8 @@ func checkAvoidedNodes(ctx context.Context, c *objects.Change) {
 // nodes too, and a removed node for as long as the manager lists it. An unknown VMID is that of a new guest.
 func checkNodeCount(ctx context.Context, c *objects.Change) {
 	rule, unknownGuests, isKnown := ruleIn(c.Plan)
-	if !isKnown || rule.Affinity != proxmox.HANegative || rule.Disabled || !isWritten(c) {
+	keepsGuestsApart := isKnown && rule.Affinity == proxmox.HANegative && !rule.Disabled
+	if !keepsGuestsApart || !isWritten(c) {
 		return
 	}
 	nodes := nodeNames(ctx, c.Client)

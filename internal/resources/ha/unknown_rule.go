@@ -72,7 +72,8 @@ func (c *cluster) warnOfUnknownMoves(diags *diag.Diagnostics, isAnyGuest bool) {
 		kind, _ := proxmox.ParseHASID(services[vmid].sid)
 		record := run.Of(c.client.Facts).Guest(vmid)
 		goesAnyway := record.IsDestroyed || record.IsReplaced
-		if kind == guestconfig.KindContainer && !goesAnyway && (isAnyGuest || slices.Contains(reached, vmid)) {
+		mayBeAffected := isAnyGuest || slices.Contains(reached, vmid)
+		if kind == guestconfig.KindContainer && !goesAnyway && mayBeAffected {
 			listed := c.listed[vmid]
 			listed.VMID, listed.Type = vmid, string(kind) // The token may not see the guest.
 			names = append(names, listed.DescribeWithoutNode())
