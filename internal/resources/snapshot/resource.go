@@ -227,7 +227,8 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 	}
 	name := m.Name.ValueString()
 	guest, err := lifecycle.Find(ctx, client, int(m.VMID.ValueInt64()), state.UID.ValueString())
-	if m.Created.IsUnknown() && (isGuestGone(err) || !m.UID.IsUnknown() && !m.UID.Equal(state.UID)) {
+	isOtherGuest := !m.UID.IsUnknown() && !m.UID.Equal(state.UID)
+	if m.Created.IsUnknown() && (isGuestGone(err) || isOtherGuest) {
 		return m.create(ctx, client, diags)
 	}
 	if err == nil && redescribed {

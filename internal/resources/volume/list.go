@@ -66,7 +66,8 @@ func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.
 }
 
 func (f filter) excludes(v volumes.HeldVolume) bool {
-	return v.Name == "" || !f.Storage.IsNull() && f.Storage.ValueString() != v.Disk.Storage()
+	isOnOtherStorage := !f.Storage.IsNull() && f.Storage.ValueString() != v.Disk.Storage()
+	return v.Name == "" || isOnOtherStorage
 }
 
 func item(v volumes.HeldVolume) *listing.Item {

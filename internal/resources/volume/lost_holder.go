@@ -81,7 +81,7 @@ func warnOfUnseen(state *model, diags *diag.Diagnostics) {
 func (r *Resource) planHolder(ctx context.Context, plan, state *model, isPlaced bool, diags *diag.Diagnostics) {
 	view := r.Data.Client.View
 	r.Data.PlanVMID(ctx, int(state.HolderVMID.ValueInt64()), diags)
-	isUnchanged := plan.Name.Equal(state.Name) && plan.SizeGiB.Equal(state.SizeGiB) && plan.Node.Equal(state.Node) && plan.Timeouts.Equal(state.Timeouts)
+	isUnchanged := !changesVolume(plan, state) && plan.Timeouts.Equal(state.Timeouts)
 	switch {
 	case !isPlaced:
 		plan.Node = types.StringValue(view.NodeWith(ctx, state.Node.ValueString(), state.Storage.ValueString()))

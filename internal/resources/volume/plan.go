@@ -251,7 +251,7 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 	if !replaces {
 		r.keepImmovableHolder(ctx, &plan, state, diags)
 	}
-	updates := !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node) || !state.Protected.ValueBool()
+	updates := changesVolume(&plan, state) || !state.Protected.ValueBool()
 	if changes := updates || replaces; !changes || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
@@ -425,7 +425,9 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 	clustercheck.WarnUnseenUsers(ctx, r.Data.Client, v.ID(), "that guest loses the volume and its data", diags)
 	kept := r.Data.Volumes().Delete(v.ID())
 	users = slices.DeleteFunc(users, func(user volumes.VolumeUser) bool { return r.Data.Run().Guest(user.Guest.VMID).IsRemoved })
-	if len(users) > 0 && kept || slices.ContainsFunc(users, func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }) {
+	isUnmanaged := func(user volumes.VolumeUser) bool { return user.Guest.UID == "" }
+	hasKeptUser := kept && len(users) > 0
+	if hasKeptUser || slices.ContainsFunc(users, isUnmanaged) {
 		return &volumes.VolumeInUseError{Volume: v.ID(), Users: users}
 	}
 	return nil
@@ -439,4 +441,9 @@ func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
 	}
 	diags.AddError(fmt.Sprintf("Cannot delete %s: it is in use", state),
 		inUse.Error()+". Detach the volume and delete the snapshots that refer to it in a separate apply first, or destroy the guest that uses it too.")
+}
+
+// changesVolume reports whether the plan renames, resizes or moves the volume.
+func changesVolume(plan, state *model) bool {
+	return !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node)
 }

@@ -75,7 +75,8 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 		return volumes.HeldVolume{}, err
 	}
 	config := s.Config()
-	if config == nil && !s.Ownership().Lost() || s.Ownership() == proxmox.Stub {
+	isUnreadable := config == nil && !s.Ownership().Lost()
+	if isUnreadable || s.Ownership() == proxmox.Stub {
 		return volumes.HeldVolume{}, client.Gate.Refusal(holder, s)
 	}
 	if config == nil {
@@ -90,8 +91,9 @@ func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference
 	adopted := holder.UID == "" && volumes.HoldsVolumes(config)
 	// Terraform drops private state when the provider is killed in an update.
 	unproven := !holder.HasFallbackIdentity() && v.Holder.UID == ""
+	mayBeOurs := found && (adopted || unproven)
 	switch {
-	case s.Ownership() == proxmox.Unmanaged && (!found || !adopted && !unproven):
+	case s.Ownership() == proxmox.Unmanaged && !mayBeOurs:
 		return v, confirmGone(ctx, client, m, holder, s, client.Gate.Refusal(holder, s))
 	case found && unproven && holder.UID != "":
 		return v, fmt.Errorf("%s has %s but no marker. If the provider created this VM to own the volume, add this line to its notes: %s", holder, v.ID(), records.Marker{UID: holder.UID, VMID: holder.VMID})
