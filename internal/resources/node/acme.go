@@ -110,7 +110,9 @@ func checkAccount(_ context.Context, c *objects.Change) {
 		c.Diags.AddError("Missing contact of the ACME account", "Add at least one email address to contacts.")
 	}
 	same := func(name string) bool { return c.Plan.Text(name) == c.State.Text(name) }
-	if c.State.Exists() && c.Plan.Text("terms_of_service") != "" && !same("terms_of_service") && same("name") && same("directory") {
+	keepsAccount := c.State.Exists() && same("name") && same("directory")
+	hasNewTerms := c.Plan.Text("terms_of_service") != "" && !same("terms_of_service")
+	if keepsAccount && hasNewTerms {
 		c.Diags.AddAttributeWarning(settings.At("terms_of_service"), "Changing terms_of_service does not change an existing ACME account",
 			"Proxmox VE sends the terms only when it registers an account. If the authority requires a new agreement, register again with -replace, which deactivates this account.")
 	}

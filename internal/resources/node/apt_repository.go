@@ -163,7 +163,9 @@ func (s sources) disableParams(handle, suite string) url.Values {
 	for _, file := range s.files {
 		for i, each := range file.Repositories {
 			hasComponent := slices.ContainsFunc(each.Components, func(component string) bool { return slices.Contains(components, component) })
-			if !isOn(each.Enabled) || !hasComponent || !slices.Contains(each.Types, "deb") || suite != "" && !slices.Contains(each.Suites, suite) {
+			hasSuite := suite == "" || slices.Contains(each.Suites, suite)
+			matches := hasComponent && slices.Contains(each.Types, "deb") && hasSuite
+			if !isOn(each.Enabled) || !matches {
 				continue
 			}
 			off := url.Values{"path": {file.Path}, "index": {strconv.Itoa(i)}, "enabled": {"0"}}

@@ -144,7 +144,7 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 	warnOfOrder(ctx, c)
 	warnOfUnshownDomains(ctx, c)
 	uploaded := settings.Fields(c.Plan.Values["uploaded"])
-	if uploaded == nil || uploaded["certificate"] != nil && uploaded["certificate"].IsUnknown() {
+	if uploaded == nil || settings.IsUnknown(uploaded["certificate"]) {
 		return
 	}
 	at := path.Root("uploaded").AtName("certificate")
@@ -211,10 +211,11 @@ const certifiedKey = "certified"
 // only a guess: domains may be left over next to an uploaded certificate.
 func reconcileCertificate(known settings.Document, found proxmox.Object) {
 	isSame, wasOrdered := known.Text("fingerprint") == found["fingerprint"], !settings.IsNull(known.Values["acme"])
+	mayBeOrdered := isSame || found["domains"] != ""
 	switch {
 	case !settings.IsNull(known.Values["uploaded"]) && isSame:
 		found["type"] = "uploaded"
-	case wasOrdered && found[certifiedKey] != "" && (isSame || found["domains"] != ""):
+	case wasOrdered && found[certifiedKey] != "" && mayBeOrdered:
 		found["type"] = "acme"
 	}
 	last := found[certifiedKey]

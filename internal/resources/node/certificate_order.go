@@ -125,7 +125,8 @@ func writeOrder(ctx context.Context, client *proxmox.Client, plan settings.Docum
 		}
 		return wanted
 	})
-	if before == nil || !ordersCertificate(plan) || err != nil && ctx.Err() == nil {
+	failedBeforeTimeout := err != nil && ctx.Err() == nil
+	if before == nil || !ordersCertificate(plan) || failedBeforeTimeout {
 		return err
 	}
 	if err == nil {

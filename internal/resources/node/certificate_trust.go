@@ -50,7 +50,10 @@ func warnOfUntrusted(ctx context.Context, c *objects.Change, node, which, chain 
 // issue.
 func warnOfOrder(ctx context.Context, c *objects.Change) {
 	acme := settings.Fields(c.Plan.Values["acme"])
-	if acme == nil || !c.Deletes && !ordersCertificate(c.Plan) {
+	if acme == nil {
+		return
+	}
+	if !c.Deletes && !ordersCertificate(c.Plan) {
 		return
 	}
 	domains, _ := acme["domains"].(types.Set)

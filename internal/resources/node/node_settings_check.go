@@ -32,7 +32,8 @@ func warnOfInheritedDNS(ctx context.Context, c *objects.Change) {
 				return codec.Disk{Volume: codec.VolumeIn(value)}.IsCloudInit()
 			})
 			inherits := slices.ContainsFunc(keys, func(key string) bool { return config.Wanted(key) == "" })
-			return hasDrive && inherits && !config.Template() && config.Wanted("cicustom") == ""
+			usesGeneratedData := hasDrive && config.Wanted("cicustom") == ""
+			return usesGeneratedData && inherits && !config.Template()
 		},
 	}
 	use.Warn(ctx, c, "VMs that use the node's DNS settings run their user data again at their next start", "the DNS settings of node "+node+" through cloud-init",

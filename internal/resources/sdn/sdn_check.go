@@ -92,7 +92,8 @@ func checkZone(ctx context.Context, c *objects.Change) {
 	changes := func(attribute string) bool {
 		return !settings.IsSame(c.Plan.Values[attribute], c.State.Values[attribute])
 	}
-	if c.Plan.Text("dns_zone") != "" && settings.IsNull(c.Plan.Values["dns"]) && (changes("dns_zone") || c.Deletes) {
+	lacksDNSServer := c.Plan.Text("dns_zone") != "" && settings.IsNull(c.Plan.Values["dns"])
+	if lacksDNSServer && (changes("dns_zone") || c.Deletes) {
 		c.Diags.AddAttributeError(path.Root("dns_zone"), "Missing DNS server of an SDN zone", "Proxmox VE rejects dns_zone without dns. Set the dns attribute, or remove dns_zone.")
 	}
 	if hasDHCP(c.Plan) && c.Config.Text("ipam") == noIPAM {
@@ -231,10 +232,11 @@ func checkVNetInZone(ctx context.Context, c *objects.Change) {
 	refuse := func(attribute, rule string) {
 		c.Diags.AddAttributeError(path.Root(attribute), "Invalid VNet for this type of zone", fmt.Sprintf("Zone %s is of type %s, where %s.", name, kind, rule))
 	}
+	needsTag := kind == "vlan" || kind == "vxlan" || kind == "evpn"
 	switch {
 	case kind == "simple" && settings.IsKnown(tag):
 		refuse("tag", "a VNet cannot have a tag. Remove the tag attribute")
-	case (kind == "vlan" || kind == "vxlan" || kind == "evpn") && settings.IsNull(tag):
+	case needsTag && settings.IsNull(tag):
 		refuse("tag", "a VNet needs a tag. Set the tag attribute")
 	case (kind == "vlan" || kind == "qinq") && c.Plan.Integer("tag") > maxVLAN:
 		refuse("tag", fmt.Sprintf("the tag is a VLAN id and must be at most %d", maxVLAN))
@@ -276,7 +278,8 @@ func validateSubnet(config settings.Document, diags *diag.Diagnostics) {
 	}
 	// A /32 subnet is point-to-point, and its gateway is outside of it.
 	gateway, err := netip.ParseAddr(config.Text("gateway"))
-	if err == nil && !subnet.Contains(gateway) && (subnet.Bits() != 32 || !gateway.Is4()) {
+	isPointToPoint := subnet.Bits() == 32 && gateway.Is4()
+	if err == nil && !subnet.Contains(gateway) && !isPointToPoint {
 		diags.AddAttributeError(path.Root("gateway"), "The gateway is outside the subnet", fmt.Sprintf("%s is not in %s.", gateway, subnet))
 	}
 	set, _ := config.Values["dhcp_ranges"].(types.Set)

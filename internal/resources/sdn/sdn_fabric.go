@@ -86,7 +86,9 @@ func peersOrFabric(group string) func(settings.Document, *diag.Diagnostics) {
 	return func(config settings.Document, diags *diag.Diagnostics) {
 		fields := settings.Fields(config.Values[group])
 		listed, fabric := fields["peers"], fields["fabric"]
-		if fields != nil && (settings.IsNull(listed) && settings.IsNull(fabric) || settings.IsKnown(listed) && settings.IsKnown(fabric)) {
+		setsNeither := settings.IsNull(listed) && settings.IsNull(fabric)
+		setsBoth := settings.IsKnown(listed) && settings.IsKnown(fabric)
+		if fields != nil && (setsNeither || setsBoth) {
 			diags.AddAttributeError(path.Root(group), "Invalid SDN peers: exactly one of peers and fabric is required",
 				"Set peers to a list of IP addresses, or fabric to the name of a proxmox_sdn_fabric, but not both.")
 		}
@@ -108,7 +110,8 @@ func networkOf(text string) string {
 func isArea(text string) bool {
 	number, err := strconv.ParseUint(text, 10, 32)
 	dotted, _ := netip.ParseAddr(text)
-	return dotted.Is4() || err == nil && strconv.FormatUint(number, 10) == text
+	isPlainNumber := err == nil && strconv.FormatUint(number, 10) == text
+	return dotted.Is4() || isPlainNumber
 }
 
 // encodeFabric names the protocol, which PVE requires in an update too.

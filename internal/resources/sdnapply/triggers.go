@@ -16,7 +16,10 @@ func sameTriggers(ctx context.Context, configured, prior types.Dynamic) bool {
 	}
 	a, errA := configured.ToTerraformValue(ctx)
 	b, errB := prior.ToTerraformValue(ctx)
-	return errA == nil && errB == nil && a.IsFullyKnown() && sameExceptNulls(a, b)
+	if errA != nil || errB != nil {
+		return false
+	}
+	return a.IsFullyKnown() && sameExceptNulls(a, b)
 }
 
 func sameExceptNulls(a, b tftypes.Value) bool {
