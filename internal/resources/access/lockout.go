@@ -44,7 +44,9 @@ func callerOf(ctx context.Context, client *proxmox.Client) (me *caller, known bo
 		me.setGroups(groups)
 		known = failed == [3]error{}
 		for _, token := range tokensOf(each) {
-			me.separated = me.separated || token["full-tokenid"] == me.token && token["privsep"] == "1"
+			if token["full-tokenid"] == me.token && token["privsep"] == "1" {
+				me.separated = true
+			}
 		}
 	}
 	return me, known
@@ -99,7 +101,8 @@ func (me *caller) grants(at, privilege string, ranks ...[]string) bool {
 func (me *caller) rolesAt(path string, there bool, whom []string) []string {
 	var roles []string
 	for _, line := range me.entries {
-		if line["path"] == path && slices.Contains(whom, line["principal"]) && (there || line["propagate"] == "1") {
+		reaches := there || line["propagate"] == "1"
+		if line["path"] == path && slices.Contains(whom, line["principal"]) && reaches {
 			roles = append(roles, line["role"])
 		}
 	}
@@ -133,5 +136,6 @@ func addLockout(c *objects.Change, why string) {
 // cannotLogIn reports whether a user or token is planned to be disabled or expired.
 func cannotLogIn(plan settings.Document) bool {
 	expires, err := time.Parse(time.RFC3339, plan.Text("expires_at"))
-	return settings.IsFalse(plan.Values["enabled"]) || err == nil && expires.Before(time.Now())
+	isExpired := err == nil && expires.Before(time.Now())
+	return settings.IsFalse(plan.Values["enabled"]) || isExpired
 }

@@ -227,7 +227,8 @@ func (p *syncPreview) drops(entry proxmox.Object) bool {
 
 // leaves reports whether a member is known to leave a group. Only a sync of users logs those that the directory has.
 func (p *syncPreview) leaves(user, group string) bool {
-	return p.listed[group] && (!p.isOfRealm(user) || p.params.Get("scope") == "both" && !p.listed[user])
+	isMissingFromDirectory := p.params.Get("scope") == "both" && !p.listed[user]
+	return p.listed[group] && (!p.isOfRealm(user) || isMissingFromDirectory)
 }
 
 // removed returns the users and groups that are deleted, and then the ACL entries.

@@ -171,7 +171,10 @@ var tokenSecret = lazyregexp.New(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\n$`
 // secret, as it does when a token is recreated.
 func mayOverwrite(file string) bool {
 	content, err := os.ReadFile(file) //nolint:gosec // The user names it.
-	return os.IsNotExist(err) || err == nil && tokenSecret.Match(content)
+	if err != nil {
+		return os.IsNotExist(err)
+	}
+	return tokenSecret.Match(content)
 }
 
 // saveSecret writes the secret of a new token to its file.

@@ -271,10 +271,12 @@ func (a *assessment) examineCapabilities() {
 // mayHaveNewGuest reports whether a new guest can be at an ACL path. A resource may choose another pool than the default.
 func (a *assessment) mayHaveNewGuest(path string, _ privileges.Need) bool {
 	vmid := privileges.VMIDOf(path)
-	if vmid == 0 && !strings.HasPrefix(path, "/pool/") || slices.Contains(a.templates, vmid) {
+	isGuestOrPool := vmid != 0 || strings.HasPrefix(path, "/pool/")
+	if !isGuestOrPool || slices.Contains(a.templates, vmid) {
 		return false
 	}
-	return vmid != 0 && a.vmidRange.Contains(vmid) || a.granted.Has(path, privileges.NeedAllocate.Privilege)
+	isInRange := vmid != 0 && a.vmidRange.Contains(vmid)
+	return isInRange || a.granted.Has(path, privileges.NeedAllocate.Privilege)
 }
 
 // scope returns the declared objects.

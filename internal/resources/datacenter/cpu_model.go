@@ -109,7 +109,8 @@ func checkCPUModel(ctx context.Context, c *objects.Change) {
 	if base := c.Plan.Text("reported_model"); base != "" && base != c.State.Text("reported_model") {
 		checkReportedModel(ctx, c, base)
 	}
-	if c.State.Exists() && !c.Deletes && !c.Diags.HasError() && changesCPU(c) {
+	updates := c.State.Exists() && !c.Deletes
+	if updates && !c.Diags.HasError() && changesCPU(c) {
 		name := c.State.Text("name")
 		vmsWithCPUModel(name).Warn(ctx, c, "VMs get a changed CPU model only at their next start", "CPU model "+name,
 			"Reboot the running ones from Proxmox VE after the apply. A reboot from inside the guest keeps the old CPU.")
@@ -145,7 +146,8 @@ func changesCPU(c *objects.Change) bool {
 			}
 			return ""
 		}
-		return !settings.IsNull(c.Plan.Values[s.Name]) && !settings.IsFullyKnown(c.Plan.Values[s.Name]) || effect(c.Plan) != effect(c.State)
+		isUndecided := !settings.IsNull(c.Plan.Values[s.Name]) && !settings.IsFullyKnown(c.Plan.Values[s.Name])
+		return isUndecided || effect(c.Plan) != effect(c.State)
 	})
 }
 

@@ -183,7 +183,8 @@ func checkTarget(_ context.Context, c *objects.Change) {
 		}
 	}
 	gotify := settings.Fields(c.Config.Values["gotify"])
-	if gotify != nil && settings.IsNull(gotify["token_wo"]) && (!c.State.Exists() || c.Deletes) {
+	creates := !c.State.Exists() || c.Deletes
+	if gotify != nil && settings.IsNull(gotify["token_wo"]) && creates {
 		c.Diags.AddAttributeError(path.Root("gotify").AtName("token_wo"), "Missing token of the Gotify target", "Set token_wo: Proxmox VE creates no Gotify target without it.")
 	}
 }

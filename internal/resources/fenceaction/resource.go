@@ -106,7 +106,13 @@ func (r *Resource) warnNotUndone(ctx context.Context, state model, diags *diag.D
 	}
 	// The CLI plans a fence's destroy before that of its guest.
 	isDestroyed := func(vmid int) bool {
-		return r.Ready() && (r.Data.Run().Guest(vmid).IsDestroyed || r.Data.PlansDestroy(ctx) && r.Data.VMIDRange.Contains(vmid))
+		if !r.Ready() {
+			return false
+		}
+		if r.Data.Run().Guest(vmid).IsDestroyed {
+			return true
+		}
+		return r.Data.PlansDestroy(ctx) && r.Data.VMIDRange.Contains(vmid)
 	}
 	before.Guests = slices.DeleteFunc(before.Guests, func(guest fencing.Guest) bool { return isDestroyed(guest.VMID) })
 	if before.IsEmpty() || isDestroyed(int(state.VMID.ValueInt64())) {
@@ -141,7 +147,8 @@ func (r *Resource) planResumption(ctx context.Context, plan model, resp *resourc
 // repeatsFence reports whether an update repeats the fence.
 func repeatsFence(plan, state model) bool {
 	attests := state.is(fencing.Attested, fencing.Unknown) && !plan.Attestation.IsNull() && !plan.Attestation.Equal(state.Attestation)
-	return attests || !plan.Triggers.Equal(state.Triggers) || state.is(fencing.Lapsed) && plan.Refence.ValueBool()
+	refences := state.is(fencing.Lapsed) && plan.Refence.ValueBool()
+	return attests || !plan.Triggers.Equal(state.Triggers) || refences
 }
 
 // Create performs the fence. If it fails partway, the state records what it stopped and the CLI
@@ -231,7 +238,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	// Warn on every refresh of a fence that is less than was asked for: it is not repaired, and must not be overlooked.
-	isTooWeak := proof.State == fencing.Lapsed || proof.State == fencing.Transient && fence.RequireDurable
+	lacksDurability := proof.State == fencing.Transient && fence.RequireDurable
+	isTooWeak := proof.State == fencing.Lapsed || lacksDurability
 	if isTooWeak || proof.State != fencing.State(state.State.ValueString()) {
 		warn(fence, proof, &resp.Diagnostics)
 	}

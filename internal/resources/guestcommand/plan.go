@@ -40,7 +40,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.planAgain(ctx, &plan, req, resp)
 	}
 	diags.Append(resp.Plan.Set(ctx, &plan)...)
-	if diags.HasError() || !plan.ExitCode.IsUnknown() || !r.Ready() || !r.MayChange(ctx, req, resp) {
+	mayRun := !diags.HasError() && plan.ExitCode.IsUnknown()
+	if !mayRun || !r.Ready() || !r.MayChange(ctx, req, resp) {
 		return
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
@@ -93,7 +94,8 @@ func (r *Resource) planAgain(ctx context.Context, plan *model, req resource.Modi
 		}
 		plannedUntainted.Set(ctx, resp.Private, true, diags)
 	}
-	if outdated || rewound || state.failed() || !plan.asksTheSame(state) {
+	isRunLost := outdated || rewound
+	if isRunLost || state.failed() || !plan.asksTheSame(state) {
 		return
 	}
 	plan.outcome = state.outcome

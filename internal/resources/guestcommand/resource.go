@@ -147,7 +147,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 	runs := plan.ExitCode.IsUnknown()
 	rewound := privateRewound.Get(ctx, req.Private, diags)
-	if runs && !rewound && !state.failed() && plan.asksTheSame(state) {
+	mayBeDone := !rewound && !state.failed() && plan.asksTheSame(state)
+	if runs && mayBeDone {
 		now, err := plan.installation(ctx, client)
 		if err != nil {
 			plan.addError(err, "", diags)

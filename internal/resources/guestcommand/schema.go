@@ -79,7 +79,8 @@ func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConf
 
 // asksTheSame reports whether two models are known to ask for the same run. A null trigger is not listed.
 func (m *model) asksTheSame(other model) bool {
-	if !m.VMID.Equal(other.VMID) || !m.Command.Equal(other.Command) || m.Triggers.IsUnknown() || other.Triggers.IsUnknown() {
+	isSameCommand := m.VMID.Equal(other.VMID) && m.Command.Equal(other.Command)
+	if !isSameCommand || m.Triggers.IsUnknown() || other.Triggers.IsUnknown() {
 		return false
 	}
 	covers := func(a, b types.Map) bool {

@@ -71,14 +71,16 @@ func (m mappingUse) users(ctx context.Context, c *objects.Change) ([]objects.Use
 func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	after := m.nodes(c.Plan)
 	for i, node := range after {
-		if m.onePerNode && i > 0 && node != "" && node == after[i-1] {
+		repeatsNode := i > 0 && node != "" && node == after[i-1]
+		if m.onePerNode && repeatsNode {
 			c.Diags.AddAttributeError(path.Root(m.attribute), "A mapping has two entries for one node", fmt.Sprintf("A %s can have only one entry for node %s. Move the other "+
 				"entry to a separate mapping.", m.noun, node))
 		}
 	}
 	m.warnOfChangedEntries(ctx, c)
 	dropped := slices.DeleteFunc(m.nodes(c.State), func(node string) bool { return slices.Contains(after, node) })
-	if c.Deletes || len(dropped) == 0 || len(after) == 0 || slices.Contains(after, "") {
+	knowsNodes := len(after) > 0 && !slices.Contains(after, "")
+	if c.Deletes || len(dropped) == 0 || !knowsNodes {
 		return
 	}
 	use := m.byGuests(c.State.Text("name"))
