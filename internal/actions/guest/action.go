@@ -101,7 +101,8 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 	if a.validate != nil {
 		a.validate(ctx, req.Config, diags)
 	}
-	if !a.Ready() || diags.HasError() || id == 0 || !a.Data.RequireVMIDRange(diags) {
+	canCheck := a.Ready() && !diags.HasError() && id != 0
+	if !canCheck || !a.Data.RequireVMIDRange(diags) {
 		return
 	}
 	if !a.Data.VMIDRange.Contains(id) {

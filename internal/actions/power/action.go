@@ -80,7 +80,8 @@ func (a *powerAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 // ModifyPlan rejects a guest outside the range or the fence scope.
 func (a *powerAction) ModifyPlan(ctx context.Context, req action.ModifyPlanRequest, resp *action.ModifyPlanResponse) {
 	config, foreign := a.read(ctx, req.Config, &resp.Diagnostics)
-	if !a.Ready() || resp.Diagnostics.HasError() || config.VMID.IsUnknown() || foreign.IsUnknown() {
+	hasUnknownTarget := config.VMID.IsUnknown() || foreign.IsUnknown()
+	if !a.Ready() || resp.Diagnostics.HasError() || hasUnknownTarget {
 		return
 	}
 	if foreign.ValueBool() {

@@ -174,7 +174,8 @@ func (m *model) readNode(ctx context.Context, client *proxmox.Client, node strin
 	}
 	for _, s := range all {
 		other := !m.Storage.IsNull() && m.Storage.ValueString() != s.Storage
-		if other || found.read[s.Storage] || !s.Allows("backup") || !bool(s.Enabled) {
+		mayHaveBackups := s.Allows("backup") && bool(s.Enabled)
+		if other || found.read[s.Storage] || !mayHaveBackups {
 			continue
 		}
 		if !s.Active {
@@ -200,7 +201,8 @@ func (m *model) reportSilent(ctx context.Context, client *proxmox.Client, found 
 		isUnlisted := func(s proxmox.StorageConfig) bool {
 			isWanted := m.Storage.IsNull() || m.Storage.ValueString() == s.Storage
 			isOnNode := !bool(s.Disabled) && (len(s.Nodes) == 0 || slices.Contains(s.Nodes, node))
-			return isWanted && isOnNode && slices.Contains(s.Content, "backup") && !found.read[s.Storage]
+			mayHaveBackups := isOnNode && slices.Contains(s.Content, "backup")
+			return isWanted && mayHaveBackups && !found.read[s.Storage]
 		}
 		if err != nil || slices.ContainsFunc(configs, isUnlisted) {
 			diags.AddWarning("A node does not respond, so some backups are not listed", "Node "+node+" does not respond. Backups that only this node can read are omitted, "+

@@ -68,7 +68,8 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 // ownStatus returns a guest's own power state. The cluster lists the temporary state that a backup,
 // migration or rollback has put it in, and keeps doing so for a few seconds afterward.
 func ownStatus(ctx context.Context, client *proxmox.Client, r proxmox.Resource) string {
-	if r.Status == statusUnknown || !proxmox.IsOperationLock(r.Lock) && r.Status != "prelaunch" {
+	mayBeTemporary := proxmox.IsOperationLock(r.Lock) || r.Status == "prelaunch"
+	if r.Status == statusUnknown || !mayBeTemporary {
 		return r.Status
 	}
 	a, err := client.Activity(ctx, proxmox.Guest{Kind: guestconfig.Kind(r.Type), VMID: r.VMID, Node: r.Node})
@@ -105,7 +106,9 @@ func (m *model) setGuests(found []*guest) error {
 		if g == nil {
 			continue
 		}
-		if !m.Marked.IsNull() && g.Marked == nil || wantsOnlyTemplates && g.Template == nil {
+		cannotFilterMarked := !m.Marked.IsNull() && g.Marked == nil
+		cannotFilterTemplates := wantsOnlyTemplates && g.Template == nil
+		if cannotFilterMarked || cannotFilterTemplates {
 			return fmt.Errorf("node %s does not respond, so the filters marked and templates cannot be applied to its guest %d "+
 				"(node, pool and tags can exclude it): %w", g.Node, g.VMID, g.silence)
 		}
@@ -171,9 +174,10 @@ func (m *model) readGuest(ctx context.Context, client *proxmox.Client, listed pr
 
 // matches applies the filters that do not need the guest's node.
 func (m *model) matches(r proxmox.Resource) bool {
-	kind := kindWord(r)
-	return (m.Kind.IsNull() || m.Kind.ValueString() == kind) &&
-		(m.Node.IsNull() || m.Node.ValueString() == r.Node) && (m.Pool.IsNull() || m.Pool.ValueString() == r.Pool) && m.hasTags(r)
+	isOfKind := m.Kind.IsNull() || m.Kind.ValueString() == kindWord(r)
+	isOnNode := m.Node.IsNull() || m.Node.ValueString() == r.Node
+	isInPool := m.Pool.IsNull() || m.Pool.ValueString() == r.Pool
+	return isOfKind && isOnNode && isInPool && m.hasTags(r)
 }
 
 func (m *model) hasTags(r proxmox.Resource) bool {

@@ -74,7 +74,9 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 }
 
 func (m *model) matches(j proxmox.ReplicationJob) bool {
-	return (m.VMID.IsNull() || m.VMID.ValueInt64() == int64(j.Guest)) && (m.Job.IsNull() || m.Job.ValueString() == j.ID)
+	matchesGuest := m.VMID.IsNull() || m.VMID.ValueInt64() == int64(j.Guest)
+	matchesJob := m.Job.IsNull() || m.Job.ValueString() == j.ID
+	return matchesGuest && matchesJob
 }
 
 // evaluate evaluates whether the replica of a job on a node is ready. A job without a state is not.

@@ -42,7 +42,8 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		notFound *notFoundError
 		silent   *silentError
 	)
-	isMissing := errors.As(err, &notFound) && !notFound.ambiguous || errors.As(err, &silent)
+	hasNoMatch := errors.As(err, &notFound) && !notFound.ambiguous
+	isMissing := hasNoMatch || errors.As(err, &silent)
 	if isMissing && allowMissing.ValueBool() {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Cannot find %s", w), err.Error()+" VMs that exist do not need it, but none can be created from it.")
 		resp.State.Raw = req.Config.Raw

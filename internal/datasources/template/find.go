@@ -41,12 +41,14 @@ func (w criteria) String() string {
 
 // matches reports whether a guest has the requested name, or else is a template.
 func (w criteria) matches(guest proxmox.KnownGuest) bool {
-	return guest.Name == w.name || w.name == "" && guest.Template
+	isAnyTemplate := w.name == "" && guest.Template
+	return guest.Name == w.name || isAnyTemplate
 }
 
 // mayMatch checks only the fields that are never stale in the cluster's list.
 func (w criteria) mayMatch(guest proxmox.Resource) bool {
-	return guest.Type == string(guestconfig.KindVM) && (w.node == "" || guest.Node == w.node) && w.tagged(guest.Tags)
+	isOnNode := w.node == "" || guest.Node == w.node
+	return guest.Type == string(guestconfig.KindVM) && isOnNode && w.tagged(guest.Tags)
 }
 
 // tagged reports whether a guest has all requested tags, ignoring case.
