@@ -107,8 +107,10 @@ func Purposes(path, privilege string) []string {
 	names := map[string][]string{}
 	for _, c := range all {
 		for _, n := range c.Needs {
-			isIt := n.Privilege == privilege && matches(n.Path, path) || n.Privilege8 == privilege && matches(cmp.Or(n.Path8, n.Path), path)
-			if !isIt || slices.Contains(names[n.Why], c.Name) {
+			isNeededInPVE9 := n.Privilege == privilege && matches(n.Path, path)
+			isNeededInPVE8 := n.Privilege8 == privilege && matches(cmp.Or(n.Path8, n.Path), path)
+			isNeeded := isNeededInPVE9 || isNeededInPVE8
+			if !isNeeded || slices.Contains(names[n.Why], c.Name) {
 				continue
 			}
 			if names[n.Why] == nil {
@@ -131,13 +133,16 @@ func Purposes(path, privilege string) []string {
 // bridge, and a nested pool below its parent. A privilege on a guest may also be checked on its
 // pool, and a VNet is a bridge in another zone.
 func matches(pattern, path string) bool {
-	if pattern == guestPath && strings.HasPrefix(path, "/pool/") || pattern == bridgePath && strings.HasPrefix(path, "/sdn/zones/") {
+	isPoolOfGuest := pattern == guestPath && strings.HasPrefix(path, "/pool/")
+	isVNet := pattern == bridgePath && strings.HasPrefix(path, "/sdn/zones/")
+	if isPoolOfGuest || isVNet {
 		return true
 	}
 	before, _, open := strings.Cut(pattern, "{")
 	if !open {
 		// The privilege to create objects of a kind also covers each of them.
-		return pattern == path || pattern != rootPath && pattern != guestsPath && strings.HasPrefix(path, pattern+"/")
+		isCovered := pattern != rootPath && pattern != guestsPath && strings.HasPrefix(path, pattern+"/")
+		return pattern == path || isCovered
 	}
 	return strings.HasPrefix(path, before) && (before == "/" || len(path) > len(before))
 }

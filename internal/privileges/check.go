@@ -119,7 +119,7 @@ func proofOf(p proxmox.Permissions, need Need, path, privilege string, scope Sco
 	switch {
 	case granted(path, privilege):
 		return Proven
-	case open && (p.OnAny(class, privilege) || isGuest && p.OnAny("/pool/", privilege)):
+	case open && p.OnAny(class, privilege), open && isGuest && p.OnAny("/pool/", privilege):
 		return Inferred
 	default:
 		return Missing

@@ -144,11 +144,14 @@ func (c *connectedCluster) readMissing(ctx context.Context, recorded clusters.Id
 	if retries && recorded.CA != "" && c.caErr != nil {
 		c.authority, c.caErr = c.client.Cluster.CA(ctx)
 	}
-	if recorded.Name == "" || c.status.Is(recorded.Name) || apierrors.IsPermission(c.statusErr) || ctx.Err() != nil {
+	isNameSettled := recorded.Name == "" || c.status.Is(recorded.Name)
+	if isNameSettled || apierrors.IsPermission(c.statusErr) || ctx.Err() != nil {
 		return
 	}
+	needsRetry := c.statusErr != nil && retries && recorded.CA == ""
 	// A node that has booted without corosync responds like a standalone node.
-	if c.statusErr != nil && retries && recorded.CA == "" || c.statusErr == nil && c.status.Name == "" && !c.reread {
+	mayLackCorosync := c.statusErr == nil && c.status.Name == "" && !c.reread
+	if needsRetry || mayLackCorosync {
 		_, c.status, c.statusErr = c.client.QuorateStatus(ctx)
 		c.reread = true
 	}
@@ -170,15 +173,18 @@ func (c *connectedCluster) identity(recorded clusters.Identity) clusters.Identit
 // isPrevious reports whether previous_cluster names the recorded cluster. A fingerprint stops matching once
 // the new CA is recorded. A name may stay the same, so it counts only if it was set after the last record.
 func (c *connectedCluster) isPrevious(recorded clusters.Identity) bool {
-	return recorded.CA != "" && strings.HasPrefix(strings.ToUpper(c.previous), recorded.CA) ||
-		recorded.Name != "" && c.previous == recorded.Name && !recorded.NameIsSpent
+	namesCA := recorded.CA != "" && strings.HasPrefix(strings.ToUpper(c.previous), recorded.CA)
+	namesCluster := recorded.Name != "" && c.previous == recorded.Name && !recorded.NameIsSpent
+	return namesCA || namesCluster
 }
 
 // isOffshoot reports whether a standalone node only has a copy of the recorded cluster's CA: it was separated
 // from that cluster, or is a clone of that node with another name and address.
 func (c *connectedCluster) isOffshoot(recorded clusters.Identity) bool {
 	name := c.status.Identity()
-	if recorded.Name == "" || name == "" || name == recorded.Name || c.status.Name != "" {
+	hasOtherName := recorded.Name != "" && name != "" && name != recorded.Name
+	isStandalone := c.status.Name == ""
+	if !hasOtherName || !isStandalone {
 		return false
 	}
 	return recorded.Address != c.status.AddressOf(name)
@@ -187,7 +193,8 @@ func (c *connectedCluster) isOffshoot(recorded clusters.Identity) bool {
 // looksRebuilt reports whether the cluster has the recorded name and address, as far as they are known, and
 // no guests except templates.
 func (c *connectedCluster) looksRebuilt(ctx context.Context, recorded clusters.Identity) bool {
-	if recorded.Name != "" && !apierrors.IsPermission(c.statusErr) && (recorded.Name != c.status.Identity() || c.hasOtherAddress(recorded)) {
+	canCompare := recorded.Name != "" && !apierrors.IsPermission(c.statusErr)
+	if canCompare && (recorded.Name != c.status.Identity() || c.hasOtherAddress(recorded)) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
@@ -222,7 +229,11 @@ func (c *connectedCluster) describeAddress(recorded clusters.Identity) string {
 func (c *connectedCluster) Doubt(recorded clusters.Identity) (diags diag.Diagnostics) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.warned && (recorded.CA == "" || c.ca() == "") && !c.isPrevious(recorded) && c.hasOtherAddress(recorded) {
+	if c.warned {
+		return diags
+	}
+	lacksCA := recorded.CA == "" || c.ca() == ""
+	if lacksCA && !c.isPrevious(recorded) && c.hasOtherAddress(recorded) {
 		c.warned = true
 		diags.AddWarning(otherNode, c.describeAddress(recorded))
 	}

@@ -82,8 +82,14 @@ func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
 
 // hasCredential reports whether a complete token or a complete user login is set.
 func (s *settings) hasCredential() bool {
-	return s.token.isSet() || s.tokenID.isSet() && (s.tokenSecret.isSet() || s.tokenSecretFile.isSet()) ||
-		s.username.isSet() && (s.password.isSet() || s.passwordFile.isSet())
+	hasTokenInParts := s.tokenID.isSet() && s.hasTokenSecret()
+	hasLogin := s.username.isSet() && (s.password.isSet() || s.passwordFile.isSet())
+	return s.token.isSet() || hasTokenInParts || hasLogin
+}
+
+// hasTokenSecret reports whether a token's secret is set, directly or as a file.
+func (s *settings) hasTokenSecret() bool {
+	return s.tokenSecret.isSet() || s.tokenSecretFile.isSet()
 }
 
 // splitToken splits the combined token setting into ID and secret.
@@ -246,7 +252,8 @@ func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 			explain.AddError(diags, "configure the provider", single)
 			continue
 		}
-		if !from.isSet() && from != s.headers && s.renames != "" && !from.reported {
+		isMissing := !from.isSet() && from != s.headers
+		if isMissing && s.renames != "" && !from.reported {
 			from.hint, s.renames = s.renames, "" // Show the hint only once.
 		}
 		from.fail(diags, option.Problem)

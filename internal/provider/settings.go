@@ -166,7 +166,7 @@ func (s *settings) readCredentials(env lookup) {
 	default:
 		fill(env, s.token, s.tokenSecret, s.tokenSecretFile)
 		fill(env, s.tokenID)
-		if !s.token.isSet() && !s.tokenID.isSet() && !s.tokenSecret.isSet() && !s.tokenSecretFile.isSet() {
+		if !s.token.isSet() && !s.tokenID.isSet() && !s.hasTokenSecret() {
 			fill(env, s.username, s.password, s.passwordFile)
 		}
 	}

@@ -146,7 +146,9 @@ func (s step) into(value json.RawMessage) json.RawMessage {
 		return members[name]
 	}
 	var elements []json.RawMessage
-	if i, err := strconv.Atoi(name); err == nil && json.Unmarshal(value, &elements) == nil && i >= 0 && i < len(elements) {
+	i, err := strconv.Atoi(name)
+	isIndex := err == nil && i >= 0
+	if isIndex && json.Unmarshal(value, &elements) == nil && i < len(elements) {
 		return elements[i]
 	}
 	return nil
