@@ -187,7 +187,8 @@ func mapping(content string) (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if root == nil || root.Kind == yaml.ScalarNode && root.Tag == "!!null" {
+	isEmpty := root == nil || (root.Kind == yaml.ScalarNode && root.Tag == "!!null")
+	if isEmpty {
 		return &yaml.Node{Kind: yaml.MappingNode}, nil
 	}
 	if root.Kind != yaml.MappingNode {

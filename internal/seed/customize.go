@@ -63,7 +63,7 @@ func CheckCustomization(content string) error {
 			return &InputError{Problem: "power_state would end the boot before its result is known", Remedy: "Remove it: the provider powers the VM off"}
 		case isTrue(valueOf(config, "package_reboot_if_required")), isTrue(valueOf(config, "apt_reboot_if_required")):
 			return &InputError{Problem: "package_reboot_if_required would end the boot before its result is known", Remedy: "Remove it: clones boot the new kernel anyway"}
-		case vendorData != nil && (vendorData.Kind != yaml.MappingNode || valueOf(vendorData, "enabled") != nil && !isTrue(valueOf(vendorData, "enabled"))):
+		case vendorData != nil && !staysEnabled(vendorData):
 			return &InputError{Problem: "it disables vendor_data, through which the guest reports its result", Remedy: "Remove the vendor_data key"}
 		case vendorData != nil && mentions(valueOf(vendorData, "disabled_handlers"), typeBoothook):
 			return &InputError{Problem: "it disables the boothook of vendor_data, through which the guest reports its result", Remedy: "Remove " + typeBoothook + " from disabled_handlers"}
@@ -80,4 +80,13 @@ func mentions(value *yaml.Node, word string) bool {
 // isTrue reports whether cloud-init takes a value, which may be nil, for true.
 func isTrue(value *yaml.Node) bool {
 	return value != nil && slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(value.Value))
+}
+
+// staysEnabled reports whether the value of vendor_data is a mapping that does not disable the vendor data.
+func staysEnabled(vendorData *yaml.Node) bool {
+	if vendorData.Kind != yaml.MappingNode {
+		return false
+	}
+	enabled := valueOf(vendorData, "enabled")
+	return enabled == nil || isTrue(enabled)
 }

@@ -38,14 +38,16 @@ func (d Defaults) VendorData(f Files) (string, error) {
 		DisableRoot *bool  `yaml:"disable_root,omitempty"`
 	}
 	own := ownDataOf(f)
-	if (f.NetworkConfig != "" || d.AlwaysUpdates) && !own.sets("updates") && !own.editsNetworkFile() {
+	wantsUpdates := f.NetworkConfig != "" || d.AlwaysUpdates
+	if wantsUpdates && !own.sets("updates") && !own.editsNetworkFile() {
 		config.Updates.Network.When = []string{"boot"}
 	}
 	if !own.sets("manage_etc_hosts") && !own.replaces("/etc/hosts") {
 		config.Hosts = "localhost" // true would drop the other entries at each boot.
 	}
 	mayName := own.includes || own.sets("hostname", "fqdn", "preserve_hostname")
-	if d.HostName != "" && d.Domain != "" && !strings.Contains(d.HostName, ".") && !mayName {
+	hasShortName := d.HostName != "" && !strings.Contains(d.HostName, ".")
+	if hasShortName && d.Domain != "" && !mayName {
 		config.FQDN = d.HostName + "." + d.Domain
 		if !own.sets("prefer_fqdn_over_hostname") {
 			config.PreferFQDN = new(false) // Red Hat's systems would make it the host name.
@@ -114,7 +116,10 @@ var harmlessLines = lazyregexp.New(`(?m)^\s*#.*|\bnetplan\W+set\b.*--origin-hint
 
 // UndoneNetworkEdit names the way in which the data changes a network that cloud-init rewrites at each boot, or returns "".
 func UndoneNetworkEdit(f Files) string {
-	if SystemOf(f.UserData) != CloudInit || WhyNetworkStays(f, false) != "" || DisablesNetwork(f) || SetsUpdates(f) {
+	if SystemOf(f.UserData) != CloudInit {
+		return ""
+	}
+	if WhyNetworkStays(f, false) != "" || DisablesNetwork(f) || SetsUpdates(f) {
 		return ""
 	}
 	if root, err := mapping(f.NetworkConfig); err == nil && isDisabled(cmp.Or(valueOf(root, "network"), root)) {

@@ -60,7 +60,8 @@ func isTypo(a, b string) bool {
 	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
-	isSwap := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+	differInTwoLetters := len(a) == 2 && len(b) == 2
+	isSwap := differInTwoLetters && a[0] == b[1] && a[1] == b[0]
 	return isSwap || max(len(a), len(b)) <= 1
 }
 
@@ -82,7 +83,9 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 	merges := mergeType != "" || valueOf(root, "merge_how") != nil || valueOf(root, "merge_type") != nil
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, value := root.Content[i], root.Content[i+1]
-		if earlier, set := in.keys[key.Value]; set && earlier != in.part && !merges && len(value.Content) > 0 {
+		earlier, set := in.keys[key.Value]
+		isInEarlierPart := set && earlier != in.part
+		if isInEarlierPart && !merges && len(value.Content) > 0 {
 			in.warn(key.Line, "this key replaces the same key of "+earlier+", whose value is dropped",
 				`Merge the two, or give this part the merge type "list(append)+dict(no_replace,recurse_list)+str()"`)
 		}
@@ -91,7 +94,7 @@ func (in *inspection) cloudConfig(content, mergeType string) {
 		case "runcmd", "bootcmd", "write_files":
 			in.list(key, value)
 		case "ssh_authorized_keys":
-			if value.Kind == yaml.ScalarNode && value.Value != "" && value.Tag != "!!null" {
+			if isText(value) {
 				in.warn(key.Line, "ssh_authorized_keys is not a list, so none of it is applied", `Begin each key with "- "`)
 			}
 		case "chpasswd":
@@ -111,7 +114,8 @@ func (in *inspection) passwordTypes(chpasswd *yaml.Node) {
 	}
 	for _, entry := range users.Content {
 		kind := valueOf(entry, "type")
-		if entry.Kind == yaml.MappingNode && kind != nil && kind.Kind != yaml.AliasNode && !slices.Contains([]string{"text", "hash", "RANDOM"}, kind.Value) {
+		hasPlainType := entry.Kind == yaml.MappingNode && kind != nil && kind.Kind != yaml.AliasNode
+		if hasPlainType && !slices.Contains([]string{"text", "hash", "RANDOM"}, kind.Value) {
 			in.warn(kind.Line, "the type of an entry of chpasswd.users is unknown, so its password is not set", "Use text, hash or RANDOM")
 		}
 	}
@@ -119,7 +123,7 @@ func (in *inspection) passwordTypes(chpasswd *yaml.Node) {
 
 // list inspects a list of commands or files, which its module accepts or rejects as a whole.
 func (in *inspection) list(key, value *yaml.Node) {
-	if value.Kind == yaml.MappingNode || value.Kind == yaml.ScalarNode && value.Value != "" && value.Tag != "!!null" {
+	if value.Kind == yaml.MappingNode || isText(value) {
 		in.warn(key.Line, key.Value+" is not a list, so none of it is applied", `Begin each entry with "- "`)
 		return
 	}
@@ -127,7 +131,7 @@ func (in *inspection) list(key, value *yaml.Node) {
 		switch isFile := key.Value == "write_files"; {
 		case !isFile && entry.Kind == yaml.MappingNode:
 			in.warn(entry.Line, `a command with ": " in it is read as a mapping, so no command of `+key.Value+" runs", "Put the whole command in quotes")
-		case isFile && entry.Kind == yaml.MappingNode && valueOf(entry, "path") == nil && valueOf(entry, "<<") == nil:
+		case isFile && lacksPath(entry):
 			in.warn(entry.Line, "an entry of write_files has no path, so it is skipped", "")
 		case isFile:
 			in.writtenScript(entry)
@@ -177,4 +181,14 @@ func InspectNetworkConfig(content string) Report {
 		}
 	})
 	return in.Report
+}
+
+// isText reports whether a node is a scalar that is neither empty nor null.
+func isText(node *yaml.Node) bool {
+	return node.Kind == yaml.ScalarNode && node.Value != "" && node.Tag != "!!null"
+}
+
+// lacksPath reports whether an entry of write_files is a mapping that has no path, and merges no other mapping.
+func lacksPath(entry *yaml.Node) bool {
+	return entry.Kind == yaml.MappingNode && valueOf(entry, "path") == nil && valueOf(entry, "<<") == nil
 }

@@ -72,7 +72,9 @@ func (in *inspection) shellScript(content string) {
 		case typographic.MatchString(code) && !strings.HasPrefix(header, "#!/"):
 			in.warn(i+1, typographicProblem, typographicRemedy)
 		default:
-			exits = exits || endsScript.MatchString(code) && reader.depth == 0
+			if !exits && reader.depth == 0 {
+				exits = endsScript.MatchString(code)
+			}
 			continue
 		}
 		return
@@ -114,7 +116,8 @@ scan:
 		case c == '#' && (i == 0 || strings.IndexByte(" \t;", line[i-1]) >= 0):
 			break scan
 		default:
-			if c == '<' && !arithmetic && (i == 0 || line[i-1] != '<') {
+			beginsRedirection := c == '<' && (i == 0 || line[i-1] != '<')
+			if beginsRedirection && !arithmetic {
 				if match := hereDocument.FindStringSubmatch(line[i:]); match != nil {
 					r.tabs, r.terminator = match[1] != "", match[2]
 				}
@@ -136,7 +139,8 @@ scan:
 // missesTerminator reads a line of a here-document, and reports whether it was meant to end it
 // but does not.
 func (r *shellReader) missesTerminator(line string) bool {
-	if line == r.terminator || r.tabs && strings.TrimLeft(line, "\t") == r.terminator {
+	isIndentedTerminator := r.tabs && strings.TrimLeft(line, "\t") == r.terminator
+	if line == r.terminator || isIndentedTerminator {
 		r.terminator = ""
 		return false
 	}

@@ -35,7 +35,7 @@ func (in *inspection) publicKeys(name string, keys *yaml.Node) {
 			in.publicKey(key, key == keys && name == "public-keys")
 		case key != keys && key.Kind == yaml.SequenceNode:
 			in.warn(key.Line, "an entry of "+name+" is a list, so its SSH keys are dropped", "Join the lists with concat() or flatten()")
-		case key.Kind == yaml.MappingNode && len(key.Content) > 0 && key.Content[0].Kind == yaml.ScalarNode && name != "public-keys":
+		case beginsWithScalarKey(key) && name != "public-keys":
 			in.warn(key.Line, `an SSH key with ": " in it is read as a mapping, so it is dropped`, "Put it in quotes")
 		}
 	}
@@ -58,4 +58,9 @@ func (in *inspection) publicKey(key *yaml.Node, split bool) {
 	case len(strings.Fields(lines[0])) == 2 && !strings.HasPrefix(strings.TrimSpace(lines[1]), "#"):
 		in.warn(key.Line, "an entry has several SSH keys and the first has no comment, so the second becomes its comment and is lost", oneEach)
 	}
+}
+
+// beginsWithScalarKey reports whether a node is a mapping whose first key is a scalar.
+func beginsWithScalarKey(node *yaml.Node) bool {
+	return node.Kind == yaml.MappingNode && len(node.Content) > 0 && node.Content[0].Kind == yaml.ScalarNode
 }

@@ -143,12 +143,13 @@ func (l Login) conflict(config *yaml.Node, named bool) *InputError {
 		return &InputError{Problem: "the user data also sets " + key + ", which would override this attribute", Remedy: "Set it in one place only"}
 	}
 	password := valueOf(config, "chpasswd")
+	listsPasswords := password != nil && (valueOf(password, "users") != nil || valueOf(password, "list") != nil)
 	switch {
 	case l.User != "" && valueOf(config, "user") != nil:
 		return said("user")
 	case l.Password != "" && valueOf(config, "password") != nil:
 		return said("password")
-	case l.Password != "" && password != nil && (valueOf(password, "users") != nil || valueOf(password, "list") != nil):
+	case l.Password != "" && listsPasswords:
 		return said("chpasswd with users")
 	case !named && valueOf(config, "user") == nil && lacksDefault(valueOf(config, "users")):
 		return &InputError{

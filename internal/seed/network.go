@@ -60,7 +60,8 @@ func (ip IP) hasOutsideGateway() bool {
 	subnet, _ := netip.ParsePrefix(ip.Address)
 	gateway, err := netip.ParseAddr(ip.Gateway)
 	isOnEveryLink := gateway.Is6() && gateway.IsLinkLocalUnicast()
-	return err == nil && subnet.IsValid() && !subnet.Contains(gateway) && !isOnEveryLink
+	areValid := err == nil && subnet.IsValid()
+	return areValid && !subnet.Contains(gateway) && !isOnEveryLink
 }
 
 // Config renders the network configuration for the system that reads it.
@@ -79,7 +80,7 @@ func (n Network) Config(system System) (string, error) {
 func (n Network) needsVersion2(system System) bool {
 	isDynamic := func(i Interface) bool { return !i.IsStatic() }
 	losesResolver := n.isSet() && slices.ContainsFunc(n.Interfaces, isDynamic) && !slices.ContainsFunc(n.Interfaces, Interface.hasGateway)
-	return system == Talos || system == CloudInit && losesResolver
+	return system == Talos || (system == CloudInit && losesResolver)
 }
 
 type networkV1 struct {

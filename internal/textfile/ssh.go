@@ -91,7 +91,8 @@ func hasOddSpace(start, line string) bool {
 }
 
 func isBase64(r rune) bool {
-	return r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("+/=", r))
+	isAlphanumeric := unicode.IsLetter(r) || unicode.IsDigit(r)
+	return r < unicode.MaxASCII && (isAlphanumeric || strings.ContainsRune("+/=", r))
 }
 
 // separatedBy names what ends the text before a second key.
@@ -111,6 +112,7 @@ func separatedBy(before string) string {
 func whyInvalid(line, next string, more bool) string {
 	words := strings.Fields(line)
 	decoded, _ := unbase64(line)
+	isFollowedByBase64 := next != "" && strings.TrimFunc(next, isBase64) == ""
 	switch starts := sshKeyStart.FindAllStringIndex(line, 2); {
 	case strings.Contains(line, "BEGIN SSH2 PUBLIC KEY"):
 		return "begins a key in the SSH2 format (RFC 4716) that PuTTYgen saves; convert it with `ssh-keygen -i -f FILE`"
@@ -143,7 +145,7 @@ func whyInvalid(line, next string, more bool) string {
 	case len(words) > 2 && isPublicKey([]string{words[0], strings.Join(words[1:len(words)-1], "")}), isPublicKey([]string{words[0], strings.Join(words[1:], "")}):
 		return "has a key with spaces in it, as line breaks leave them; remove them"
 	case isPublicKey(strings.Fields(line + next)), isPublicKey(strings.Fields(line + " " + next)),
-		len(starts) == 1 && more && next != "" && strings.TrimFunc(next, isBase64) == "":
+		len(starts) == 1 && more && isFollowedByBase64:
 		return "has a key that is wrapped over several lines; join them into one"
 	}
 	return "has no valid key: it may be truncated, or wrapped over several lines"

@@ -45,15 +45,22 @@ func utf16Order(content string) binary.ByteOrder {
 		return binary.BigEndian
 	case len(content) < 4:
 		return nil
-	case isASCIIText(content[0]) && content[1] == 0 && isASCIIText(content[2]) && content[3] == 0:
+	case isASCIIUnit(content[0], content[1]) && isASCIIUnit(content[2], content[3]):
 		return binary.LittleEndian
-	case content[0] == 0 && isASCIIText(content[1]) && content[2] == 0 && isASCIIText(content[3]):
+	case isASCIIUnit(content[1], content[0]) && isASCIIUnit(content[3], content[2]):
 		return binary.BigEndian
 	}
 	return nil
 }
 
-func isASCIIText(b byte) bool { return b >= ' ' && b <= '~' || b == '\t' || b == '\r' || b == '\n' }
+// isASCIIUnit reports whether the two bytes of a UTF-16 code unit encode a character of ASCII text.
+func isASCIIUnit(low, high byte) bool { return high == 0 && isASCIIText(low) }
+
+func isASCIIText(b byte) bool {
+	isPrintable := b >= ' ' && b <= '~'
+	isWhitespace := b == '\t' || b == '\r' || b == '\n'
+	return isPrintable || isWhitespace
+}
 
 var quotes = [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}}
 
@@ -117,7 +124,9 @@ func Read(path string) (string, error) {
 	if err == nil {
 		return string(content), nil
 	}
-	if _, notCertificate := Certificates(path); notCertificate == nil || HasPrivateKey(path) || IsPKCS12(path) || uuid.MatchString(path) || strings.Contains(path, "\n") {
+	_, notCertificate := Certificates(path)
+	isKeyOrCertificate := notCertificate == nil || HasPrivateKey(path) || IsPKCS12(path)
+	if isKeyOrCertificate || uuid.MatchString(path) || strings.Contains(path, "\n") {
 		return "", errors.New("the setting must be a file path, not the file's content")
 	}
 	return "", err
