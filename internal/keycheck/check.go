@@ -165,7 +165,8 @@ func (c *checker) checkAttribute(value located, owner, name string, attribute At
 		for _, entry := range object.Items {
 			key, literal := textOf(entry.KeyExpr)
 			switch inner, known := attribute.Nested[key]; {
-			case !literal || inner.Decoy != "" && isNull(entry.ValueExpr): // Generated configurations have null decoys.
+			case !literal:
+			case inner.Decoy != "" && isNull(entry.ValueExpr): // Generated configurations have null decoys.
 			case inner.Decoy != "":
 				c.report(entry.KeyExpr.Range(), SetsDecoy, path+"."+key+": "+inner.Decoy)
 			case known:

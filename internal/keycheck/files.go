@@ -75,10 +75,15 @@ func (c *Config) readFiles(dir string) ([]*file, error) {
 		base := entry.Name()
 		native, isJSON := strings.CutSuffix(base, ".json")
 		f := &file{name: filepath.ToSlash(filepath.Join(relative, base)), role: c.roleOf(dir, native), isJSON: isJSON}
-		if entry.IsDir() || f.role == ignored || !c.options.WithoutTofuFiles && hasTofuTwin(entries, base) {
+		if entry.IsDir() || f.role == ignored {
 			continue
 		}
-		if f.content, f.err = c.read(filepath.Join(dir, base)); f.err != nil && !isJSON || c.isTooLarge() {
+		if !c.options.WithoutTofuFiles && hasTofuTwin(entries, base) {
+			continue
+		}
+		f.content, f.err = c.read(filepath.Join(dir, base))
+		isUnreadableHCL := f.err != nil && !isJSON
+		if isUnreadableHCL || c.isTooLarge() {
 			return nil, f.err
 		}
 		files = append(files, f)

@@ -186,7 +186,8 @@ func (c *Config) loadCall(parent *module, block *hclsyntax.Block, dir, prefix st
 
 func (m *module) add(block *hclsyntax.Block, overrides bool) {
 	name := nameOf(block)
-	if base := m.named[name]; overrides && base != nil && len(block.Labels) > 0 && block.Type != "provider" {
+	isMergeable := len(block.Labels) > 0 && block.Type != "provider"
+	if base := m.named[name]; overrides && base != nil && isMergeable {
 		maps.Copy(base.Body.Attributes, block.Body.Attributes)
 		return
 	}
@@ -218,7 +219,8 @@ func (m *module) findOurs(source string, schema Schema) {
 	m.ours = map[*hclsyntax.Block]Object{}
 	for _, block := range m.blocks {
 		name, object := providerOf(block), schema[typeOf(block)]
-		if object != nil && (sources[name] == strings.ToLower(source) || name == localName && isCopy) {
+		isOfCopy := name == localName && isCopy
+		if object != nil && (sources[name] == strings.ToLower(source) || isOfCopy) {
 			m.ours[block] = object
 		}
 	}

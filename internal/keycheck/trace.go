@@ -121,7 +121,10 @@ func itemAt(values []located, step hcl.Traverser) hclsyntax.Expression {
 	}
 	tuple, isTuple := values[0].node.(*hclsyntax.TupleConsExpr)
 	position, _ := index.Key.AsBigFloat().Int64()
-	if !isTuple || tuple.SrcRange.Empty() || position < 0 || position >= int64(len(tuple.Exprs)) {
+	if !isTuple || tuple.SrcRange.Empty() {
+		return nil
+	}
+	if position < 0 || position >= int64(len(tuple.Exprs)) {
 		return nil
 	}
 	return tuple.Exprs[position]
@@ -175,8 +178,12 @@ func listsOf(values []located) []located {
 
 // filtersByValue reports whether an expression is `{ for k, v in … : k => v }`, with no condition on k.
 func filtersByValue(n *hclsyntax.ForExpr) bool {
-	return !n.Group && n.KeyVar != "" && hcl.ExprAsKeyword(n.ValExpr) == n.ValVar &&
-		n.KeyExpr != nil && hcl.ExprAsKeyword(n.KeyExpr) == n.KeyVar && (n.CondExpr == nil || !mentions(n.CondExpr, n.KeyVar))
+	keepsValue := !n.Group && hcl.ExprAsKeyword(n.ValExpr) == n.ValVar
+	keepsKey := n.KeyVar != "" && n.KeyExpr != nil && hcl.ExprAsKeyword(n.KeyExpr) == n.KeyVar
+	if !keepsValue || !keepsKey {
+		return false
+	}
+	return n.CondExpr == nil || !mentions(n.CondExpr, n.KeyVar)
 }
 
 func (t *tracer) call(n *hclsyntax.FunctionCallExpr, env *environment) []located {

@@ -69,7 +69,9 @@ func (c *checker) checkKeys(node hclsyntax.Expression, names []string, path stri
 		if c.steps > maxSteps || !literal || slices.Contains(names, name) {
 			continue
 		}
-		if meant := misspelled(name, names); inPlace || meant != "" && entryOf(object, meant) == nil && !c.isRead(name) {
+		meant := misspelled(name, names)
+		isTypo := func() bool { return meant != "" && entryOf(object, meant) == nil && !c.isRead(name) }
+		if inPlace || isTypo() {
 			c.report(entry.KeyExpr.Range(), Dropped, dropped("the type of "+path, name)+suggestion(name, names))
 		}
 	}
