@@ -106,7 +106,8 @@ func (s *server) mayDestroy(thing claim.Thing, replacesAnother bool) bool {
 	if !s.unchecked.Load() {
 		s.notes.Load().takeInto(e, thing)
 	}
-	return isInState || !e.gone && !replacesAnother
+	mayBeLoadedLater := !e.gone && !replacesAnother
+	return isInState || mayBeLoadedLater
 }
 
 // planRecreation passes the destroy on once the run has planned both the destroy and the create of a thing.

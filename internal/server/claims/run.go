@@ -43,8 +43,10 @@ func (p *part) has(v verb) bool { return p.count[v] > 0 }
 
 // conflict returns the verb of a resource that needs the part which another one's plan destroys.
 func (p *part) conflict(imported bool) (verb, bool) {
+	isKeptAndDeleted := p.has(keeps) && (p.has(destroys) || p.has(replaces))
+	isDeletedTwice := p.has(replaces) && p.has(destroys)
 	switch {
-	case imported && p.has(keeps) && (p.has(destroys) || p.has(replaces)), imported && p.has(replaces) && p.has(destroys):
+	case imported && (isKeptAndDeleted || isDeletedTwice):
 		return imports, true
 	case p.has(keeps):
 		return keeps, p.has(destroys)
@@ -114,7 +116,7 @@ func (e *entry) is(flag *bool) bool {
 func (e *entry) isInState() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.found || e.stored && !e.gone
+	return e.found || (e.stored && !e.gone)
 }
 
 // entryOf returns the entry of a thing. One without a name shares its entry with nothing.

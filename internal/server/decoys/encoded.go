@@ -50,7 +50,9 @@ func (o *object) strip(value rawvalue.Value) (stripped rawvalue.Value, set bool)
 	stripped = o.rewrite(value, nil, func(o *object, attributes, _ []rawvalue.Member) []rawvalue.Member {
 		return slices.DeleteFunc(attributes, func(each rawvalue.Member) bool {
 			isDecoy := o.isDecoy(each.Key)
-			set = set || isDecoy && !each.Value.IsNull()
+			if isDecoy && !each.Value.IsNull() {
+				set = true
+			}
 			return isDecoy
 		})
 	})

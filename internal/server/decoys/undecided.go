@@ -19,7 +19,8 @@ func (o *object) leaveUndecided(req *tfprotov6.PlanResourceChangeRequest, resp *
 	departs := false
 	open := func(o *object, planned, before []rawvalue.Member) []rawvalue.Member {
 		for i, each := range planned {
-			if before != nil && o.isDecoy(each.Key) && !each.Value.IsUnknown() && !bytes.Equal(each.Value, rawvalue.Find(before, each.Key)) {
+			isKnownDecoy := o.isDecoy(each.Key) && !each.Value.IsUnknown()
+			if before != nil && isKnownDecoy && !bytes.Equal(each.Value, rawvalue.Find(before, each.Key)) {
 				planned[i].Value, departs = rawvalue.Unknown, true
 			}
 		}

@@ -23,7 +23,8 @@ const (
 // bidirectional overrides. It then shortens the result to about longest characters.
 func sanitize(s string, longest int) string {
 	clean := []rune(strings.Map(func(r rune) rune {
-		if r != '\n' && (unicode.IsControl(r) && r != '\t' || unicode.Is(unicode.Cf, r)) {
+		isControl := unicode.IsControl(r) && r != '\n' && r != '\t'
+		if isControl || unicode.Is(unicode.Cf, r) {
 			return -1
 		}
 		return r

@@ -33,8 +33,11 @@ func (s *server) hintAtNull(resource string, config *tfprotov6.DynamicValue, dia
 		}
 		found, _, _ := tftypes.WalkAttributePath(values, each.Attribute)
 		value, isValue := found.(tftypes.Value)
+		if !isValue || !isOptional(schema.Block.Attributes, each.Attribute) {
+			continue
+		}
 		for text, unset := range unsetValues {
-			if isValue && isOptional(schema.Block.Attributes, each.Attribute) && value.Type().Is(unset.Type()) && value.Equal(unset) {
+			if value.Type().Is(unset.Type()) && value.Equal(unset) {
 				each.Detail += "\n\n" + text + " does not mean unset. To leave it unset, omit the attribute or set it to null, as in: var.x == " + text + " ? null : var.x"
 			}
 		}

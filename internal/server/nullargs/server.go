@@ -26,7 +26,8 @@ func (s server) CallFunction(ctx context.Context, req *tfprotov6.CallFunctionReq
 	sent := *req
 	sent.Arguments = slices.Clone(req.Arguments)
 	for i, argument := range sent.Arguments {
-		if argument == nil || len(argument.MsgPack) == 0 && len(argument.JSON) == 0 {
+		hasData := argument != nil && (len(argument.MsgPack) > 0 || len(argument.JSON) > 0)
+		if !hasData {
 			sent.Arguments[i] = &tfprotov6.DynamicValue{MsgPack: rawvalue.Null}
 		}
 	}

@@ -196,7 +196,10 @@ func (v *variant) unpack(ctx context.Context, packed tfsdk.State, diags *diag.Di
 // Comparing their content would take longer than that.
 func isSame(a, b tftypes.Value) bool {
 	var first, second map[string]tftypes.Value
-	if a.IsNull() || b.IsNull() || a.As(&first) != nil || b.As(&second) != nil {
+	if a.IsNull() || b.IsNull() {
+		return false
+	}
+	if a.As(&first) != nil || b.As(&second) != nil {
 		return false
 	}
 	return reflect.ValueOf(first).Pointer() == reflect.ValueOf(second).Pointer()

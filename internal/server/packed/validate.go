@@ -104,7 +104,8 @@ func (c validation) attribute(ctx context.Context, at path.Path, attribute schem
 
 func isNull(value attr.Value) bool {
 	dynamic, is := value.(types.Dynamic)
-	return value == nil || value.IsNull() || is && dynamic.IsUnderlyingValueNull()
+	wrapsNull := is && dynamic.IsUnderlyingValueNull()
+	return value == nil || value.IsNull() || wrapsNull
 }
 
 // configured checks whether an attribute may be set at all.

@@ -52,12 +52,18 @@ func (e Value) IsUnknown() bool { return len(e) > 0 && msgpcode.IsExt(e[0]) }
 
 // IsList reports whether a value is a list, a set or a tuple.
 func (e Value) IsList() bool {
-	return len(e) > 0 && (msgpcode.IsFixedArray(e[0]) || e[0] == msgpcode.Array16 || e[0] == msgpcode.Array32)
+	if len(e) == 0 {
+		return false
+	}
+	return msgpcode.IsFixedArray(e[0]) || e[0] == msgpcode.Array16 || e[0] == msgpcode.Array32
 }
 
 // isMap reports whether a value is a map or an object.
 func (e Value) isMap() bool {
-	return len(e) > 0 && (msgpcode.IsFixedMap(e[0]) || e[0] == msgpcode.Map16 || e[0] == msgpcode.Map32)
+	if len(e) == 0 {
+		return false
+	}
+	return msgpcode.IsFixedMap(e[0]) || e[0] == msgpcode.Map16 || e[0] == msgpcode.Map32
 }
 
 // IsEmpty reports whether a value is null or the empty string.
