@@ -22,5 +22,8 @@ func OnceInPlans(ctx context.Context, facts *runfacts.Store, topic string, do fu
 // PlansDestroy reports whether a plan that deletes a resource is that of `terraform destroy`. If the command is not known, any plan
 // without a refresh counts as one, because the CLI refreshes for a destroy in another process.
 func (d *ProviderData) PlansDestroy(ctx context.Context) bool {
-	return d.Command.Destroys || d.Command.ID == "" && !handover.PlanOf(ctx).Refreshed
+	if d.Command.Destroys {
+		return true
+	}
+	return d.Command.ID == "" && !handover.PlanOf(ctx).Refreshed
 }

@@ -66,7 +66,8 @@ func (k PrivateKey[T]) Set(ctx context.Context, to PrivateWriter, value T, diags
 // encodes the whole state after each change, so a key is best omitted while it has its usual value.
 func (k PrivateKey[T]) SetOrDrop(ctx context.Context, to PrivateWriter, value T, diags *diag.Diagnostics) {
 	v := reflect.ValueOf(&value).Elem()
-	if v.IsZero() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0 {
+	isEmpty := (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
+	if v.IsZero() || isEmpty {
 		k.Drop(ctx, to, diags)
 		return
 	}

@@ -179,7 +179,8 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 	if volumes.HoldsVolumes(config) {
 		holds, guest.Volumes = true, volumes.OwnDisks(config)
 	}
-	return guest, ours && !holds && (!config.Template() || client.ManagesTemplates()), nil
+	isManagedKind := !config.Template() || client.ManagesTemplates()
+	return guest, ours && !holds && isManagedKind, nil
 }
 
 // Read reads guests concurrently and yields them in order, whether managed or not.
@@ -228,7 +229,9 @@ func UIDs(ctx context.Context, client *proxmox.Client, bounds proxmox.VMIDRange,
 }
 
 func (f Filter) matches(r proxmox.Resource) bool {
-	return (f.Node.IsNull() || f.Node.ValueString() == r.Node) && (f.Pool.IsNull() || f.Pool.ValueString() == r.Pool) && f.hasTags(r.Tags)
+	isOnNode := f.Node.IsNull() || f.Node.ValueString() == r.Node
+	isInPool := f.Pool.IsNull() || f.Pool.ValueString() == r.Pool
+	return isOnNode && isInPool && f.hasTags(r.Tags)
 }
 
 func (f Filter) hasName(name string) bool {

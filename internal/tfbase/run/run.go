@@ -62,7 +62,8 @@ func (r *Run) DestroysAnyGuest() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, guest := range r.guests {
-		if guest.IsDestroyed || guest.IsReplaced || guest.IsTreatedAsTainted || guest.Template.IsDestroyed {
+		isCreatedAgain := guest.IsReplaced || guest.IsTreatedAsTainted
+		if guest.IsDestroyed || isCreatedAgain || guest.Template.IsDestroyed {
 			return true
 		}
 	}

@@ -70,7 +70,8 @@ func (r *Volumes) Claim(object string, claim VolumeClaim) (other string) {
 	if !taken {
 		r.claims[object] = claim
 	}
-	if !taken || first.By == claim.By || first.Held && claim.Held {
+	bothHaveIt := first.Held && claim.Held
+	if !taken || first.By == claim.By || bothHaveIt {
 		return ""
 	}
 	return first.By

@@ -66,7 +66,8 @@ func Principal() validator.String {
 		"privileges, or a user whose id starts with @ or contains a comma or semicolon", func(s string) bool {
 		// PVE splits the principals of an ACL entry at these characters, and treats a leading @ as
 		// a group.
-		isAmbiguous := strings.ContainsAny(s, ",;") || strings.HasPrefix(s, "@") && strings.Count(s, "@") > 1
+		isUserLikeGroup := strings.HasPrefix(s, "@") && strings.Count(s, "@") > 1
+		isAmbiguous := strings.ContainsAny(s, ",;") || isUserLikeGroup
 		return principal.MatchString(s) && s != "root@pam" && !isAmbiguous
 	})
 }

@@ -42,7 +42,11 @@ func (v privateKeyValidator) MarkdownDescription(ctx context.Context) string {
 
 func (privateKeyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
 	content := req.ConfigValue.ValueString()
-	if _, err := textfile.PrivateKey(content); err != nil && (textfile.HasPrivateKey(content) || textfile.IsPKCS12(content) || strings.Contains(content, "-----BEGIN ")) {
+	_, err := textfile.PrivateKey(content)
+	if err == nil {
+		return
+	}
+	if textfile.HasPrivateKey(content) || textfile.IsPKCS12(content) || strings.Contains(content, "-----BEGIN ") {
 		// Not an attribute error, because the CLI would print the attribute's source lines.
 		resp.Diagnostics.AddError("Invalid private key", fmt.Sprintf("%s %v.", req.Path, err))
 	}

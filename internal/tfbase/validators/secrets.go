@@ -36,7 +36,8 @@ func CephKeyring() validator.String {
 // CephSecret warns of anything around the key where Ceph reads a bare key.
 func CephSecret() validator.String {
 	return secretValidator(func(text string) string {
-		if strings.Contains(text, "[client.") || cephKey.MatchString(textfile.Value(text)) && !cephKey.MatchString(strings.TrimSuffix(text, "\n")) {
+		hasSurroundedKey := cephKey.MatchString(textfile.Value(text)) && !cephKey.MatchString(strings.TrimSuffix(text, "\n"))
+		if strings.Contains(text, "[client.") || hasSurroundedKey {
 			return "contains more than the key, but CephFS needs only the key, which `ceph auth get-key client.NAME` prints"
 		}
 		return ""

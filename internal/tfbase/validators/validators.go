@@ -77,7 +77,8 @@ func Slot(slots guestconfig.Slots) validator.String {
 func MAC() validator.String {
 	return matching("a unicast MAC address, such as \"BC:24:11:00:00:01\"", func(s string) bool {
 		mac, err := net.ParseMAC(s)
-		return err == nil && len(mac) == 6 && strings.Count(s, ":") == 5 && mac[0]&1 == 0
+		isSixPairs := err == nil && len(mac) == 6 && strings.Count(s, ":") == 5
+		return isSixPairs && mac[0]&1 == 0
 	})
 }
 
