@@ -33,7 +33,7 @@ func TestPackedMatchesUnpacked(t *testing.T) {
 	type object = protocol.Object
 	https := object{"direction": "in", "action": "ACCEPT", "macro": "HTTPS", "comment": "public"}
 	ssh := object{"direction": "in", "action": "DROP", "protocol": "tcp", "destination_port": "22"}
-	for kind, course := range map[string][]object{
+	for kind, configs := range map[string][]object{
 		"proxmox_vm": {
 			{"name": "web", "template": 9000, "node": "pve1", "power": "stopped", "cpu": object{"cores": 2}, "tags": []any{"b", "a"}, "disks": object{"scsi0": object{"size_gib": 5}}},
 			{"name": "web", "template": 9000, "node": "pve1", "power": "stopped", "cpu": object{"sockets": 2}, "disks": object{"scsi0": object{}}, "cloud_init": object{"user": "ops", "password_wo": "secret", "password_wo_version": 1}},
@@ -60,7 +60,7 @@ func TestPackedMatchesUnpacked(t *testing.T) {
 				"template_range": object{"first": 9100, "last": 9199},
 			})
 			guest := lab.Manage(t, kind)
-			for step, config := range course {
+			for step, config := range configs {
 				if diagnostics := guest.Apply(t, config).Errors(); len(diagnostics) != 0 {
 					t.Fatalf("%s, step %d, unpacked %t: %s", kind, step, i == 1, diagnostics)
 				}

@@ -136,7 +136,7 @@ func (w *watched) eachUpdate(t *testing.T, edits []edit, judge func(name string,
 	}
 }
 
-// wantNever fails if a packet gets a verdict in the course of an update that it gets neither before nor after.
+// wantNever fails if a packet gets a verdict during an update that it gets neither before nor after.
 func (w *watched) wantNever(t *testing.T, isAllowed bool, name string, moments []moment) {
 	t.Helper()
 	if len(moments) < 3 {

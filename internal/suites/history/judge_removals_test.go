@@ -10,7 +10,7 @@ import (
 
 // checkShownRemovals checks that no device stays which the plan has shown as removed. The CLI also shows
 // each entry of an unknown map that way, which only a configuration with unknown values may cause, or
-// an update whose course depends on what the apply finds.
+// an update whose steps depend on what the apply finds.
 func (r *run) checkShownRemovals(s said, after *guest) {
 	if s.Verb != protocol.Update {
 		return

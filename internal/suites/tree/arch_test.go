@@ -36,7 +36,7 @@ var arrows = map[string][]string{
 	"mutants":     {},
 	"contract":    {},
 	"seeds":       {},
-	"course":      {},
+	"lifecycles":  {},
 	"arm":         {},
 	"destroying":  {},
 	"together":    {},

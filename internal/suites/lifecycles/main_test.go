@@ -1,4 +1,4 @@
-package course_test
+package lifecycles_test
 
 import (
 	"testing"
