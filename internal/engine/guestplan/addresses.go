@@ -43,7 +43,8 @@ func (d *Draft) planAddresses() {
 	for slot, device := range devices {
 		fields, open := settings.Fields(device), guestnet.Families
 		reconfigured := a.changesCloudInitOf(slot)
-		changesAtBoot := reconfigured || a.isPending(slot) || a.changesNetworkConfig() || a.movesLease(slot)
+		getsOtherConfig := reconfigured || a.isPending(slot) || a.changesNetworkConfig()
+		changesAtBoot := getsOtherConfig || a.movesLease(slot)
 		switch {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
@@ -121,8 +122,11 @@ func (a addressPlan) changesCloudInitOf(slot string) bool {
 
 // changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.
 func (a addressPlan) changesNetworkConfig() bool {
+	if !a.Changes() {
+		return false
+	}
 	differs := func(name string) bool { return !settings.IsSame(a.Plan.Seed()[name], a.State.Seed()[name]) }
-	return a.Changes() && (differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(a.Plan, a.State))
+	return differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(a.Plan, a.State)
 }
 
 // cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it
@@ -150,7 +154,9 @@ func (a addressPlan) isPending(slot string) bool {
 
 // isNotRestarted reports whether a guest that is up is certainly not restarted.
 func (a addressPlan) isNotRestarted() bool {
-	return a.State.Status() != guests.PowerStopped && !a.RunsReinstall && !a.Decided.Restarts && !a.Decided.StopsToMove && !a.MayStopToMove
+	mayStopToMove := a.Decided.StopsToMove || a.MayStopToMove
+	mayRestart := a.RunsReinstall || a.Decided.Restarts || mayStopToMove
+	return a.State.Status() != guests.PowerStopped && !mayRestart
 }
 
 // isOnlyStatic reports whether a list of addresses contains just the device's configured one.

@@ -20,12 +20,14 @@ import (
 // the kinds and the checks only supply their details.
 func (k checker) announceConsequences(ctx context.Context, c *Change, f *Findings) (warnsOfPending bool) {
 	isSettled := !c.Changes() && len(c.State.RebootRequired()) == 0
-	if !c.UpdatesInPlace() || c.Kind.OnlyTemplates || isSettled || f.HasError() {
+	updatesGuest := c.UpdatesInPlace() && !c.Kind.OnlyTemplates
+	if !updatesGuest || isSettled || f.HasError() {
 		return false
 	}
 	statements := announcement{c, f}.statements(ctx)
 	isOpen := slices.ContainsFunc(statements, func(s consequences.Statement) bool { return s.Holds == predict.Maybe })
-	if isOpen && c.Client != nil && !c.WasRead() && c.Config.IsFullyKnown() {
+	canReadGuest := c.Client != nil && !c.WasRead()
+	if isOpen && canReadGuest && c.Config.IsFullyKnown() {
 		read, _ := c.Read(ctx) // After an error, the statements stay uncertain.
 		statements = announcement{read, f}.statements(ctx)
 	}
@@ -37,7 +39,9 @@ func (k checker) announceConsequences(ctx context.Context, c *Change, f *Finding
 	}
 	for _, s := range statements {
 		s.Warn(k.Diags, c.Kind.Kind, c.who())
-		warnsOfPending = warnsOfPending || s.Of == consequences.Pending && s.Holds != predict.No
+		if s.Of == consequences.Pending && s.Holds != predict.No {
+			warnsOfPending = true
+		}
 	}
 	return warnsOfPending
 }
@@ -257,7 +261,8 @@ func (a announcement) unplug() consequences.Statement {
 // describeTurn returns a paragraph on when a running member of a rolling update group goes down, or "".
 func (a announcement) describeTurn() string {
 	policy := guests.PolicyOf(a.Plan)
-	if policy.Group == "" || !a.State.Provisioned() || a.State.Status() != guests.PowerRunning || !guests.ShouldRun(a.Plan) {
+	isServing := a.State.Provisioned() && a.State.Status() == guests.PowerRunning
+	if policy.Group == "" || !isServing || !guests.ShouldRun(a.Plan) {
 		return ""
 	}
 	limit := fmt.Sprint(policy.MaxUnavailable)

@@ -18,7 +18,11 @@ import (
 func (a announcement) pendingChanges() consequences.Statement {
 	before, after, cloudInit := a.Before(), a.After(), a.found.CloudInitChanges
 	getsOtherSystem := a.Recreates() || a.Swap.Most > 0 // A VM keeps running if an earlier run has swapped its disks.
-	if a.Unfinished() || getsOtherSystem || !a.KeepsRunning() || after.Restarts == predict.Yes || after.Up == predict.No {
+	if a.Unfinished() || getsOtherSystem {
+		return consequences.Statement{}
+	}
+	restartsOrStops := after.Restarts == predict.Yes || after.Up == predict.No
+	if !a.KeepsRunning() || restartsOrStops {
 		return consequences.Statement{}
 	}
 	if a.mayReboot() && guests.RebootsForCloudInit(a.Plan) && !a.HasUnknown("reboot") {
@@ -34,7 +38,10 @@ func (a announcement) pendingChanges() consequences.Statement {
 	isListed := len(certain)+len(possible) > 0
 	unlisted := a.Kind.Table.ChangedAttributes(before.Wanted, after.Wanted, settings.AtRestartUnlisted)
 	for _, name := range slices.Concat(unlisted, cloudInit) {
-		isKnown := settings.IsFullyKnown(a.Config.Values[name]) && (name != guests.SeedKey || settings.IsFullyKnown(a.Config.Values["cdrom"]) || a.found.ChangesSharedSeed)
+		isKnown := settings.IsFullyKnown(a.Config.Values[name])
+		if isKnown && name == guests.SeedKey {
+			isKnown = settings.IsFullyKnown(a.Config.Values["cdrom"]) || a.found.ChangesSharedSeed
+		}
 		mayHaveBootedWith := (a.RunsReinstall || a.found.MayHaveReadSeed) && name == guests.SeedKey // The state lacks the seed of a killed reinstall.
 		if isKnown && !mayHaveBootedWith && after.Restarts == predict.No {
 			certain = append(certain, name)
@@ -49,7 +56,9 @@ func (a announcement) pendingChanges() consequences.Statement {
 	})
 
 	holds := predict.Known(len(certain) > 0 || lacksNIC)
-	if holds == predict.No && len(possible) > 0 || holds == predict.Yes && after.Up == predict.Maybe {
+	isOnlyPossible := holds == predict.No && len(possible) > 0
+	mayEndUpStopped := holds == predict.Yes && after.Up == predict.Maybe
+	if isOnlyPossible || mayEndUpStopped {
 		holds = predict.Maybe
 	}
 	names := slices.Concat(certain, possible)

@@ -150,7 +150,10 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	configuresMore := false
 	if d.read == nil {
 		d.Kind.Table.EachIn(path.Empty(), d.Config.Object(), d.Plan.Object(), d.State.Object(), func(s *settings.Setting, _ path.Path, _, prior attr.Value) {
-			configuresMore = configuresMore || s.Source != settings.Local && s.Source != settings.Secret && settings.IsNull(prior)
+			isReadFromPVE := s.Source != settings.Local && s.Source != settings.Secret
+			if isReadFromPVE && settings.IsNull(prior) {
+				configuresMore = true
+			}
 		})
 	}
 	if d.read == nil && (configuresMore || guests.RollingFields(d.Plan) != nil) {
@@ -171,7 +174,11 @@ func (c *Change) writesMarker() bool {
 // cannot report: the provider-side settings. Those cause no diff; the next real
 // change records them. The exceptions are in [Change.needsRecording] and [Change.LacksSource].
 func (c *Change) OnlyImported() bool {
-	return c.Imported && c.State.Exists() && c.State.Provisioned() && !c.Changes() && len(c.Known.Leftovers) == 0 && !c.needsRecording()
+	isImportedGuest := c.Imported && c.State.Exists() && c.State.Provisioned()
+	if !isImportedGuest || c.Changes() {
+		return false
+	}
+	return len(c.Known.Leftovers) == 0 && !c.needsRecording()
 }
 
 // needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait
@@ -193,7 +200,10 @@ func (c *Change) needsRecording() bool {
 	}
 	forbidsForce := settings.IsFalse(settings.Field(c.Config.Values["stop"], "force"))
 	skipsFailoverCheck := settings.IsFalse(settings.Field(c.Config.Values[guestschema.HA.Name], guestschema.CheckFailoverName))
-	return forbidsForce || skipsFailoverCheck || isMissing(linkedClone) || isMissing("reinstall")
+	if forbidsForce || skipsFailoverCheck {
+		return true
+	}
+	return isMissing(linkedClone) || isMissing("reinstall")
 }
 
 // LacksSource reports whether the state of an imported guest lacks a configured template or image. The first apply
@@ -210,7 +220,8 @@ func (c *Change) LacksSource() bool {
 
 // mayBeOnlyImported reports whether [Change.OnlyImported] depends on values that are unknown.
 func (c *Change) mayBeOnlyImported() bool {
-	isUndecided := c.Imported && c.State.Provisioned() && !c.forgets && !c.Config.IsFullyKnown()
+	isImportedGuest := c.Imported && c.State.Provisioned()
+	isUndecided := isImportedGuest && !c.forgets && !c.Config.IsFullyKnown()
 	if !isUndecided {
 		return false
 	}

@@ -43,7 +43,8 @@ func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.Priv
 // followsSource reports whether the planned node of a clone depends on the node of its source: see [Draft.PlanClone].
 func (d *Draft) followsSource() bool {
 	hasDefault := d.Defaults.Node != "" && d.AllowsNode(d.Defaults.Node)
-	return d.Plan.Node() != "" && settings.IsNull(d.Config.Values["node"]) && !hasDefault && len(d.Config.AllowedNodes()) != 1
+	isChosenByPlan := d.Plan.Node() != "" && settings.IsNull(d.Config.Values["node"])
+	return isChosenByPlan && !hasDefault && len(d.Config.AllowedNodes()) != 1
 }
 
 // existingOSTemplate returns the template of a new container, unless the run provides it.

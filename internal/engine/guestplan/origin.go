@@ -71,8 +71,9 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 			return origin
 		}
 	}
+	isUnrecorded := r == nil || r.Unrecorded[unit]
 	// Deleting the entry of a device that stays is no request to unset its imported options.
-	if r == nil || r.Unrecorded[unit] || r.Repeated[unit] && !all.c.Stays(line.Key) {
+	if isUnrecorded || (r.Repeated[unit] && !all.c.Stays(line.Key)) {
 		if all.lookedUp == nil {
 			all.lookedUp = all.lookUp(ctx, all.c.Kind.SourceName(all.c.Config, all.c.Plan))
 		}
@@ -122,9 +123,11 @@ func (all *origins) ofTemplate(ctx context.Context, line settings.Omission) *Ori
 	switch origin := all.template; {
 	case origin.isOpen, line.Row.ByName: // No line could delete an item that stays.
 		return origin
-	case origin.Problem == "" && origin.values[line.Key] == "" && all.c.Kind.Network.Has(line.Key) && all.c.Stays(line.Key):
-		return nil
 	case origin.Problem == "":
+		isStayingNIC := all.c.Kind.Network.Has(line.Key) && all.c.Stays(line.Key)
+		if isStayingNIC && origin.values[line.Key] == "" {
+			return nil
+		}
 		return origin
 	}
 	if all.present == nil {
@@ -158,7 +161,8 @@ func (all *origins) isFromImage() bool {
 
 // isOpen reports whether a source that was read may be different by the time of the apply.
 func (all *origins) isOpen() bool {
-	return all.lookedUp != nil && all.lookedUp.isOpen || all.template != nil && all.template.isOpen
+	mayChange := func(origin *Origin) bool { return origin != nil && origin.isOpen }
+	return mayChange(all.lookedUp) || mayChange(all.template)
 }
 
 // require is [origins.of] for a line whose result cannot be planned without its origin.

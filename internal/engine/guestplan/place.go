@@ -105,7 +105,8 @@ func (c *Change) HasUnknownAllowedNodes() bool {
 
 // NeedsNode reports whether a new guest has no node yet, and one can be chosen in this plan.
 func (c *Change) NeedsNode() bool {
-	return c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"]) && !c.isPlacedByApply() && !c.HasUnknownAllowedNodes()
+	hasNoNode := c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"])
+	return hasNoNode && !c.isPlacedByApply() && !c.HasUnknownAllowedNodes()
 }
 
 // planMigration plans the node that the guest migrates to. While that node is offline, as after an
@@ -120,6 +121,7 @@ func (n nodePlan) planMigration() {
 		targets = []string{node}
 	}
 	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(n.offline, node) })
+	hasChoice := len(online) > 0 && len(targets) > 1
 	switch judged := n.Kind.Found(n.State, n.states).Judge(gueststate.Only(gueststate.Migrate)); {
 	case judged.Verdict == gueststate.Pending:
 		detail := fmt.Sprintf("%s stays on %s until a plan finds that state ended.", n.Kind.Describe(n.State), n.State.Node())
@@ -127,7 +129,7 @@ func (n nodePlan) planMigration() {
 			detail += " " + judged.Remedy
 		}
 		n.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its HA resource is in the error state", detail)
-	case len(online) > 0 && len(targets) > 1 && guests.Spreads(n.Config) && !n.Unfinished():
+	case hasChoice && guests.Spreads(n.Config) && !n.Unfinished():
 		// The plan that the apply repeats finds other guests moved, and could not repeat a choice.
 		n.Targets = online
 		n.Plan.SetUnknown("node")
@@ -161,6 +163,11 @@ func (d *Draft) PlanAllowedNode(image string, isImageKnown bool) {
 // Moves reports whether the update migrates the guest, or may do so.
 func (c *Change) Moves() bool { return c.State.Exists() && c.Differs("node") }
 
+// isCertainToMove reports whether the update migrates the guest, whatever the unknown values turn out to be.
+func (c *Change) isCertainToMove() bool {
+	return c.Moves() && (c.Plan.Node() != "" || c.Targets != nil)
+}
+
 // planVMID plans the VMID. Changing it forces replacement.
 func (d *Draft) planVMID() {
 	config := d.Config.Values["vmid"]
@@ -186,8 +193,9 @@ func (d *Draft) PlanClone(source *guestconfig.Config) {
 		source.Node = node
 	}
 	n := nodePlan{d}
-	isOpen := changes && node == "" || n.allowsBothArchitectures() && (changes || d.HasUnknown("architecture"))
-	if d.NeedsNode() && !isOpen {
+	isSourceNodeUnknown := changes && node == ""
+	awaitsArchitecture := n.allowsBothArchitectures() && (changes || d.HasUnknown("architecture"))
+	if d.NeedsNode() && !isSourceNodeUnknown && !awaitsArchitecture {
 		n.prefer(n.suitableNode(guests.NodeOfClone(d.Config, source.Node), n.architectureOf(source)))
 	}
 	d.inherit(source)
@@ -226,7 +234,8 @@ func (d *Draft) explainDeparture(ctx context.Context) {
 	missesGuest := func(each diag.Diagnostic) bool {
 		return each.Severity() == diag.SeverityError && strings.Contains(each.Detail(), fmt.Sprintf("/%d.conf", d.State.VMID()))
 	}
-	if d.Creates() || d.Client == nil || !slices.ContainsFunc(*d.Diags, missesGuest) || !d.HasLeft(ctx) {
+	canLookForGuest := !d.Creates() && d.Client != nil
+	if !canLookForGuest || !slices.ContainsFunc(*d.Diags, missesGuest) || !d.HasLeft(ctx) {
 		return
 	}
 	*d.Diags = slices.DeleteFunc(*d.Diags, missesGuest)

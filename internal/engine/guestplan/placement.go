@@ -115,7 +115,8 @@ func (f *Findings) addOfNode(there *Findings) {
 		located, hasPath := warning.(diag.DiagnosticWithPath)
 		isRepeated := slices.ContainsFunc(earlier, func(each diag.Diagnostic) bool { return each.Summary() == warning.Summary() })
 		_, isForecast := warning.(forecast.Warning)
-		if !isForecast && !isRepeated && (!hasPath || !located.Path().Equal(settings.At("node"))) {
+		isAboutNode := hasPath && located.Path().Equal(settings.At("node"))
+		if !isForecast && !isRepeated && !isAboutNode {
 			f.Append(warning)
 		}
 	}

@@ -27,7 +27,7 @@ func (d *Draft) planPredicted() {
 		after := course{d.Change, before}.result(true)
 		d.planDevices(after)
 		// A guest that is reinstalled goes down anyway, so it may be rebooted for whatever stays pending.
-		d.Decided.Restarts = after.Reboots != predict.No || d.RunsReinstall && d.mayReboot()
+		d.Decided.Restarts = after.Reboots != predict.No || (d.RunsReinstall && d.mayReboot())
 		maps.DeleteFunc(after.Waited, func(_ string, waits predict.Fact) bool { return waits == predict.No })
 		d.Decided.RestartsFor = slices.Sorted(maps.Keys(after.Waited))
 		if d.mayTakeBack() {
@@ -81,8 +81,10 @@ func (d *Draft) planPaths() {
 	if d.State.Provisioned() {
 		d.unchanged = d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
 	}
-	decided := d.Config.IsFullyKnown() && !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""
-	if !decided || settings.IsNull(d.State.Values[settings.AppliedName]) || !maps.Equal(applied, d.Applied) || len(d.unrecordedVolumes()) > 0 {
+	isOrdinaryUpdate := !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""
+	decided := isOrdinaryUpdate && d.Config.IsFullyKnown()
+	keepsAppliedPaths := decided && !settings.IsNull(d.State.Values[settings.AppliedName]) && maps.Equal(applied, d.Applied)
+	if !keepsAppliedPaths || len(d.unrecordedVolumes()) > 0 {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 }
@@ -94,13 +96,15 @@ func (d *Draft) planDevices(after predict.Result) {
 	prior, devices := guests.DevicesIn(d.State), map[string]attr.Value{}
 	isKnown := after.Wanted.KnowsSlots(guestconfig.UnusedSlots) && !d.reverts.hasOpenDevices
 	for _, g := range d.Kind.Table.Groups {
-		isKnown = isKnown && (!g.InDevices || g.Slots == nil || after.Wanted.KnowsSlots(g.Slots.Names))
+		hasDeviceSlots := g.InDevices && g.Slots != nil
+		isKnown = isKnown && (!hasDeviceSlots || after.Wanted.KnowsSlots(g.Slots.Names))
 	}
 	rewritesAll := d.finishes || d.Recreates()
 	plan := func(key string, device predict.Value) {
 		isKnown = isKnown && device.Exists() == predict.Yes
 		devices[key] = types.StringUnknown()
-		if !rewritesAll && device.IsKnown() && (device.Text == prior[key] || isOnlyGrown(prior[key], device.Text)) {
+		isPredictable := !rewritesAll && device.IsKnown()
+		if isPredictable && (device.Text == prior[key] || isOnlyGrown(prior[key], device.Text)) {
 			devices[key] = types.StringValue(device.Text)
 		}
 	}
@@ -125,5 +129,7 @@ func isOnlyGrown(prior, device string) bool {
 	const gib = 1 << 30
 	size := guestconfig.SizeIn(device)
 	grown, err := settings.Prop{Name: "size"}.Put(prior, size.String())
-	return err == nil && prior != "" && size > 0 && size%gib == 0 && grown == device
+	differsOnlyInSize := err == nil && prior != "" && grown == device
+	isWholeGiB := size > 0 && size%gib == 0
+	return differsOnlyInSize && isWholeGiB
 }

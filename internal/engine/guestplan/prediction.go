@@ -168,7 +168,8 @@ func (p startingPoint) lastKnown() predict.Guest {
 	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !p.Kind.IsDevice(key) })
 	pending := slices.DeleteFunc(p.State.RebootRequired(), p.Kind.IsCloudInitKey)
 	isRecorded := func(key string) bool { return p.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
-	isConfigured := p.State.Provisioned() || p.Kind.Kind == guestconfig.KindVM && p.WasConfigured // A container may be created again.
+	isConfiguredVM := p.Kind.Kind == guestconfig.KindVM && p.WasConfigured // A container may be created again.
+	isConfigured := p.State.Provisioned() || isConfiguredVM
 	for _, key := range guests.HotplugInputs {
 		if isConfigured && isRecorded(key) && !slices.Contains(pending, key) {
 			g.Wanted.Set(key, predict.Value{Text: p.hotplugInputs[key]})
@@ -182,7 +183,8 @@ func (p startingPoint) lastKnown() predict.Guest {
 	if p.State.Provisioned() { // Otherwise the state has what was planned.
 		state := p.State.Clone()
 		for _, group := range p.Kind.Table.Groups {
-			if devices != nil && group.InDevices && (group.Slots != nil || group.Device != "") {
+			isDeviceGroup := group.InDevices && (group.Slots != nil || group.Device != "")
+			if devices != nil && isDeviceGroup {
 				delete(state.Values, group.Name)
 			}
 		}

@@ -32,7 +32,8 @@ type Removal struct {
 func (c *Change) Removals() (all []Removal) {
 	add := func(slot string, configured, prior attr.Value) {
 		exists := c.Device(slot) != "" || c.Kind.OnlyTemplates // A template's state has no devices attribute.
-		if exists && !settings.IsNull(prior) && !settings.IsKnown(configured) && !c.Stays(slot) {
+		mayLoseEntry := !settings.IsNull(prior) && !settings.IsKnown(configured)
+		if exists && mayLoseEntry && !c.Stays(slot) {
 			hasName := !codec.RequestsVolume(c.Device(slot)) // A plan cannot name the volume that a pending mount point will get.
 			all = append(all, Removal{Slot: slot, Destroys: guestschema.DestroysOnRemoval(prior) && hasName, undecided: settings.IsUnknown(configured)})
 		}
@@ -103,7 +104,8 @@ func (c *Change) DeletesMountPoint() (deletes predict.Fact) {
 		return predict.No
 	}
 	for _, r := range c.removedVolumes() {
-		if r.Destroys && guestconfig.IsMount(r.Slot) && c.Outgoing()[r.Slot] == "" && c.mayReboot() {
+		destroysMountPoint := r.Destroys && guestconfig.IsMount(r.Slot)
+		if destroysMountPoint && c.Outgoing()[r.Slot] == "" && c.mayReboot() {
 			deletes = max(deletes, predict.Yes.Unless(r.undecided || c.HasUnknown("reboot") || isBlocked == predict.Maybe))
 		}
 	}
@@ -176,7 +178,8 @@ func (c *Change) describeKeptVolumes() string {
 // hasOnlyPlannedState reports whether no refresh has read a guest since its creation was interrupted, mostly because its
 // task is still running. The state has what that creation has planned and sent, and no devices.
 func (c *Change) hasOnlyPlannedState() bool {
-	return c.Unfinished() && c.IsAsCopied() && len(c.Applied) > 0 && c.State.Devices() == nil && !c.Kind.OnlyTemplates
+	isInterruptedCreation := c.Unfinished() && c.IsAsCopied() && len(c.Applied) > 0
+	return isInterruptedCreation && c.State.Devices() == nil && !c.Kind.OnlyTemplates
 }
 
 // announceUnreadVolumes warns of removed devices whose new volumes the plan cannot name, and therefore cannot delete.
@@ -184,7 +187,11 @@ func (d *Draft) announceUnreadVolumes() {
 	var slots []string
 	for _, device := range d.Kind.Table.Omissions(d.Applied, d.Config, d.State).Devices {
 		has := func(name string) bool { return settings.IsKnown(settings.Field(device.Prior, name)) }
-		if device.Group.Volume != nil && !d.Stays(device.Key) && (device.Group.Slots == nil || has("size_gib") || has("import_from")) {
+		isRemovedVolume := device.Group.Volume != nil && !d.Stays(device.Key)
+		if !isRemovedVolume {
+			continue
+		}
+		if device.Group.Slots == nil || has("size_gib") || has("import_from") {
 			slots = append(slots, device.Key)
 		}
 	}
@@ -199,7 +206,8 @@ func (d *Draft) announceUnreadVolumes() {
 // volume is only detached.
 func (c *Change) IsAlsoElsewhere(slot string) bool {
 	for other, device := range guests.DevicesIn(c.State) {
-		if other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other) && codec.VolumeIn(device) == c.OwnVolume(slot) {
+		isOtherDrive := other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other)
+		if isOtherDrive && codec.VolumeIn(device) == c.OwnVolume(slot) {
 			return true
 		}
 	}
@@ -231,7 +239,8 @@ func (c *Change) TouchedSlots() []string {
 		case !g.InDevices:
 		case g.Slots != nil:
 			slots = append(slots, c.Decided.Removed.Slots(settings.At(g.Name))...)
-			writesAll := c.Unfinished() || c.Decided.ReplacesVolumes && g.Volume != nil
+			getsNewVolumes := c.Decided.ReplacesVolumes && g.Volume != nil
+			writesAll := c.Unfinished() || getsNewVolumes
 			after, before := settings.Entries(planned), settings.Entries(prior)
 			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !writesAll && device.Equal(before[slot]) })
 			slots = slices.AppendSeq(slots, maps.Keys(after))

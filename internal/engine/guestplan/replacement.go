@@ -75,7 +75,8 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 		loss, _ := checkLoss(ctx, r, losses.Loss{
 			Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName, MayBeForgotten: byName && handover.PlanOf(ctx).RefreshesForgotten,
 		}, &found)
-		isNotTainted := byName && (len(found) > 0 || guests.IsRestored(d.Config)) && getsPlanned(ctx, r, guest.VMID)
+		needsCertainty := len(found) > 0 || guests.IsRestored(d.Config)
+		isNotTainted := byName && needsCertainty && getsPlanned(ctx, r, guest.VMID)
 		if isNotTainted || !r.Data.Run().TakeTainted(guest.VMID) {
 			continue
 		}

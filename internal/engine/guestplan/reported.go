@@ -59,7 +59,8 @@ func (d *Draft) planInherited() {
 		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
 		d.planDeprecated()
 	}
-	if d.Creates() && d.Defaults.ReportInherited && d.Defaults.Pool != "" && settings.IsNull(d.Plan.Values["pool"]) {
+	reportsDefaultPool := d.Defaults.ReportInherited && d.Defaults.Pool != ""
+	if d.Creates() && reportsDefaultPool && settings.IsNull(d.Plan.Values["pool"]) {
 		d.Plan.Values["pool"] = types.StringValue(d.Defaults.Pool)
 	}
 }
@@ -98,10 +99,12 @@ func (d *Draft) PlanReported(ctx context.Context) {
 // planStopToMove decides whether a running guest is stopped, and started again, for a move of volumes that Proxmox VE
 // makes only in a stopped guest. moves tells whether the update has such a move.
 func (d *Draft) planStopToMove(moves predict.Fact) {
-	restartsAnyway := d.Kind.Kind == guestconfig.KindContainer && d.Moves() && (d.Plan.Node() != "" || d.Targets != nil)
+	restartsAnyway := d.Kind.Kind == guestconfig.KindContainer && d.isCertainToMove()
 	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway
 	runs := d.State.Status() == guests.PowerRunning && d.Plan.Power() != guests.PowerStopped
-	if moves == predict.No || !isAllowed || !runs || d.RunsReinstall || len(d.Replaces) > 0 {
+	mayStop := isAllowed && runs
+	getsNewSystem := d.RunsReinstall || len(d.Replaces) > 0
+	if moves == predict.No || !mayStop || getsNewSystem {
 		return
 	}
 	d.Decided.StopsToMove, d.MayStopToMove = moves == predict.Yes, moves == predict.Maybe
@@ -123,7 +126,8 @@ func (d *Draft) PlanUnfinished() {
 // new disks are created.
 func (d *Draft) planReinstalled() {
 	isContainer := d.Kind.Kind == guestconfig.KindContainer
-	if d.reinstallChangesPower() || !isContainer && d.State.Status() != guests.PowerStopped {
+	isVMThatIsUp := !isContainer && d.State.Status() != guests.PowerStopped
+	if d.reinstallChangesPower() || isVMThatIsUp {
 		d.Plan.SetUnknown("status")
 	}
 	if len(d.State.RebootRequired()) > 0 {

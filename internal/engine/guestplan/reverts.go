@@ -56,7 +56,11 @@ func (r Revert) isUnchanged() bool {
 
 // IsKept reports whether a setting keeps its value only because the plan lacks the template that should decide.
 func (r Revert) IsKept() bool {
-	return r.Origin.isPresent || r.Row.BootHardware && r.Origin.Source != "" && r.isUnchanged() && !r.Repeats(r.Origin.values[r.Key])
+	if r.Origin.isPresent {
+		return true
+	}
+	isBootHardwareOfSource := r.Row.BootHardware && r.Origin.Source != ""
+	return isBootHardwareOfSource && r.isUnchanged() && !r.Repeats(r.Origin.values[r.Key])
 }
 
 // Reverts returns what becomes of that which an update no longer configures. It must not be modified.
@@ -173,7 +177,9 @@ func (p reverter) planReturn(r Revert, baseline predict.Value) bool {
 	_, isSet := r.Row.Place.Get(baseline.Text)
 	mayChange := r.Row.Policy == settings.RevertIfKnown && (p.mayReturn || p.Stays(r.Key))
 	mayBeSame := r.Result.IsUnknown() || r.Result.Equal(r.Prior)
-	if !isSet || r.Origin.Problem != "" || !mayChange && !mayBeSame {
+	hasBaseline := isSet && r.Origin.Problem == ""
+	canReturn := mayChange || mayBeSame
+	if !hasBaseline || !canReturn {
 		return false
 	}
 	if mayChange {

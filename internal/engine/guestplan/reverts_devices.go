@@ -23,7 +23,7 @@ func (p reverter) planOmittedDevices(ctx context.Context) {
 	for _, device := range p.omitted.Devices {
 		isPort := strings.HasPrefix(device.Key, "serial")
 		isGone := device.Group.InDevices && p.State.Devices() != nil && p.Device(device.Key) == ""
-		if p.Kind.OnlyTemplates && !isPort || isGone {
+		if isGone || (p.Kind.OnlyTemplates && !isPort) {
 			continue
 		}
 		origin := p.origins.of(ctx, device)
@@ -70,8 +70,11 @@ func (p reverter) remainingNICs(ctx context.Context) []string {
 		slots = slices.AppendSeq(slices.Collect(maps.Keys(p.Config.Network())), maps.Keys(p.origins.withoutDropped(record.Values)))
 	}
 	return slices.DeleteFunc(slots, func(slot string) bool {
+		if !p.Kind.Network.Has(slot) {
+			return true
+		}
 		i := slices.IndexFunc(p.omitted.Devices, func(device settings.Omission) bool { return device.Key == slot })
-		return !p.Kind.Network.Has(slot) || i >= 0 && !p.origins.of(ctx, p.omitted.Devices[i]).has(p.omitted.Devices[i])
+		return i >= 0 && !p.origins.of(ctx, p.omitted.Devices[i]).has(p.omitted.Devices[i])
 	})
 }
 

@@ -68,7 +68,8 @@ func (d *Draft) recordOutcome() {
 
 func (d *Draft) updateForHA() run.Update {
 	ha := settings.Fields(d.Plan.Values[guestschema.HA.Name])
-	leavesHA := settings.TextOf(ha["state"]) == proxmox.HAIgnored || ha == nil && d.ServiceChanged(guestschema.HA)
+	isHARemoved := ha == nil && d.ServiceChanged(guestschema.HA)
+	leavesHA := settings.TextOf(ha["state"]) == proxmox.HAIgnored || isHARemoved
 	update := run.Update{Node: d.Plan.Node(), Runs: d.WillRun(guests.HAPower(d.Plan) == guests.PowerRunning) && !leavesHA, Group: settings.TextOf(ha["group"])}
 	if failback, _ := ha["failback"].(types.Bool); settings.IsKnown(failback) {
 		update.Failback = failback.ValueBoolPointer()

@@ -16,7 +16,8 @@ func (c *Change) ServiceChanged(g *settings.Group) bool {
 // HAChangesPower reports whether the new HA settings will make HA start or stop the guest.
 func (c *Change) HAChangesPower() bool {
 	want := guests.HAPower(c.Plan)
-	return c.State.Exists() && c.ServiceChanged(guestschema.HA) && want != "" && (want == guests.PowerStopped) != (c.State.Status() == guests.PowerStopped)
+	updatesHA := c.State.Exists() && c.ServiceChanged(guestschema.HA)
+	return updatesHA && want != "" && (want == guests.PowerStopped) != (c.State.Status() == guests.PowerStopped)
 }
 
 // checkHAPower rejects a power that conflicts with ha.state.

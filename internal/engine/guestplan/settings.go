@@ -74,7 +74,7 @@ func (c *Change) EachRemoval(visit settings.Visitor) {
 		_, inSlot := step.(path.PathStepElementKeyString)
 		slotIsRemoved := inSlot && removed(parent)
 		isReverted := slices.ContainsFunc(c.reverts.Settings, func(r Revert) bool { return r.At.Equal(at) })
-		if isReverted || inSlot && c.Stays(c.Kind.SlotAt(at)) {
+		if isReverted || (inSlot && c.Stays(c.Kind.SlotAt(at))) {
 			return
 		}
 		if removed(at) || slotIsRemoved {

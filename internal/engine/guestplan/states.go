@@ -19,7 +19,8 @@ import (
 // that the apply will change.
 func (d *Draft) planResume() {
 	isToRun := d.Config.Power() == guests.PowerRunning && guests.ChangesPower(d.Config, d.State)
-	if d.states.Lock == gueststate.Hibernated && isToRun && d.State.Provisioned() && !d.IsGone() {
+	startsHibernatedVM := d.states.Lock == gueststate.Hibernated && isToRun
+	if startsHibernatedVM && d.State.Provisioned() && !d.IsGone() {
 		d.Decided.Resumes, d.forgets = true, true
 		d.State.SetStatus(guests.PowerRunning)
 	}
@@ -38,9 +39,10 @@ func (c *Change) operations() []gueststate.Operation {
 	add(c.Decided.Resumes, gueststate.Start)
 	add(guests.Stops(c.Plan, c.State) && !c.Recreates(), stop.StopOperation())
 	add(c.RunsReinstall && c.Reinstall.Happens == predict.Yes, gueststate.Reinstall)
-	add(c.Moves() && (c.Plan.Node() != "" || c.Targets != nil), gueststate.Migrate)
+	add(c.isCertainToMove(), gueststate.Migrate)
 	add(slices.ContainsFunc(after.Wanted.Changed(c.Before().Wanted), func(key string) bool {
-		return after.Wanted.Get(key).IsKnown() || after.Wanted.Get(key).Exists() != predict.Maybe && c.Config.IsFullyKnown()
+		wanted := after.Wanted.Get(key)
+		return wanted.IsKnown() || (wanted.Exists() != predict.Maybe && c.Config.IsFullyKnown())
 	}), gueststate.Edit)
 	add(c.Decided.StopsToMove, stop.StopOperation(), gueststate.Start)
 	all = append(all, c.powerOperations()...)

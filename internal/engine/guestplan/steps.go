@@ -98,7 +98,7 @@ func (c course) volumeSteps() map[string]predict.Volume {
 			}
 		}
 	}
-	if c.Kind.IsTemplate(c.Plan) && (c.Unfinished() || c.State.Exists() && !c.Kind.IsTemplate(c.State)) {
+	if c.becomesTemplate() {
 		for slot := range c.start.Wanted.All() { // It becomes a template, whose volumes have other names.
 			if volume := volumes[slot]; guestconfig.IsDrive(slot) {
 				volume.Renamed = true
@@ -107,6 +107,14 @@ func (c course) volumeSteps() map[string]predict.Volume {
 		}
 	}
 	return volumes
+}
+
+// becomesTemplate reports whether the update converts an existing guest to a template.
+func (c *Change) becomesTemplate() bool {
+	if !c.Kind.IsTemplate(c.Plan) {
+		return false
+	}
+	return c.Unfinished() || (c.State.Exists() && !c.Kind.IsTemplate(c.State))
 }
 
 // attachesUnknownVolume reports whether a slot gets an existing volume whose ID is unknown, and may be the guest's own.
@@ -132,7 +140,8 @@ func (c course) addPowerSteps(steps *predict.Steps) {
 	}
 	ha := plan.Values[guestschema.HA.Name]
 	hasUnknownHA := settings.IsUnknown(ha) || settings.IsUnknown(settings.Field(ha, "state"))
-	hasUnknownPower := c.HasUnknown("power") || c.HasUnknown("enforce_power") && plan.Power() != ""
+	mayEnforcePower := c.HasUnknown("enforce_power") && plan.Power() != ""
+	hasUnknownPower := c.HasUnknown("power") || mayEnforcePower
 	stops, haPower := guests.Stops(plan, state), guests.HAPower(plan)
 	mayStop := hasUnknownPower && plan.Power() != guests.PowerRunning && plan.Power() != guests.PowerPaused
 	stopsToMove := predict.Known(c.Decided.StopsToMove).Unless(c.MayStopToMove)
@@ -174,7 +183,8 @@ func (c *Change) mayReboot() bool {
 func (c *Change) allowsReboot() bool {
 	isAllowed := c.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(c.Plan)
 	resumes := c.State.Status() == guests.PowerPaused && c.Plan.Power() == guests.PowerRunning
-	return isAllowed && (c.State.Status() == guests.PowerRunning || resumes) && !guests.Stops(c.Plan, c.State)
+	runs := c.State.Status() == guests.PowerRunning || resumes
+	return isAllowed && runs && !guests.Stops(c.Plan, c.State)
 }
 
 // CloudInitInputs returns the changed attributes that cloud-init reads.
@@ -183,7 +193,8 @@ func (c *Change) CloudInitInputs() []string {
 		return nil
 	}
 	return slices.DeleteFunc([]string{"cdrom", "cloud_init", "name", "seed"}, func(name string) bool {
-		isUnread := name == "name" && guests.CloudInitDrive(c.State.Devices()) == "" || name == "cdrom" && !SwapsSharedSeed(c.Plan, c.State)
-		return isUnread || !c.Differs(name)
+		isUnreadName := name == "name" && guests.CloudInitDrive(c.State.Devices()) == ""
+		isUnreadCDROM := name == "cdrom" && !SwapsSharedSeed(c.Plan, c.State)
+		return isUnreadName || isUnreadCDROM || !c.Differs(name)
 	})
 }

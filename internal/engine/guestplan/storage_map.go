@@ -78,7 +78,8 @@ func (d *Draft) PlanMoves(ctx context.Context, stoppedOnly func(*Change) predict
 
 func (d *Draft) planStorageMap(ctx context.Context) {
 	d.Decided.StorageMap, d.StorageRefusal = nil, ""
-	if !d.Moves() || d.Client == nil || !d.UpdatesInPlace() || d.IsAsCopied() || d.Kind.IsTemplate(d.State) {
+	plansMigration := d.Moves() && d.Client != nil && d.UpdatesInPlace()
+	if !plansMigration || d.IsAsCopied() || d.Kind.IsTemplate(d.State) {
 		return
 	}
 	routes, bySource := storageRoutes{d.Change}, map[string][]StoredVolume{}
@@ -121,7 +122,8 @@ func (r storageRoutes) candidatesFor(volumes []StoredVolume) (candidates []strin
 func (r storageRoutes) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
 	for _, candidate := range r.candidatesFor(volumes) {
 		t, exists := r.transferOf(ctx, volumes, candidate)
-		if !exists || !t.isNeeded && !t.isShortcut(ctx, r.Change) {
+		isUseful := exists && (t.isNeeded || t.isShortcut(ctx, r.Change))
+		if !isUseful {
 			continue
 		}
 		found := t.obstacle(ctx, r.Change)
@@ -227,7 +229,8 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 // mirrors reports whether QEMU copies a volume while the VM runs.
 func (c *Change) mirrors(v StoredVolume) bool {
 	isLive := c.Kind.Kind == guestconfig.KindVM && c.KeepsRunning() && !c.Decided.StopsToMove
-	return isLive && !v.IsCloudInit() && v.Slot != "tpmstate0" && !guests.IsDetached(v.Slot)
+	isMirrorable := !v.IsCloudInit() && v.Slot != "tpmstate0" && !guests.IsDetached(v.Slot)
+	return isLive && isMirrorable
 }
 
 // Detour is the way out of a migration that cannot change a storage.
@@ -248,8 +251,10 @@ func (v StoredVolume) howToDetour() string {
 // The check of the migration finds those that cannot leave the old storage at all.
 func (t transfer) blockingSnapshots(ctx context.Context, c *Change) []string {
 	config, _, _ := c.Client.View.StorageConfig(ctx, t.to.Storage) // The migration's task checks what cannot be read here.
-	isAlike := t.from.Type == t.to.Type || t.from.Features().Files && t.to.Features().Files
-	if t.to.Type == "" || isAlike && !bool(config.VolumeChains) {
+	areBothFileBased := t.from.Features().Files && t.to.Features().Files
+	isAlike := t.from.Type == t.to.Type || areBothFileBased
+	keepsSnapshotsAlike := isAlike && !bool(config.VolumeChains)
+	if t.to.Type == "" || keepsSnapshotsAlike {
 		return nil
 	}
 	snapshots, _ := c.Client.Guests(c.Kind.Kind).SnapshotsByVolume(ctx, c.State.Node(), c.State.VMID())

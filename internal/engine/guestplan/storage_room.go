@@ -47,7 +47,9 @@ func (r storageRoutes) cargo(ctx context.Context) (cargo []sizedVolume, failure 
 	}
 	for _, v := range volumes {
 		isRebuiltFirst := r.Recreates() && !slices.Contains(settings.ItemsOf(r.Plan.Reinstall()["keep"]), v.Slot)
-		if bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit() || isRebuiltFirst || slices.Contains(r.Known.Leftovers, v.Volume) {
+		needsNoCopy := bool(storages.Named(v.Storage()).Shared) || v.IsCloudInit()
+		isDeletedFirst := isRebuiltFirst || slices.Contains(r.Known.Leftovers, v.Volume)
+		if needsNoCopy || isDeletedFirst {
 			continue
 		}
 		size, node := guestconfig.SizeIn(r.Device(v.Slot)), r.State.Node()
@@ -117,7 +119,8 @@ func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]St
 					storages = emptied(storages)
 				}
 				shortage := storages.Shortage(node, r.arrivalsWith(ctx, cargo, mapped, node), gauge)
-				return shortage.IsCertain || shortage.Text != "" && !acceptsDoubt
+				mayLackRoom := shortage.Text != ""
+				return shortage.IsCertain || (mayLackRoom && !acceptsDoubt)
 			})
 		}
 	}
@@ -158,7 +161,8 @@ const mapLimit = 1000
 func (r storageRoutes) possibleStorages(ctx context.Context, volumes []StoredVolume) []string {
 	return slices.DeleteFunc(r.candidatesFor(volumes), func(candidate string) bool {
 		t, exists := r.transferOf(ctx, volumes, candidate)
-		return !exists || !t.isNeeded && !t.keepsResult(ctx, r.Change) || t.obstacle(ctx, r.Change) != ""
+		isAcceptable := exists && (t.isNeeded || t.keepsResult(ctx, r.Change))
+		return !isAcceptable || t.obstacle(ctx, r.Change) != ""
 	})
 }
 

@@ -70,7 +70,8 @@ func (d *Draft) forgetImported() {
 	}
 	d.State = d.State.Clone()
 	for _, g := range d.Kind.Table.Groups {
-		if !g.IsComputed() && settings.IsNull(d.Config.Values[g.Name]) && !settings.IsNull(d.State.Values[g.Name]) && !d.Applied.HasBelow(settings.At(g.Name)) {
+		isOnlyInState := settings.IsNull(d.Config.Values[g.Name]) && !settings.IsNull(d.State.Values[g.Name])
+		if !g.IsComputed() && isOnlyInState && !d.Applied.HasBelow(settings.At(g.Name)) {
 			d.State.SetNullAt(g.Name)
 			d.forgets = true
 		}
