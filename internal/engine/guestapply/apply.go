@@ -226,7 +226,10 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	var unplanned *proxmox.UnplannedDeletionError
 	onlyWarns := a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail && !a.FailsOnTimeout
 	// After a warning the state is the plan, which lacks the lines that have yet to leave the guest.
-	begun := a.Unprovisioned && a.Guest.VMID != 0 && (a.Configured || len(a.Decided.Removed) == 0)
+	hasNothingToRemove := a.Configured || len(a.Decided.Removed) == 0
+	begun := a.Unprovisioned && a.Guest.VMID != 0 && hasNothingToRemove
+	canResumeAfterTimeout := begun && onlyWarns && a.IsAsCopied()
+	failsIfNotReady := a.State.Exists() || (!onlyWarns && ctx.Err() == nil)
 	unfinished := fmt.Sprintf("%s %d is not fully provisioned: ", a.Kind.Title(), a.Guest.VMID)
 	switch {
 	case err == nil:
@@ -242,7 +245,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		a.Diags.AddError("Cannot "+a.action+": "+discarded.Cause, discarded.Remedy)
 	case errors.As(err, &rolledBack):
 		rolledBack.report(a.action, a.Turn.quorumRemedy(), a.Diags)
-	case errors.As(err, &waited) && a.Turn.IsNotReady() && (a.State.Exists() || !onlyWarns && ctx.Err() == nil):
+	case errors.As(err, &waited) && a.Turn.IsNotReady() && failsIfNotReady:
 		a.Turn.reportNotReady(waited)
 	case ctx.Err() != nil && begun:
 		a.Diags.AddWarning("The guest is not fully provisioned: the run was interrupted",
@@ -260,7 +263,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 			unfinished+waited.outcome()+". "+
 				fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
 					"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, a.Kind, waited.cause()))
-	case begun && onlyWarns && a.IsAsCopied() && waited == nil && errors.Is(err, context.DeadlineExceeded):
+	case canResumeAfterTimeout && waited == nil && errors.Is(err, context.DeadlineExceeded):
 		a.Diags.AddWarning(fmt.Sprintf("The guest is not fully provisioned: timed out after %s", a.timeout),
 			fmt.Sprintf("%stimed out after %s. ", unfinished, a.timeout)+
 				"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
@@ -273,7 +276,8 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 
 // untaintAdvice returns advice on how to keep a new guest whose apply failed after it was created.
 func (a *Apply) untaintAdvice() []string {
-	if !a.created && a.task.IsZero() || a.State.Exists() || a.createdGuest.damagedOn != "" {
+	mayExist := a.created || !a.task.IsZero()
+	if !mayExist || a.State.Exists() || a.createdGuest.damagedOn != "" {
 		return nil
 	}
 	advice := fmt.Sprintf("%[1]s %[2]d was created and is kept. Terraform has marked it as tainted, so the next apply would destroy and recreate it. "+
@@ -349,7 +353,8 @@ func (a *Apply) Complete(ctx context.Context) error {
 // mark writes the marker to an unmarked guest, if that is planned.
 func (a *Apply) mark(ctx context.Context) error {
 	restores := !settings.IsTrue(a.State.Values["marked"]) && settings.IsTrue(a.Plan.Values["marked"])
-	if a.marked || !restores && !guests.IsAdopting(a.State) {
+	needsMarker := !a.marked && (restores || guests.IsAdopting(a.State))
+	if !needsMarker {
 		return nil
 	}
 	if err := a.Client.Mark(ctx, a.Guest); err != nil {

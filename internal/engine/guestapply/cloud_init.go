@@ -48,9 +48,11 @@ func observeProcess(ctx context.Context, a *Apply, hasChanges bool) bool {
 	if wasDown {
 		a.cloudInit = guests.PendingCloudInit{}
 	}
+	isPowerUntouched := a.Power.reached == "" && a.State.Provisioned() && !a.Decided.RunsReinstall
 	// Somebody may have started the guest since the state was read.
-	mayRun := !wasDown || a.Power.reached == "" && a.State.Provisioned() && !a.Decided.RunsReinstall && !a.Kind.IsTemplate(a.Plan)
-	if !mayRun || !hasChanges && a.cloudInit.IsEmpty() {
+	mayRun := !wasDown || (isPowerUntouched && !a.Kind.IsTemplate(a.Plan))
+	hasPendingChanges := hasChanges || !a.cloudInit.IsEmpty()
+	if !mayRun || !hasPendingChanges {
 		return false
 	}
 	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)

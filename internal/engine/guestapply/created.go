@@ -69,7 +69,9 @@ const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 // may be just that.
 func (c *createdGuest) releaseName(expired context.Context, err error) {
 	reachesState := c.created && !c.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
-	if errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState) || c.failedToStart && reachesState {
+	releasesAfterWait := errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState)
+	releasesAfterStart := c.failedToStart && reachesState
+	if releasesAfterWait || releasesAfterStart {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(expired), readBackTimeout)
 		defer cancel()
 		_, err = c.Client.Complete(ctx, c.Guest, nil)

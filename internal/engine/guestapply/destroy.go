@@ -143,7 +143,8 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	if err != nil {
 		d.saveNode(ctx, journal)
 	}
-	if err == nil && destroyed.Unmanaged != nil && (!guest.HasFallbackIdentity() || guests.IsRecovered(d.State)) {
+	seemsUnmanaged := err == nil && destroyed.Unmanaged != nil
+	if seemsUnmanaged && (!guest.HasFallbackIdentity() || guests.IsRecovered(d.State)) {
 		err = d.checkGone(ctx)
 	}
 	var refused guests.Refusal

@@ -41,7 +41,8 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 	// The devices of a guest that is being created or recreated still change by themselves.
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil // One task has created all of them.
 	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.Volumes.givesUp)
-	wasConfigured := (d.WasConfigured || isUnpacked || losesVolume) && !d.Decided.ReplacesVolumes
+	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
+	wasConfigured := hasItsDevices && !d.Decided.ReplacesVolumes
 	if !d.State.Provisioned() && !wasConfigured {
 		return nil
 	}
@@ -91,7 +92,8 @@ func (d *drift) slotsToChange(config *guestconfig.Config) []string {
 
 // addedProtection describes a protection that somebody has turned on, if it prevents the update.
 func (d *drift) addedProtection(config *guestconfig.Config, writes proxmox.Writes) []string {
-	if config.Get(guests.ProtectionName) != "1" || len(d.Decided.NeedsUnprotected) == 0 || d.turnsProtectionOff() || writes.Sets(guests.ProtectionName) {
+	blocksUpdate := config.Get(guests.ProtectionName) == "1" && len(d.Decided.NeedsUnprotected) > 0
+	if !blocksUpdate || d.turnsProtectionOff() || writes.Sets(guests.ProtectionName) {
 		return nil
 	}
 	return []string{"it is protected now, which does not allow the change of " + strings.Join(d.Decided.NeedsUnprotected, ", ")}

@@ -168,9 +168,11 @@ func (f *failedState) leaveUnmanaged() {
 	for _, slot := range f.Decided.Touches {
 		was, is := f.before.Get(slot), f.after.Get(slot)
 		i := slices.IndexFunc(f.Kind.Table.Groups, func(g *settings.Group) bool {
-			return g.Has(slot) && !g.NeverRemoved && f.Decided.Applied.Has(g.PathOf(slot)) && !f.Applied.Has(g.PathOf(slot))
+			isRemovable := g.Has(slot) && !g.NeverRemoved
+			return isRemovable && f.Decided.Applied.Has(g.PathOf(slot)) && !f.Applied.Has(g.PathOf(slot))
 		})
-		if was == "" || is == "" || was == is || i < 0 {
+		isOrWasEmpty := was == "" || is == ""
+		if isOrWasEmpty || was == is || i < 0 {
 			continue
 		}
 		f.record.Applied.Take(f.Applied, f.Kind.Table.Groups[i].PathOf(slot).String())
@@ -188,7 +190,8 @@ func (f *failedState) leaveUnmanaged() {
 // The marker has the power state of an unfinished create.
 func (f *failedState) savePower() {
 	isLeftToHA := !settings.IsNull(f.State.Values[guestschema.HA.Name]) // HA follows a request after its task has ended.
-	isOpen := (f.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall) && (f.writes().Has(proxmox.OpStart) || f.writes().Has(proxmox.OpStop))
+	mayBeIncomplete := f.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall
+	isOpen := mayBeIncomplete && (f.writes().Has(proxmox.OpStart) || f.writes().Has(proxmox.OpStop))
 	hasJoined := groupsOf(f.before).Group != groupsOf(f.after).Group
 	switch {
 	case !f.changesOnly():
@@ -341,7 +344,8 @@ func (f *failedState) saveServices(ctx context.Context) {
 			sent.Values[g.Name] = f.Plan.Values[g.Name]
 		}
 	}
-	if !guests.HasServices(sent) || !f.writes().Has(proxmox.OpHA) && !f.writes().Has(proxmox.OpReplication) {
+	hasSentServices := guests.HasServices(sent) && (f.writes().Has(proxmox.OpHA) || f.writes().Has(proxmox.OpReplication))
+	if !hasSentServices {
 		return
 	}
 	_ = guests.ReadServices(ctx, f.Client, sent, f.Guest, false) // What cannot be read counts as written.

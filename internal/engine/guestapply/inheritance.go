@@ -123,7 +123,8 @@ func (h *Inheritance) startLate(ctx context.Context, edit settings.Edit, before 
 func (h *Inheritance) forgetIgnored(written func() settings.Applied) {
 	added := h.Kind.ConfiguredPaths(h.State) // The CLI takes such values from the state.
 	maps.DeleteFunc(added, func(at string, _ bool) bool { return h.Applied[at] || !h.Decided.Applied[at] })
-	if len(added) == 0 || h.Unprovisioned && !h.isImported {
+	isBeingCreated := h.Unprovisioned && !h.isImported
+	if len(added) == 0 || isBeingCreated {
 		return
 	}
 	isWritten := written()

@@ -243,7 +243,10 @@ func (p *Power) rebootIfPending(ctx context.Context) (restarted bool, err error)
 
 // restartsFor reports whether the plan has announced a reboot for a pending key.
 func (p *Power) restartsFor(key string) bool {
-	return p.Decided.Restarts && (p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(p.Decided.RestartsFor, key))
+	if !p.Decided.Restarts {
+		return false
+	}
+	return p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(p.Decided.RestartsFor, key)
 }
 
 // warnOfPending warns of the pending keys of which neither the plan nor the prior state has told.

@@ -100,14 +100,16 @@ func (a *Apply) Unprotect(ctx context.Context) error {
 func (a *Apply) turnsProtectionOff() bool {
 	at := settings.At(guests.ProtectionName)
 	writesFalse := settings.IsFalse(a.Managed.Values[guests.ProtectionName]) && !a.Leaves(at)
-	return a.Decided.Removed.Has(at) && !a.Decided.StaysProtected() || writesFalse
+	revertsToFalse := a.Decided.Removed.Has(at) && !a.Decided.StaysProtected()
+	return revertsToFalse || writesFalse
 }
 
 // RemoveVolumes readies the guest for the main write: it turns protection off if the plan does and
 // a drive needs that, and removes the devices whose volumes the plan deletes.
 func (a *Apply) RemoveVolumes(ctx context.Context) error {
 	// The plan reads a backup too late to know which drives of the restored guest change.
-	if len(a.Decided.NeedsUnprotected) > 0 || a.AwaitsSettings() && guests.IsRestored(a.Plan) {
+	isBeingRestored := a.AwaitsSettings() && guests.IsRestored(a.Plan)
+	if len(a.Decided.NeedsUnprotected) > 0 || isBeingRestored {
 		if err := a.Unprotect(ctx); err != nil {
 			return err
 		}

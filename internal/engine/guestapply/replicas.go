@@ -127,7 +127,8 @@ func (r *Replicas) hasDeletedVolume() bool {
 	left := slices.Collect(maps.Values(r.Latest.Volumes()))
 	for slot, device := range r.State.Devices() {
 		volid := codec.VolumeIn(settings.TextOf(device))
-		if r.Kind.IsVolume(slot, settings.TextOf(device)) && codec.MayBelongTo(volid, r.Guest.VMID) && r.Latest.SlotOf(volid) == "" && !slices.Contains(left, volid) {
+		mayBeOwnVolume := r.Kind.IsVolume(slot, settings.TextOf(device)) && codec.MayBelongTo(volid, r.Guest.VMID)
+		if mayBeOwnVolume && r.Latest.SlotOf(volid) == "" && !slices.Contains(left, volid) {
 			return true
 		}
 	}
@@ -136,7 +137,8 @@ func (r *Replicas) hasDeletedVolume() bool {
 
 // addsVolume reports whether the update puts a volume into an empty slot of a guest that keeps its jobs.
 func (r *Replicas) addsVolume() bool {
-	return r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0 && r.Kind.FillsVolumeSlot(r.Plan, r.State)
+	keepsItsJobs := r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0
+	return keepsItsJobs && r.Kind.FillsVolumeSlot(r.Plan, r.State)
 }
 
 // mayReuseName reports whether the update adds a volume after it has deleted or moved one.
@@ -190,7 +192,8 @@ func (r *Replicas) freeNames(ctx context.Context, selects func(proxmox.Replicati
 func (r *Replicas) occupiedTargets(ctx context.Context, targets []string) []string {
 	config := r.lastRead()
 	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool {
-		return config == nil || target == r.Guest.Node || slices.Contains(guests.ReplicaTargets(r.State), target) || len(lifecycle.ReplicasOn(ctx, r.Client, config, target)) == 0
+		isNewTarget := target != r.Guest.Node && !slices.Contains(guests.ReplicaTargets(r.State), target)
+		return config == nil || !isNewTarget || len(lifecycle.ReplicasOn(ctx, r.Client, config, target)) == 0
 	})
 }
 
@@ -211,7 +214,11 @@ func (r *Replicas) tryOccupiedTargets(ctx context.Context, targets []string) {
 // volume that it cannot replicate until the last job is gone. It follows a migration, which may need the replicas.
 func (r *Replicas) end(ctx context.Context) error {
 	removed := r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name))
-	if len(removed) == 0 || len(guests.ReplicaTargets(r.Plan)) > 0 || r.Services.released || r.Location.Moves() || r.hasEnded() {
+	removesAllJobs := len(removed) > 0 && len(guests.ReplicaTargets(r.Plan)) == 0
+	if !removesAllJobs || r.Services.released {
+		return nil
+	}
+	if r.Location.Moves() || r.hasEnded() {
 		return nil
 	}
 	return r.Permission.Wait(func() error { return r.apply(ctx) })

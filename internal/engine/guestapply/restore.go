@@ -126,7 +126,8 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		a.Plan.Values[guestschema.EarlierUIDsName] = guests.EarlierUIDs(a.Client, a.Guest.VMID, backup.Description())
 	}
 	_, isRecovery := guests.BackupsRead.Get(a.Client.Facts, volid)
-	if err != nil && isRecovery && a.Kind.Kind == guestconfig.KindVM && a.Plan.VMID() != 0 && ctx.Err() == nil {
+	recoversVM := isRecovery && a.Kind.Kind == guestconfig.KindVM && a.Plan.VMID() != 0
+	if err != nil && recoversVM && ctx.Err() == nil {
 		return fmt.Errorf("%w\n\n%s", err, guests.FailedRestoreRemedy(a.Plan.VMID(), volid))
 	}
 	return err

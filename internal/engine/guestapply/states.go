@@ -66,8 +66,9 @@ func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
 	}
 	judged := found.Judge(steps)
 	// PVE accepts a request to HA despite a lock, and HA's task then fails. A change of power waits for a backup by itself.
-	failsInHA := asksHA || needsHA && !proxmox.IsOperationLock(found.Lock)
-	if !judged.MayEnd() || judged.Source == gueststate.Lock && !failsInHA {
+	failsInHA := asksHA || (needsHA && !proxmox.IsOperationLock(found.Lock))
+	isLockLeftToCall := judged.Source == gueststate.Lock && !failsInHA
+	if !judged.MayEnd() || isLockLeftToCall {
 		return judged.Err()
 	}
 	return a.awaitState(ctx, steps)

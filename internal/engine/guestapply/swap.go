@@ -42,7 +42,8 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	}
 	swap, _ := vmreinstall.SwapOf(config)
 	// A VM that is stopped as configured stays stopped, even if an earlier attempt found it running.
-	swap.Stopped = swap.Stopped || s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped || s.mustStayStopped()
+	isStoppedAsConfigured := s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped
+	swap.Stopped = swap.Stopped || isStoppedAsConfigured || s.mustStayStopped()
 	if !vmreinstall.HasStaged(config) && !s.Decided.RestoresOldDisks {
 		return swap, nil
 	}
@@ -60,7 +61,9 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
 	stoppedByEarlierRun := resumed && !swap.Stopped
-	swap.Stopped, s.Power.reached = !wasUp && !stoppedByEarlierRun || s.mustStayStopped(), guests.PowerStopped
+	wasAlreadyStopped := !wasUp && !stoppedByEarlierRun
+	swap.Stopped = wasAlreadyStopped || s.mustStayStopped()
+	s.Power.reached = guests.PowerStopped
 	if swap.Stopped && s.Decided.ChecksNewDisks {
 		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}

@@ -140,7 +140,8 @@ func (t *Turn) loadNotReady(ctx context.Context) (err error) {
 
 // join registers the apply with the guest's group, once the guest has a VMID.
 func (t *Turn) join(ctx context.Context) {
-	if t.deadline == nil || t.member != nil || t.Guest.VMID == 0 || guests.PolicyOf(t.Plan).Group == "" {
+	canJoin := t.deadline != nil && t.member == nil && t.Guest.VMID != 0
+	if !canJoin || guests.PolicyOf(t.Plan).Group == "" {
 		return
 	}
 	policy := guests.PolicyOf(t.Plan)
@@ -152,7 +153,8 @@ func (t *Turn) join(ctx context.Context) {
 		return t.Kind.Awaited(ctx, t.Client, config, own, policy.Checks.WaitFor)
 	}
 	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = t.Plan.Text(t.Kind.NameAttribute), t.timeout, guests.ClientKeyOf(t.Managed)
-	goesDown := t.Decided.ReplacesVolumes || t.Decided.NeedsRestart || t.Decided.Disconnects || t.Decided.StopsToMove || t.Location.restartsToMigrate()
+	restarts := t.Decided.NeedsRestart || t.Decided.StopsToMove || t.Location.restartsToMigrate()
+	goesDown := t.Decided.ReplacesVolumes || t.Decided.Disconnects || restarts
 	policy.NeedsTurn = goesDown && !t.Unprovisioned
 	t.member = runfacts.Of[rolling.Run](t.facts).Join(t.Client, policy, t.Guest, t.deadline, func(line string) { tfbase.LogInfo(ctx, line) })
 	t.member.Source, t.member.Former = t.Decided.SourceDigest, guests.PolicyOf(t.State).Group
@@ -281,8 +283,10 @@ func (t *Turn) AwaitReady(ctx context.Context) error {
 
 // isExpectedBack reports whether the guest is a running member that has yet to be seen ready.
 func (t *Turn) isExpectedBack() bool {
-	runs := t.Power.Status() == guests.PowerRunning || t.wasUp && t.Power.reached == ""
-	return t.member != nil && t.notReady && !t.served && runs
+	isStillUp := t.wasUp && t.Power.reached == ""
+	runs := t.Power.Status() == guests.PowerRunning || isStillUp
+	awaitsChecks := t.member != nil && t.notReady && !t.served
+	return awaitsChecks && runs
 }
 
 // waitLimit names the setting that limits a wait for the guest, or is "" for the operation's timeout.

@@ -97,8 +97,9 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) (slots []
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
 		actual, exists := config.SizeOf(slot)
 		size := settings.BytesOf(sizes[slot])
+		areSizesKnown := settings.IsKnown(sizes[slot]) && exists && actual != nil
 		switch {
-		case !settings.IsKnown(sizes[slot]) || !exists || actual == nil || actual.Satisfies(size), guests.IsOutgoing(config, slot):
+		case !areSizesKnown || actual.Satisfies(size), guests.IsOutgoing(config, slot):
 		case size < *actual:
 			err = fmt.Errorf("%s is %s, larger than the configured %s: volumes cannot shrink. Configure at least size_gib = %v", slot, *actual, size, settings.InGiB(*actual))
 		default:
@@ -111,7 +112,10 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) (slots []
 // plannedChange returns the configured value of a device's attribute if the plan changes it, and otherwise nil.
 func (v *Volumes) plannedChange(slot, name string) attr.Value {
 	value := settings.Fields(v.Kind.DeviceIn(v.Managed, slot))[name]
-	if !settings.IsKnown(value) || v.changesOnly() && settings.IsSame(value, settings.Fields(v.Kind.DeviceIn(v.State, slot))[name]) {
+	if !settings.IsKnown(value) {
+		return nil
+	}
+	if v.changesOnly() && settings.IsSame(value, settings.Fields(v.Kind.DeviceIn(v.State, slot))[name]) {
 		return nil
 	}
 	return value
@@ -242,7 +246,8 @@ func (v *Volumes) fromCreation(config *guestconfig.Config) []string {
 
 // recordCreated makes the volumes of a new guest known before its first start. Later ones may be an operator's.
 func (v *Volumes) recordCreated() {
-	if v.Unprovisioned && v.Configured && !v.areKnown && v.lastRead() != nil {
+	isDue := v.Unprovisioned && v.Configured && !v.areKnown
+	if isDue && v.lastRead() != nil {
 		v.Known, v.areKnown = v.Known.WithSlots(v.fromCreation(v.lastRead())...), true
 	}
 }
@@ -260,7 +265,8 @@ func (v *Volumes) written() (slots []string) {
 func (v *Volumes) knownDisks() []string {
 	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
 	known := slices.DeleteFunc(slices.Concat(v.Known.Slots, v.written()), func(slot string) bool {
-		return v.givesUp(slot) || v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == ""
+		isEmptied := v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == ""
+		return v.givesUp(slot) || isEmptied
 	})
 	for _, g := range v.Kind.Table.Groups {
 		if g.Volume != nil {
@@ -276,7 +282,8 @@ func (v *Volumes) knownDisks() []string {
 // givesUp reports whether the device in a slot was applied, and is no longer configured.
 func (v *Volumes) givesUp(slot string) bool {
 	return !slices.Contains(v.Decided.Baseline.Staying, slot) && slices.ContainsFunc(v.Kind.Table.Groups, func(g *settings.Group) bool {
-		return g.Volume != nil && g.Has(slot) && v.Applied.Has(g.PathOf(slot)) && !v.Decided.Applied.Has(g.PathOf(slot))
+		isVolumeSlot := g.Volume != nil && g.Has(slot)
+		return isVolumeSlot && v.Applied.Has(g.PathOf(slot)) && !v.Decided.Applied.Has(g.PathOf(slot))
 	})
 }
 

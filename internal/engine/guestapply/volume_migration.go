@@ -72,4 +72,7 @@ func (v *Volumes) checkMigrated(ctx context.Context, before, after *guestconfig.
 }
 
 // isSameSize reports whether two sizes differ by no more than a storage's rounding, or one of them is not known.
-func isSameSize(a, b codec.Size) bool { return a == 0 || b == 0 || a.MayCover(b) || b.MayCover(a) }
+func isSameSize(a, b codec.Size) bool {
+	isEitherUnknown := a == 0 || b == 0
+	return isEitherUnknown || a.MayCover(b) || b.MayCover(a)
+}

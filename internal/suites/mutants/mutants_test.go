@@ -140,7 +140,7 @@ var mutants = []mutant{
 		{"engine/guestapply/failed.go", "f.Volumes.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
 	{name: "update-claims-the-slot-of-a-removed-disk", edits: []edit{
-		{"engine/guestapply/volume.go", "v.givesUp(slot) || v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == \"\"", "(OLD) && !PLANTED"},
+		{"engine/guestapply/volume.go", "v.givesUp(slot) || isEmptied", "(OLD) && !PLANTED"},
 	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
 		{"engine/guestapply/failed.go", "if f.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
