@@ -37,7 +37,8 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 	isDeposed := r.Data.Run().Guest(state.VMID()).IsDestroyed
 	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, private, diags) // No successor stays.
 	toCreate, isRemoved := guests.PlannedRemoval.Lookup(ctx, private, diags)
-	if !isDeposed && (!isRemoved || isInDestroy || !state.Provisioned()) {
+	mayHaveSuccessorElsewhere := isRemoved && !isInDestroy && state.Provisioned()
+	if !isDeposed && !mayHaveSuccessorElsewhere {
 		return
 	}
 	o := &oldGuest{kind: r.Kind, client: client, groups: runfacts.Of[rolling.Run](r.Data.Facts), state: state, policy: guests.PolicyOf(state), isDeposed: isDeposed, toCreate: toCreate}

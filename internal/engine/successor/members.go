@@ -32,7 +32,8 @@ func (o *oldGuest) unreadyMembers(ctx context.Context, ready []*Candidate, hasCl
 	var unready []rolling.Obstacle
 	for _, s := range searches {
 		isGuess := s.group != o.policy.Group && len(s.namesakes) == 0
-		if err != nil || len(unready) > 0 || hasClaimed && isGuess {
+		isNeedlessGuess := hasClaimed && isGuess
+		if err != nil || len(unready) > 0 || isNeedlessGuess {
 			continue
 		}
 		unready, err = o.groups.AwaitPeers(ctx, o.client, s.group, func(peers []rolling.Peer) []rolling.Obstacle {
@@ -60,7 +61,8 @@ func (o *oldGuest) successorsAmong(peers []rolling.Peer, s search) []*Candidate 
 	var candidates []*Candidate
 	for _, p := range peers {
 		if !p.IsLeaving && p.Guest.GuestKind() == o.kind.Kind {
-			isNamesake := p.Name != "" && p.Name == o.policy.Name || slices.Contains(s.namesakes, p.Guest.VMID)
+			hasSameName := p.Name != "" && p.Name == o.policy.Name
+			isNamesake := hasSameName || slices.Contains(s.namesakes, p.Guest.VMID)
 			candidates = append(candidates, &Candidate{Group: s.group, member: &p, isNamesake: isNamesake})
 		}
 	}

@@ -75,13 +75,14 @@ func (all *createdGuests) candidatesFor(o *oldGuest) (found []*Candidate) {
 func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Candidate, hasClaimed bool) {
 	var byName, byGroup, unfinished, unchecked, ungrouped []*Candidate
 	for _, c := range candidates {
+		isInGroup := group != "" && c.Group == group
 		switch {
 		case !o.isDeposed && slices.ContainsFunc(o.recorded, func(recorded Guest) bool { return recorded.Name == c.Name }):
 			byName = append(byName, c)
 		case c.HasFailed: // The CLI skips a deposed guest's destroy if its successor fails. A removed guest may be in its way.
 		case c.isNamesake, c.member == nil && c.Name == o.policy.Name:
 			byName = append(byName, c)
-		case group != "" && c.Group == group && (o.isDeposed || c.Namesakes == 0): // One with a namesake replaces that.
+		case isInGroup && (o.isDeposed || c.Namesakes == 0): // One with a namesake replaces that.
 			byGroup = append(byGroup, c)
 		case !o.isDeposed:
 		case c.Unfinished != "", o.evadesChecks(c):

@@ -77,7 +77,8 @@ func (o *oldGuest) evadesChecks(c *Candidate) bool {
 	if c.Name == o.policy.Name {
 		attempts--
 	}
-	return c.IsStopped && (c.WasToRun || attempts > 0) && o.state.Provisioned() && guests.ShouldRun(o.state)
+	isStoppedRetry := c.IsStopped && (c.WasToRun || attempts > 0)
+	return isStoppedRetry && o.state.Provisioned() && guests.ShouldRun(o.state)
 }
 
 // whyMemberIsNotReady returns "" for a member that is ready or unmanaged.

@@ -44,10 +44,13 @@ func Forget(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagn
 func (o *oldGuest) recordedBesides(created []*Candidate) (others []*Candidate) {
 	for _, guest := range o.recorded {
 		isToBeCreated := slices.Contains(o.toCreate, guest.Name)
+		isSameGuest := func(c *Candidate) bool {
+			matchesByName := (guest.VMID == 0 || isToBeCreated) && c.Name == guest.Name
+			matchesByVMID := guest.VMID != 0 && c.VMID == guest.VMID
+			return matchesByName || matchesByVMID
+		}
 		switch {
-		case slices.ContainsFunc(created, func(c *Candidate) bool {
-			return (guest.VMID == 0 || isToBeCreated) && c.Name == guest.Name || guest.VMID != 0 && c.VMID == guest.VMID
-		}):
+		case slices.ContainsFunc(created, isSameGuest):
 		case isToBeCreated && !o.isDeposed:
 			others = append(others, &Candidate{Guest: Guest{Name: guest.Name, WaitFor: guest.WaitFor}, Unfinished: reasonNotCreated})
 		default:
