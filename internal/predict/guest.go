@@ -102,8 +102,11 @@ func (g Guest) Volume(slot string) string { return g.Wanted.Get(slot).Volume() }
 // Owns reports whether a device has a volume that Proxmox VE deletes with the guest. A CD-ROM drive has none.
 func (g Guest) Owns(slot string, device Value) bool {
 	volid := device.Volume()
-	isVolume := guestconfig.IsDrive(slot) && !device.IsCDROM() || guestconfig.UnusedSlots.Has(slot)
-	return isVolume && (IsUnnamed(volid) || codec.MayBelongTo(volid, g.VMID) || codec.RequestsVolume(volid))
+	isDisk := guestconfig.IsDrive(slot) && !device.IsCDROM()
+	if !isDisk && !guestconfig.UnusedSlots.Has(slot) {
+		return false
+	}
+	return IsUnnamed(volid) || codec.MayBelongTo(volid, g.VMID) || codec.RequestsVolume(volid)
 }
 
 // outgoing returns the guest's own devices that stay in their slots only until its next start.

@@ -37,7 +37,8 @@ var containerAddresses = []string{"ip", "ip6", "gw", "gw6"}
 func (g Guest) interrupts(device Value, property string) bool {
 	if g.Kind == guestconfig.KindContainer {
 		former, isKnown := device.Property(property)
-		return slices.Contains(interruptingInContainer, property) || slices.Contains(containerAddresses, property) && (former != "" || !isKnown)
+		mayLoseAddress := slices.Contains(containerAddresses, property) && (former != "" || !isKnown)
+		return slices.Contains(interruptingInContainer, property) || mayLoseAddress
 	}
 	return property != "rate" && property != "host-tunnel"
 }
@@ -103,7 +104,7 @@ func (r *run) mountWaits(current, value Value) Fact {
 	if current.Exists() != Yes || value.Exists() != Yes {
 		return current.Exists()
 	}
-	isBefore93 := r.steps.Major < 9 || r.steps.Major == 9 && r.steps.Minor < 3
+	isBefore93 := r.steps.Major < 9 || (r.steps.Major == 9 && r.steps.Minor < 3)
 	remounts := current.differsIn(value, func(property string) bool { return !slices.Contains(liveMountOptions, property) })
 	return max(remounts, Known(isBefore93).Unless(r.steps.Major == 0))
 }
@@ -161,14 +162,16 @@ func replugsNIC(current, value Value) Fact {
 	}
 	oldBridge, _ := current.Property("bridge")
 	newBridge, knowsBridge := value.Property("bridge")
-	changesMode := Known(oldBridge == "" || newBridge == "" && knowsBridge).Unless(!current.Knows("bridge"))
+	losesBridge := newBridge == "" && knowsBridge
+	changesMode := Known(oldBridge == "" || losesBridge).Unless(!current.Knows("bridge"))
 	return max(changesMode, current.differsIn(value, func(property string) bool {
 		return !slices.Contains(liveNICOptions, property) && property != "host-tunnel"
 	}))
 }
 
 func (r *run) driveWaits(slot string, current, value Value) Fact {
-	isPluggable := r.course.hotplugsDisks && r.hasFixedBus(slot) != Yes && (slotName(slot) == "scsi" || slotName(slot) == "virtio")
+	isSCSIOrVirtIO := slotName(slot) == "scsi" || slotName(slot) == "virtio"
+	isPluggable := r.course.hotplugsDisks && r.hasFixedBus(slot) != Yes && isSCSIOrVirtIO
 	switch {
 	case current.Exists() == Maybe:
 		return Maybe
@@ -195,13 +198,16 @@ func (r *run) unplugs(key string, value Value) bool {
 		is, knowsNew := value.Plain()
 		before, err := strconv.Atoi(was)
 		after, otherErr := strconv.Atoi(is)
-		return !knowsOld || !knowsNew || err != nil || otherErr != nil || after < before
+		areKnown := knowsOld && knowsNew
+		areNumbers := err == nil && otherErr == nil
+		return !areKnown || !areNumbers || after < before
 	case current.Exists() == No:
 		return false
 	case guestconfig.NetworkSlots.Has(key):
 		return replugsNIC(current, value) != No
 	case guestconfig.DiskSlots.Has(key):
-		return value.Exists() != Yes || !current.IsCDROM() && current.Volume() != value.Volume()
+		replacesDisk := !current.IsCDROM() && current.Volume() != value.Volume()
+		return value.Exists() != Yes || replacesDisk
 	}
 	return slotName(key) == "usb"
 }

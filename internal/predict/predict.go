@@ -51,10 +51,13 @@ func prepare(start Guest, steps Steps) *prepared {
 	steps.Write(&wanted)
 	g.pinMachine(&wanted)
 	for key, value := range wanted.byKey {
-		if old := g.Wanted.Get(key).Volume(); guestconfig.IsDrive(key) && old != "" && value.Volume() != "" && value.Volume() != old {
+		old := g.Wanted.Get(key).Volume()
+		hasOldVolume := guestconfig.IsDrive(key) && old != ""
+		if hasOldVolume && value.Volume() != "" && value.Volume() != old {
 			value = value.Without("size") // Proxmox VE reads it from the other volume.
 		}
-		if !value.IsSame(g.Wanted.Get(key)) || !value.IsKnown() && slices.Contains(wanted.written, key) {
+		writesUnknownValue := !value.IsKnown() && slices.Contains(wanted.written, key)
+		if !value.IsSame(g.Wanted.Get(key)) || writesUnknownValue {
 			p.writes[key] = g.withCurrentSize(key, value)
 		}
 	}

@@ -81,7 +81,9 @@ func (r *run) releaseReplaced() {
 	}
 	for slot, volume := range r.steps.Volumes {
 		old := r.steps.guest.Wanted.Get(slot)
-		if volid := old.Volume(); volume.Replaced != No && r.Owns(slot, old) && !IsUnnamed(volid) && !codec.RequestsVolume(volid) {
+		volid := old.Volume()
+		hasName := !IsUnnamed(volid) && !codec.RequestsVolume(volid)
+		if volume.Replaced != No && r.Owns(slot, old) && hasName {
 			fate[volid] = max(fate[volid], volume.Replaced)
 		}
 	}

@@ -120,7 +120,8 @@ func (c *routeChange) follow(current route) route {
 	}
 	for _, slot := range c.slots() {
 		change := &interfaceChange{before: c.before.Get(slot), after: c.next(slot)}
-		if change.after.Exists() == No || change.after.IsSame(change.before) && change.after.IsKnown() {
+		isUnchanged := change.after.IsSame(change.before) && change.after.IsKnown()
+		if change.after.Exists() == No || isUnchanged {
 			continue
 		}
 		was, is := c.read(change.before, c.gateway), c.read(change.after, c.gateway)
@@ -255,7 +256,11 @@ func (r *run) doubtRoute(c *routeChange) {
 		return !c.mayHaveGateway(c.before.Get(slot)) && !c.mayHaveGateway(c.next(slot)) && !mayLease(slot)
 	})
 	for _, slot := range involved {
-		if isAlone := len(involved) == 1; c.next(slot).Exists() == No || isAlone && c.family == ipv4 && !mayLease(slot) {
+		if c.next(slot).Exists() == No {
+			continue
+		}
+		isOnlyStaticIPv4 := len(involved) == 1 && c.family == ipv4 && !mayLease(slot)
+		if isOnlyStaticIPv4 {
 			continue
 		}
 		r.Pending[slot] = max(r.Pending[slot], Maybe)

@@ -178,7 +178,10 @@ func (c *interfaceChange) keepsLease(family, former string) bool {
 	if former == "" || c.changes("name", "hwaddr") {
 		return false
 	}
-	return former != byHost || c.read(c.before, family) == "dhcp" && !c.changes(family)
+	if former != byHost {
+		return true
+	}
+	return c.read(c.before, family) == "dhcp" && !c.changes(family)
 }
 
 // network returns the bridge of an interface with its VLAN.
@@ -224,7 +227,7 @@ func (c *interfaceChange) mtuInEffect(former, wanted string, standardBridges []s
 		former = ""
 	}
 	isStandard := func(mtu string, device Value) bool {
-		return mtu == "1500" || mtu == "" && slices.Contains(standardBridges, c.read(device, "bridge"))
+		return mtu == "1500" || (mtu == "" && slices.Contains(standardBridges, c.read(device, "bridge")))
 	}
 	first := c.before
 	if first.Exists() == No {

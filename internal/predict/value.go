@@ -60,7 +60,7 @@ func (v Value) IsKnown() bool { return !v.Open && len(v.Except) == 0 && !IsUnnam
 
 // Plain returns the text of a key that has no property string, and whether it is known.
 func (v Value) Plain() (text string, isKnown bool) {
-	return v.Text, v.IsKnown() || v.Open && v.Knows(Whole)
+	return v.Text, v.IsKnown() || (v.Open && v.Knows(Whole))
 }
 
 // Knows reports whether a property is known, or known not to be set.
@@ -122,8 +122,10 @@ func (v Value) HasOtherOptions(earlier Value) bool {
 	return slices.ContainsFunc(slices.Concat(props.All(), earlierProps.All()), func(p codec.Prop) bool {
 		is, knowsNew := v.Property(p.Key)
 		was, knowsOld := earlier.Property(p.Key)
-		isOption := p.Key != "" && p.Key != "size" && p.Key != "format" && !slices.Contains(volumeProperties, p.Key)
-		return isOption && knowsNew && knowsOld && is != was
+		describesVolume := p.Key == "size" || p.Key == "format" || slices.Contains(volumeProperties, p.Key)
+		isOption := p.Key != "" && !describesVolume
+		isKnownToDiffer := knowsNew && knowsOld && is != was
+		return isOption && isKnownToDiffer
 	})
 }
 
@@ -168,7 +170,9 @@ func (v Value) differsIn(other Value, selects func(property string) bool) Fact {
 	for _, prop := range slices.Concat(mine.All(), theirs.All()) {
 		was, _ := mine.Get(prop.Key)
 		is, _ := theirs.Get(prop.Key)
-		isCertain := v.Knows(prop.Key) && other.Knows(prop.Key) && (!v.Open || was != "" && is != "")
+		areKnown := v.Knows(prop.Key) && other.Knows(prop.Key)
+		areSet := was != "" && is != ""
+		isCertain := areKnown && (!v.Open || areSet)
 		if was != is && selects(prop.Key) {
 			differs = max(differs, Yes.Unless(!isCertain))
 		}
@@ -200,10 +204,15 @@ func (v Value) or(other Value) Value {
 		return Unknown
 	case v.Volume() != "" && v.Volume() == other.Volume():
 		return v.WithUnknownOptions()
-	case IsUnnamed(v.Volume()+other.Volume()) && v.knowsOptions() && other.knowsOptions() && !v.HasOtherOptions(other):
+	case IsUnnamed(v.Volume()+other.Volume()) && v.hasSameOptions(other):
 		return v.Without("file", "volume", "size", "format") // It may be moved or migrated.
 	}
 	return Value{Text: v.Text, Open: true}
+}
+
+// hasSameOptions reports whether two drives or mount points are known to have the same options.
+func (v Value) hasSameOptions(other Value) bool {
+	return v.knowsOptions() && other.knowsOptions() && !v.HasOtherOptions(other)
 }
 
 // knowsOptions reports whether all of a drive or mount point is known, apart from its volume's name, size and format.

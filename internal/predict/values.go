@@ -43,7 +43,7 @@ func (v Values) Get(key string) Value {
 }
 
 func (v Values) lacksKnowledgeOf(key string) bool {
-	return v.opened.Has(key) || v.isOpen != nil && v.isOpen(key)
+	return v.opened.Has(key) || (v.isOpen != nil && v.isOpen(key))
 }
 
 // Set changes the value of a key. The zero value removes it.

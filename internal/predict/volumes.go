@@ -67,14 +67,15 @@ func (c *Copy) volumeFrom(source Value) Value {
 // leaveSlot prepares a drive's slot for a new value, which cancels what was pending there.
 func (r *run) leaveSlot(slot string, value Value) {
 	wanted, isContainer := r.Wanted.Get(slot), r.Kind == guestconfig.KindContainer
-	destroys := value.Exists() == No && slices.Contains(r.steps.Destroys, slot) && (!isContainer || !r.isUp)
+	destroys := value.Exists() == No && slices.Contains(r.steps.Destroys, slot) && !r.isRunningContainer()
 	r.Doomed = slices.DeleteFunc(r.Doomed, func(each string) bool { return each == slot })
 	isIncoming := wanted.Volume() != "" && wanted.Volume() != r.Current.Get(slot).Volume()
 	if current := r.Current.Get(slot); !value.knowsVolume() && current.Volume() != wanted.Volume() && r.Owns(slot, current) {
 		r.mayRelease(slot, current)
 	}
+	mayHaveVolumeToRelease := r.Owns(slot, wanted) || (isContainer && wanted.Exists() != No)
 	switch {
-	case !value.knowsVolume() && (r.Owns(slot, wanted) || isContainer && wanted.Exists() != No):
+	case !value.knowsVolume() && mayHaveVolumeToRelease:
 		r.mayRelease(slot, wanted)
 	case !isIncoming && destroys:
 		r.Doomed = append(r.Doomed, slot)
@@ -116,7 +117,9 @@ func (r *run) applyPendingMounts() {
 	for _, slot := range slots {
 		old := r.Current.Get(slot)
 		r.takeEffect(slot)
-		if volid := old.Volume(); old.Storage() != "" && !IsUnnamed(volid) && r.Wanted.hasVolume(volid, guestconfig.IsMount) && len(r.unusedSlotsOf(volid)) == 0 {
+		volid := old.Volume()
+		isNamedVolume := old.Storage() != "" && !IsUnnamed(volid)
+		if isNamedVolume && r.Wanted.hasVolume(volid, guestconfig.IsMount) && len(r.unusedSlotsOf(volid)) == 0 {
 			temporary = append(temporary, r.detach(volid))
 		}
 	}
@@ -179,7 +182,8 @@ func (r *run) deleteUnusedIn(slots ...string) {
 func (r *run) isAlsoAttached(slot string) bool {
 	volid := r.Volume(slot)
 	isSwappedOut := r.steps.Swap.Unused[slot] != "" // A state may still have it in its drive.
-	return volid != "" && !IsUnnamed(volid) && !isSwappedOut && r.Wanted.hasVolume(volid, guestconfig.VolumeSlots.Has)
+	hasName := volid != "" && !IsUnnamed(volid)
+	return hasName && !isSwappedOut && r.Wanted.hasVolume(volid, guestconfig.VolumeSlots.Has)
 }
 
 // openUnused makes it unknown which unused slots the guest has.
@@ -269,7 +273,9 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 	if v.Replaced != No || v.HasUnknownSize {
 		device = device.Without("size")
 	}
-	if size := guestconfig.SizeIn(device.Text); v.Size > 0 && (size < v.Size && !size.Satisfies(v.Size) || v.Replaced == Yes) {
+	size := guestconfig.SizeIn(device.Text)
+	grows := size < v.Size && !size.Satisfies(v.Size)
+	if v.Size > 0 && (grows || v.Replaced == Yes) {
 		device = device.withProperty("size", v.Size.String())
 	}
 	if v.IsUnlimited && !device.Knows("size") {

@@ -68,7 +68,8 @@ func (r *run) reorderBoot(key string, value Value) {
 	order, isKnown := r.Wanted.Get(bootKey).Property("order")
 	isListed := slices.Contains(strings.Split(order, ";"), key)
 	drops := value.Exists() != Yes && (isListed || !isKnown)
-	mayBeCDROM := value.IsCDROM() || value.Exists() == Maybe && guestconfig.DiskSlots.Has(key)
+	isUnknownDrive := value.Exists() == Maybe && guestconfig.DiskSlots.Has(key)
+	mayBeCDROM := value.IsCDROM() || isUnknownDrive
 	appends := mayBeCDROM && !value.IsCloudInit() && !isListed
 	switch {
 	case !drops && !appends:
@@ -92,7 +93,8 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 		isDown, _ := current.Property("link_down")
 		r.Disconnected[key] = min(current.Exists(), Known(isDown != "1"), waits.Not(), max(interrupts, value.Exists().Not()))
 	}
-	if r.isUp && differs != No && waits != Yes && r.unplugs(key, value) {
+	mayChangeLive := r.isUp && differs != No && waits != Yes
+	if mayChangeLive && r.unplugs(key, value) {
 		r.needBoot[key] = Maybe
 		if guestconfig.DiskSlots.Has(key) && !current.IsCDROM() {
 			r.Unplugged[key] = waits.Not()
