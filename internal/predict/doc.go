@@ -7,7 +7,7 @@
 // # Unknown steps
 //
 // [Apply] takes a guest, or the source of a new one, and the steps of the apply. If a step may or may
-// not happen, it follows both courses, and only what they agree on is known. A statement about the
+// not happen, it follows both scenarios, and only what they agree on is known. A statement about the
 // result is therefore a [Fact]: no, maybe or yes. The tests require a share of known results, so that a
 // prediction cannot pass by knowing nothing.
 package predict

@@ -171,7 +171,7 @@ func replugsNIC(current, value Value) Fact {
 
 func (r *run) driveWaits(slot string, current, value Value) Fact {
 	isSCSIOrVirtIO := slotName(slot) == "scsi" || slotName(slot) == "virtio"
-	isPluggable := r.course.hotplugsDisks && r.hasFixedBus(slot) != Yes && isSCSIOrVirtIO
+	isPluggable := r.scenario.hotplugsDisks && r.hasFixedBus(slot) != Yes && isSCSIOrVirtIO
 	switch {
 	case current.Exists() == Maybe:
 		return Maybe

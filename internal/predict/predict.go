@@ -10,9 +10,9 @@ import (
 // Apply returns what some steps make of a guest or, for a new guest, of its source. It modifies neither.
 func Apply(start Guest, steps Steps) Result {
 	p := prepare(start, steps)
-	courses := p.courses()
-	result := p.follow(courses[0])
-	for _, other := range courses[1:] {
+	scenarios := p.scenarios()
+	result := p.follow(scenarios[0])
+	for _, other := range scenarios[1:] {
 		result = result.or(p.follow(other))
 	}
 	result.GoesDown = max(result.GoesDown, steps.SetsUp)
@@ -91,8 +91,8 @@ func (g *Guest) withCurrentSize(key string, value Value) Value {
 	return value.withProperty("size", size)
 }
 
-// course is one way in which an apply can go.
-type course struct {
+// scenario is one way in which an apply can go.
+type scenario struct {
 	isUp, stops, migrates, starts, mayReboot, stopsLast bool
 	// hotplugsDisks is set if a running VM takes and releases SCSI and VirtIO disks.
 	hotplugsDisks bool
@@ -104,13 +104,13 @@ type course struct {
 	restores, copiesEFIDisk, keepsOld bool
 }
 
-// courses returns each way in which the apply can go.
-func (p *prepared) courses() []course {
-	var all []course
+// scenarios returns each way in which the apply can go.
+func (p *prepared) scenarios() []scenario {
+	var all []scenario
 	for swaps := p.Swap.Least; swaps <= p.Swap.Most; swaps++ {
-		all = append(all, course{swaps: swaps})
+		all = append(all, scenario{swaps: swaps})
 	}
-	vary := func(fact Fact, field func(*course) *bool) {
+	vary := func(fact Fact, field func(*scenario) *bool) {
 		for i := range all {
 			*field(&all[i]) = fact != No
 		}
@@ -123,30 +123,30 @@ func (p *prepared) courses() []course {
 		}
 	}
 	g := p.guest
-	vary(g.Up, func(c *course) *bool { return &c.isUp })
-	vary(min(g.Up.orCertain(), p.Stops), func(c *course) *bool { return &c.stops })
-	vary(p.Migrates, func(c *course) *bool { return &c.migrates })
-	vary(p.Starts, func(c *course) *bool { return &c.starts })
-	vary(p.MayReboot, func(c *course) *bool { return &c.mayReboot })
-	vary(p.StopsLast, func(c *course) *bool { return &c.stopsLast })
-	vary(min(g.Up.orCertain(), g.hotplugs("disk")), func(c *course) *bool { return &c.hotplugsDisks })
-	vary(No.Unless(g.Up != Yes && len(g.Pending) > 0), func(c *course) *bool { return &c.settles })
-	vary(p.Recreate.Happens, func(c *course) *bool { return &c.recreates })
-	vary(p.Swap.Restores, func(c *course) *bool { return &c.restores })
-	vary(p.Swap.CopiesEFIDisk, func(c *course) *bool { return &c.copiesEFIDisk })
-	vary(p.Swap.KeepsOld, func(c *course) *bool { return &c.keepsOld })
+	vary(g.Up, func(c *scenario) *bool { return &c.isUp })
+	vary(min(g.Up.orCertain(), p.Stops), func(c *scenario) *bool { return &c.stops })
+	vary(p.Migrates, func(c *scenario) *bool { return &c.migrates })
+	vary(p.Starts, func(c *scenario) *bool { return &c.starts })
+	vary(p.MayReboot, func(c *scenario) *bool { return &c.mayReboot })
+	vary(p.StopsLast, func(c *scenario) *bool { return &c.stopsLast })
+	vary(min(g.Up.orCertain(), g.hotplugs("disk")), func(c *scenario) *bool { return &c.hotplugsDisks })
+	vary(No.Unless(g.Up != Yes && len(g.Pending) > 0), func(c *scenario) *bool { return &c.settles })
+	vary(p.Recreate.Happens, func(c *scenario) *bool { return &c.recreates })
+	vary(p.Swap.Restores, func(c *scenario) *bool { return &c.restores })
+	vary(p.Swap.CopiesEFIDisk, func(c *scenario) *bool { return &c.copiesEFIDisk })
+	vary(p.Swap.KeepsOld, func(c *scenario) *bool { return &c.keepsOld })
 	return all
 }
 
 // orCertain returns Yes for a statement that may hold.
 func (f Fact) orCertain() Fact { return Known(f != No) }
 
-// run follows a guest through the steps of one course. The order matters, because Proxmox VE gives a
+// run follows a guest through the steps of one scenario. The order matters, because Proxmox VE gives a
 // detached volume the lowest unused slot that is free at that moment.
 type run struct {
 	Result
-	steps  *prepared
-	course course
+	steps    *prepared
+	scenario scenario
 	// isUp is the guest's power state after the steps so far.
 	isUp bool
 	// needBoot has the keys that call for a reboot without being pending. The running guest may refuse to give up
@@ -158,9 +158,9 @@ type run struct {
 	loose []string
 }
 
-func (p *prepared) follow(c course) Result {
+func (p *prepared) follow(c scenario) Result {
 	result := Result{Guest: p.guest.clone(), Copied: p.copied, Deleted: map[string]Fact{}, Disconnected: map[string]Fact{}, Unplugged: map[string]Fact{}}
-	r := &run{Result: result, steps: p, course: c, isUp: c.isUp, needBoot: map[string]Fact{}}
+	r := &run{Result: result, steps: p, scenario: c, isUp: c.isUp, needBoot: map[string]Fact{}}
 	r.deleteLeftovers()
 	if c.stops {
 		r.stop()
@@ -198,9 +198,9 @@ func (p *prepared) follow(c course) Result {
 	return r.Result
 }
 
-// tellDowntime tells how the course has interrupted a guest that was up.
+// tellDowntime tells how the scenario has interrupted a guest that was up.
 func (r *run) tellDowntime() {
-	c := r.course
+	c := r.scenario
 	isLive := c.migrates && !c.stops && r.Kind == guestconfig.KindVM
 	r.MigratesLive, r.ShutsDown = Known(isLive), Known(!r.isUp)
 	if !r.isUp {

@@ -25,7 +25,7 @@ func (p *prepared) discardStaged() {
 
 // swapDisks detaches the disks that a VM's reinstall replaces, and returns the unused slots of all old disks.
 func (r *run) swapDisks() (old []string) {
-	c, swap := r.course, r.steps.Swap
+	c, swap := r.scenario, r.steps.Swap
 	detach := func(count int) (slots []string) {
 		for range count {
 			slots = append(slots, r.detach(Unnamed+":"+Unnamed))
@@ -76,7 +76,7 @@ func (r *run) recreate() {
 // releaseReplaced records what becomes of the volumes in whose slots a reinstall puts others.
 func (r *run) releaseReplaced() {
 	fate := r.Deleted
-	if r.course.keepsOld {
+	if r.scenario.keepsOld {
 		fate = r.Unused
 	}
 	for slot, volume := range r.steps.Volumes {

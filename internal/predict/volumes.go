@@ -256,7 +256,7 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 	switch {
 	case device.IsCloudInit() && carriedTo != "":
 		return device.withVolume(carriedTo + ":" + Unnamed + "/cloudinit").Without("size")
-	case device.IsCloudInit() && (r.course.migrates || v.Renamed):
+	case device.IsCloudInit() && (r.scenario.migrates || v.Renamed):
 		return device.Without("size")
 	case !r.Owns(slot, device) && !v.IsRebuilt:
 		return device
@@ -264,7 +264,7 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 		device = device.withVolume(Unnamed+":"+Unnamed).Without("format", "size")
 	case v.Storage != "" && v.Storage != storage, v.Format != "" && v.Format != disk.VolumeFormat(), v.HasUnknownFormat, v.Replaced != No:
 		device = device.withVolume(cmp.Or(v.Storage, storage, Unnamed) + ":" + Unnamed).Without("format")
-	case (r.course.migrates || v.Renamed) && !disk.IsLinked():
+	case (r.scenario.migrates || v.Renamed) && !disk.IsLinked():
 		device = device.withVolume(cmp.Or(storage, Unnamed) + ":" + Unnamed).Without("format")
 	}
 	if v.Format != "" && !device.Knows("format") {
