@@ -21,12 +21,12 @@ var addressAttributes = []string{"addresses", "addresses_stale", "ipv4_address",
 // addressPlan finds the addresses that an update may change.
 type addressPlan struct {
 	*Change
-	// listed is the state without the imported slots that the plan drops.
+	// listed is the prior state without the imported slots that are not configured, which the plan drops.
 	listed settings.Document
 }
 
-// planAddresses marks the addresses that may change as unknown: those of all network devices if the
-// power state changes.
+// planAddresses marks the addresses that the update may change as unknown. If the power state changes, the addresses of
+// all network devices become unknown.
 func (d *Draft) planAddresses() {
 	devices, changed := d.Plan.Addresses(), d.nicsChange()
 	if changed && (devices == nil || d.HasUnknown("network")) {
@@ -79,7 +79,8 @@ func (d *Draft) planAddresses() {
 	}
 }
 
-// planUnfinishedAddresses marks all addresses as unknown, but lists the network devices if it knows them.
+// planUnfinishedAddresses marks all addresses of a guest that is not fully provisioned as unknown. If the slots of the
+// network devices are known, the plan still lists them as the keys of addresses.
 func (d *Draft) planUnfinishedAddresses() {
 	d.Plan.SetUnknown(addressAttributes...)
 	devices, dropped := d.State.Addresses(), d.Config.Values[guestschema.DropName]
@@ -103,7 +104,7 @@ func (a addressPlan) mayChange(slot string) bool {
 	return !slices.EqualFunc(a.Kind.AddressInputs(a.Plan, slot), a.Kind.AddressInputs(a.listed, slot), settings.IsSame)
 }
 
-// movesLease reports whether a container's interface with DHCP or SLAAC may get another bridge or VLAN.
+// movesLease reports whether a container's interface that uses DHCP or SLAAC may get another bridge or VLAN.
 func (a addressPlan) movesLease(slot string) bool {
 	differs := func(name string) bool {
 		return !settings.IsSame(settings.Fields(a.Plan.Network()[slot])[name], settings.Fields(a.listed.Network()[slot])[name])
@@ -120,7 +121,8 @@ func (a addressPlan) changesCloudInitOf(slot string) bool {
 	return a.Changes() && !slices.EqualFunc(cloudInitInterfaces(a.Plan, slot), cloudInitInterfaces(a.listed, slot), settings.IsSame)
 }
 
-// changesNetworkConfig reports whether the guest gets a network configuration whose addresses the plan does not read.
+// changesNetworkConfig reports whether the guest's seed image gets another network configuration. The plan does not
+// parse that configuration, so any address may change.
 func (a addressPlan) changesNetworkConfig() bool {
 	if !a.Changes() {
 		return false
@@ -129,8 +131,8 @@ func (a addressPlan) changesNetworkConfig() bool {
 	return differs("network_config") || differs("network_config_wo_version") || SwapsSharedSeed(a.Plan, a.State)
 }
 
-// cloudInitInterfaces returns how cloud_init and seed configure a network device. Each is nil if it
-// does not.
+// cloudInitInterfaces returns the settings that the attributes cloud_init and seed have for a network device. An
+// element is nil if its attribute does not configure the device.
 func cloudInitInterfaces(d settings.Document, slot string) []attr.Value {
 	of := func(name string) attr.Value {
 		group := d.Values[name]
@@ -152,14 +154,15 @@ func (a addressPlan) isPending(slot string) bool {
 	return a.isStale(slot) || slices.Contains(pending, guests.SeedKey) || slices.Contains(pending, "ipconfig"+strings.TrimPrefix(slot, "net"))
 }
 
-// isNotRestarted reports whether a guest that is up is certainly not restarted.
+// isNotRestarted reports whether the guest is up, and the update is certain not to restart it.
 func (a addressPlan) isNotRestarted() bool {
 	mayStopToMove := a.Decided.StopsToMove || a.MayStopToMove
 	mayRestart := a.RunsReinstall || a.Decided.Restarts || mayStopToMove
 	return a.State.Status() != guests.PowerStopped && !mayRestart
 }
 
-// isOnlyStatic reports whether a list of addresses contains just the device's configured one.
+// isOnlyStatic reports whether a list of addresses contains nothing but the configured static address of the network
+// device in a slot.
 func (a addressPlan) isOnlyStatic(slot string, list attr.Value) bool {
 	prior := settings.ItemsOf(list)
 	return len(prior) == 1 && slices.ContainsFunc(guestnet.StaticAddresses(a.Plan)[slot], func(address netip.Addr) bool { return address.String() == prior[0] })

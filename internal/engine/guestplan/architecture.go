@@ -9,15 +9,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// LoadARMNodes records the cluster's ARM nodes for the prediction and the apply of a VM. All plans of a run share one read.
+// LoadARMNodes records which nodes of the cluster are ARM nodes, because both the prediction and the apply of a VM need
+// to know. All plans of a run share one API call.
 func (d *Draft) LoadARMNodes(ctx context.Context) {
 	if d.Client != nil && d.Kind.Kind == guestconfig.KindVM {
 		d.Decided.ARMNodes, _ = d.Client.View.ARMNodes(ctx) // The checks report the error.
 	}
 }
 
-// IsOnARMNode reports whether the guest's planned node is an ARM node. An existing guest whose node is yet to be
-// chosen stays on its architecture.
+// IsOnARMNode reports whether the guest's planned node is an ARM node. If the node of an existing guest is yet to be
+// chosen, its current node decides, because a guest keeps its architecture.
 func (c *Change) IsOnARMNode() bool {
 	if node := c.Plan.Node(); node != "" {
 		return c.Decided.IsARMNode(node)
@@ -25,11 +26,12 @@ func (c *Change) IsOnARMNode() bool {
 	return c.Decided.IsARMNode(c.State.Node())
 }
 
-// IsForCandidate reports whether the node that is checked is one of those among which the apply chooses.
+// IsForCandidate reports whether the checks run for one of several candidate nodes, among which the apply chooses.
 func (c *Change) IsForCandidate() bool { return c.prediction.isForCandidate }
 
-// allowsBothArchitectures reports whether the node of a new guest depends on its system. No node is planned
-// before that is known, because the plan that the apply repeats could not change it.
+// allowsBothArchitectures reports whether allowed_nodes has both ARM and x86 nodes. The node of a new guest then
+// depends on the architecture of its operating system. No node is planned until that architecture is known, because the
+// plan that the CLI repeats during the apply could not change the node.
 func (n nodePlan) allowsBothArchitectures() bool {
 	allowed := n.Config.AllowedNodes()
 	return slices.ContainsFunc(allowed, n.Decided.IsARMNode) && len(slices.DeleteFunc(slices.Clone(allowed), n.Decided.IsARMNode)) > 0
@@ -47,8 +49,9 @@ func (n nodePlan) architectureOf(source *guestconfig.Config) proxmox.Architectur
 	return cmp.Or(proxmox.ArchitectureNamed(source.Get("arch")), n.architectureOfNode(source.Node))
 }
 
-// suitableNode returns the first that has the guest's architecture of the provider's default node, the usual one, and
-// the other allowed ones. system is the architecture of the guest's source, or "" if nothing tells it.
+// suitableNode returns the first node that has the guest's architecture. It tries the provider's default node, then the
+// node usual, and then the other allowed nodes. system is the architecture of the guest's template or image, or "" if
+// it is unknown.
 func (n nodePlan) suitableNode(usual string, system proxmox.Architecture) string {
 	if !n.allowsBothArchitectures() {
 		return usual

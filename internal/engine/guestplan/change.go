@@ -18,117 +18,133 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// Change is what a plan knows of one guest: its configuration, state and planned values, what is decided, and the
-// guest [Change.Before] and [Change.After] the apply. Its methods change nothing.
+// Change is what a plan knows about one guest: its configuration, state and planned values, the decisions for the
+// apply, and the guest [Change.Before] and [Change.After] the apply. Its methods only answer questions, and do not
+// modify the plan.
 type Change struct {
-	// Bookkeeping is that of the state.
+	// Bookkeeping is what the prior state has recorded about applied settings and known volumes.
 	settings.Bookkeeping
 
 	Kind                *guests.Kind
 	Config, State, Plan settings.Document
 	Defaults            tfbase.Defaults
-	// Client and Data are nil while the cluster cannot be queried. Client is [proxmox.Client.Planned].
+	// Client and Data are nil while the cluster cannot be queried. Client also sees the objects that the run has
+	// planned so far: see [proxmox.Client.Planned].
 	Client *proxmox.Client
 	Data   *tfbase.ProviderData
-	// Imported is set from the import until the first change.
+	// Imported is set from the guest's import until its first update.
 	Imported bool
-	// Adopting is the uid assigned to a guest that is being adopted.
+	// Adopting is the uid for an imported guest that has no ownership marker yet, or "".
 	Adopting string
-	// Jobs are those that the state's replication stands for.
+	// Jobs are the replication jobs in PVE that belong to the replication attribute of the state.
 	Jobs proxmox.KnownJobs
-	// PendingCloudInit has the earlier changes that the running VM has not read yet.
+	// PendingCloudInit has the changes of earlier applies that the running guest has not read yet.
 	PendingCloudInit guests.PendingCloudInit
 
-	// Source is the template, container or backup that a new guest is copied from, and Inherited what the guest keeps
-	// of it. Both are nil if there is none, or it is not known. SourceError is why a backup cannot be read.
+	// Source is the template, container or backup that a new guest is copied from, and Inherited is the part of Source
+	// that the guest keeps. Both are nil if there is no source, or if it is unknown. SourceError is the error from
+	// reading a backup.
 	Source, Inherited *guestconfig.Config
 	SourceError       error
-	// Actual contains all settings of the guest or, for a new guest, the inherited ones. It is an object of
-	// the table's type, or nil if they were not read.
+	// Actual contains all settings of an existing guest, or the inherited settings of a new guest. It is an object with
+	// the type of the kind's table of settings, or nil if the settings were not read.
 	Actual attr.Value
 
 	// Replaces lists the attributes that force replacement.
 	Replaces path.Paths
-	// Predecessor is the VMID of the replaced guest in the second plan of a replacement, and Tainted that of the
-	// tainted guest that a new one replaces. Otherwise they are 0.
+	// Predecessor is the VMID of the replaced guest in the second plan of a replacement. Tainted is the VMID of the
+	// tainted guest that the new guest replaces. In other plans, both are 0.
 	Predecessor, Tainted int
-	// FollowsDestroy is set if this apply has already destroyed the guest that the new one replaces.
+	// FollowsDestroy is set if this apply has already destroyed the guest that the new guest replaces.
 	FollowsDestroy bool
 	// RunsReinstall is set if the update recreates the guest under the same VMID.
 	RunsReinstall bool
-	// ResumesReinstall is set if it destroys the old container of an unfinished reinstall.
+	// ResumesReinstall is set if the update continues an unfinished reinstall by destroying the old container.
 	ResumesReinstall bool
-	// ResumesSetup is set if it waits for the setup script of an unfinished container, and then shuts that down.
+	// ResumesSetup is set if the update waits for the setup script of an unfinished container, and then shuts the
+	// container down.
 	ResumesSetup bool
-	// HasHolder is set if an unfinished reinstall has left its temporary container.
+	// HasHolder is set if an unfinished reinstall has left its holder: the temporary container that keeps the guest's
+	// volumes.
 	HasHolder bool
-	// FetchedHolder is that container if the apply migrates it to the guest's node, or else nil.
+	// FetchedHolder is the holder container if the apply migrates it to the guest's node. Otherwise it is nil.
 	FetchedHolder *proxmox.Guest
-	// Held has the IDs of the guest's volumes in that container, by slot. They come back before the guest migrates.
+	// Held has the IDs of the guest's volumes that are in the holder container, by slot. They return to the guest
+	// before it migrates.
 	Held map[string]string
-	// NewDisks has what a VM's reinstall puts into each slot: a volume or image to copy, or "" for an empty disk.
-	// Swap is what that does with the old ones.
+	// NewDisks has what a VM's reinstall puts into each slot: a volume or image to copy, or "" for an empty disk. Swap
+	// describes what the reinstall does with the old disks.
 	NewDisks map[string]string
 	Swap     predict.Swap
-	// Reinstall tells whether the guest gets a new system, also from a reinstall that an earlier run has begun.
+	// Reinstall specifies whether the guest gets a new operating system. A reinstall that an earlier run has begun
+	// counts too.
 	Reinstall Reinstall
 	// MayStopToMove is set if an unknown value decides whether the guest is stopped while its volumes move.
 	MayStopToMove bool
-	// StorageRefusal is why the migration cannot take volumes off a storage that its target lacks, or "".
+	// StorageRefusal explains why the migration cannot move the volumes from a storage that the target node lacks. It
+	// is "" if there is no such problem.
 	StorageRefusal string
-	// Targets are the nodes among which the apply chooses the one that the guest migrates to, or nil.
+	// Targets are the nodes among which the apply chooses the target of the guest's migration, or nil.
 	Targets []string
-	// Decided is the decision so far. [Draft.record] completes it.
+	// Decided has what the plan has decided so far for the apply. [Draft.record] completes it.
 	Decided guests.Decision
 
-	// Node is the node that the plan is checked on, or "" while that is unknown.
+	// Node is the node for which the checks run, or "" while the node is unknown.
 	Node string
-	// Scope is the privilege scope that is specific to the kind. Storages maps each storage that the plan
-	// creates volumes on to the attribute that names it. Only the checks of the cluster have them.
+	// Scope is the part of the privilege scope that depends on the kind of guest. Storages maps each storage on which
+	// the apply creates volumes to the attribute that names the storage. Both are set only for the checks of the
+	// cluster and the node.
 	Scope    privileges.Scope
 	Storages map[string]path.Path
 
 	// ignoredChecks is the provider's ignore_checks.
 	ignoredChecks []forecast.Check
-	// snapshotted is the value of [guests.PrivateSnapshotted].
+	// snapshotted has the name of the snapshot that refers to a container's volume, by volume ID: see
+	// [guests.PrivateSnapshotted].
 	snapshotted map[string]string
-	// isDisplaced is set for a new guest that allows several nodes, if its default one is offline or may have the wrong architecture.
-	isDisplaced bool
-	// forgets is set if the plan differs from the state that the CLI sent, even where it equals State.
-	forgets bool
-	// changes is the result of [Change.Changes] once the plan is filled, and nil before.
+	// leavesNodeToApply is set if the apply has to choose among several allowed nodes for a new guest, because the
+	// default node is offline or may have the wrong architecture.
+	leavesNodeToApply bool
+	// forcesUpdate is set if the plan has changes even if Plan equals State, for example because State was edited and
+	// differs from the state that the CLI sent.
+	forcesUpdate bool
+	// changes caches the result of [Change.Changes] once all values are planned. Until then it is nil.
 	changes *bool
-	// changed is what [Change.EachChange] has last found, or nil. The checks of a filled plan share it.
+	// changed caches the settings that [Change.EachChange] has last found, or is nil. The checks of a finished plan
+	// share it.
 	changed []changedSetting
 	// ownership is the guest's ownership state at the last refresh.
 	ownership string
-	// states are the lasting states that the last refresh found.
+	// states are the lasting conditions of the guest, such as a lock, that the last refresh found.
 	states gueststate.States
-	// pending is what the last refresh found beside the devices.
+	// pending has the pending volume changes that the last refresh found, and that the devices attribute does not show.
 	pending guests.PendingVolumes
-	// hotplugInputs is the value of [guests.PrivateHotplugInputs], or nil in the state of an earlier release.
+	// hotplugInputs has the settings that decide whether a change needs a restart: see [guests.PrivateHotplugInputs].
+	// It is nil for a state that an earlier release has written.
 	hotplugInputs map[string]string
-	// read is the guest's configuration, or nil if the run has not read it.
+	// read is the guest's configuration in PVE, or nil if the run has not read it.
 	read *guestconfig.Config
-	// reverts is what [Draft.PlanReverts] has found.
+	// reverts is what becomes of the settings and devices that are no longer configured. [Draft.PlanReverts] sets it.
 	reverts Reverts
-	// written are the paths that the apply treats as applied, and unchanged those that it leaves alone.
+	// written are the attribute paths that the apply treats as applied earlier. unchanged are the paths that the apply
+	// does not write.
 	written, unchanged settings.Applied
 	predictor          Predictor
-	// backups has what the plan has read of its backup, by node. The copies of a Change share it.
+	// backups caches the results of reading the guest's backup, by node. The copies of a Change share it.
 	backups map[string]backupRead
-	// prediction is shared by the copies of a Change that have the same inputs.
+	// prediction caches the guest before and after the apply. Copies of a Change share it as long as they have the same
+	// inputs.
 	prediction *prediction
 }
 
-// Reinstall is what a kind's plan has decided about a reinstall.
+// Reinstall is what the planner of a VM or container has decided about a reinstall.
 type Reinstall struct {
 	Happens predict.Fact
-	// How describes it in whole sentences.
+	// How describes the reinstall in whole sentences, for the plan's warning.
 	How string
 }
 
-// copied returns a Change in which nothing that is modified reaches the plan or its decision.
+// copied returns a copy of the Change that can be modified without affecting the plan or its decisions.
 func (c *Change) copied() *Change {
 	other := *c
 	other.changes, other.changed = new(c.Changes()), nil
@@ -137,7 +153,8 @@ func (c *Change) copied() *Change {
 	return &other
 }
 
-// inherit makes a configuration the source of a new guest.
+// inherit sets the template, container or backup that a new guest is copied from, and works out what the guest
+// inherits.
 func (c *Change) inherit(source *guestconfig.Config) {
 	c.Source, c.Inherited, c.prediction = source, source, c.prediction.reset()
 	if dropped := c.Kind.Dropped(c.Config, source.Current); len(dropped) > 0 {
@@ -152,7 +169,7 @@ func (c *Change) inherit(source *guestconfig.Config) {
 // slot is empty. A new guest has none.
 func (c *Change) Device(slot string) string { return settings.TextOf(c.State.Devices()[slot]) }
 
-// IsGone reports whether the guest no longer exists, but has left something to clean up.
+// IsGone reports whether the guest no longer exists, but has left something in PVE that a destroy has to clean up.
 func (c *Change) IsGone() bool { return c.State.Status() == guests.StatusGone }
 
 // IsLost reports whether the last refresh found that the guest in the state no longer exists.
@@ -160,11 +177,11 @@ func (c *Change) IsLost() bool {
 	return c.State.Exists() && (c.ownership == proxmox.Gone.String() || c.ownership == proxmox.Unmanaged.String())
 }
 
-// IsTaken reports whether the last refresh found another guest under the state's VMID.
+// IsTaken reports whether the last refresh found that another guest has taken the VMID in the state.
 func (c *Change) IsTaken() bool { return c.ownership == proxmox.Unmanaged.String() }
 
-// Creates reports whether the plan creates a guest. A replacement is planned twice: first against
-// the old guest, then without one.
+// Creates reports whether the plan creates a guest. The CLI plans a replacement twice: first with the state of the old
+// guest, and then as a creation without a state.
 func (c *Change) Creates() bool { return !c.State.Exists() }
 
 // Changes reports whether the plan changes anything.
@@ -172,7 +189,7 @@ func (c *Change) Changes() bool {
 	if c.changes != nil {
 		return *c.changes
 	}
-	return c.Creates() || c.forgets || !c.Plan.Equal(c.State)
+	return c.Creates() || c.forcesUpdate || !c.Plan.Equal(c.State)
 }
 
 // Unfinished reports whether the guest exists but is not fully provisioned.
@@ -185,8 +202,8 @@ func (c *Change) Differs(names ...string) bool {
 	})
 }
 
-// Elements iterates over the configured elements of a device map, sorted by slot. It skips
-// those that are unknown as a whole.
+// Elements iterates over the configured elements of a device map, sorted by slot. It skips an element that is entirely
+// unknown.
 func (c *Change) Elements(name string) func(yield func(string, map[string]attr.Value) bool) {
 	devices := settings.Entries(c.Config.Values[name])
 	return func(yield func(string, map[string]attr.Value) bool) {

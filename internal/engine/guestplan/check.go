@@ -17,62 +17,67 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// Check judges one plan. It reads the guest before and after the apply from c, and the cluster through c.Client.View,
-// which a hundred plans share. It cannot change the plan, because c is a copy. It may run several times for a guest
-// in one run, so what it counts belongs to that guest: see [Change.OldVMID].
+// Check examines one plan, and adds errors and warnings to f. It reads the guest before and after the apply from c. It
+// reads the cluster through c.Client.View, a cache that the plans of all guests share. A check cannot change the plan,
+// because c is a copy. It may run several times for one guest in a run, so it has to count things per guest: see
+// [Change.OldVMID].
 type Check func(ctx context.Context, c *Change, f *Findings)
 
-// Checks is the list of a kind's checks, in the order in which they run.
+// Checks lists the checks for one kind of guest, in the order in which they run.
 type Checks struct {
-	// Replaced judge the old guest in the first plan of a replacement, in which no other check runs. Those run for the
-	// new guest. c.Client may be nil.
+	// Replaced are the checks of the old guest in the first plan of a replacement. No other check runs in that plan,
+	// because the other checks run for the new guest. c.Client may be nil.
 	Replaced []Check
-	// Always run for every other plan. For one without changes they make no API call of their own. c.Client may be nil.
+	// Always run for every plan except the first plan of a replacement. If the plan has no changes, they make no API
+	// call of their own. c.Client may be nil.
 	Always []Check
 	// Settings run for a plan with changes, and make no API call. c.Client may be nil.
 	Settings []Check
 	// Cluster run for a plan with changes. If the apply chooses the node, they run
 	// once for each candidate. c.Node may be "".
 	Cluster []Check
-	// Node follow them if the node is known.
+	// Node run after the checks in Cluster, if the node is known.
 	Node []Check
 	// Last run once for a plan with changes and without an error.
 	Last []Check
 }
 
-// Findings is what checks have found: errors, warnings, and what they could not check.
+// Findings collects the results of the checks: errors, warnings, and what could not be checked.
 type Findings struct {
 	diag.Diagnostics
 	// Migration has the details of the guest's migration.
 	Migration Migration
-	// StoppedOnly names the volumes that the update moves, and that a running VM cannot give up.
+	// StoppedOnly names the volumes that the update moves, and that PVE cannot move while the VM runs.
 	StoppedOnly string
 	// CloudInitChanges are the attributes that change what cloud-init reads at a VM's next boot.
 	CloudInitChanges []string
-	// CutOff are the network devices of a VM that change their network at once, but their address at the next boot.
+	// CutOff are the network devices of a VM that move to another network at once, but get their new address only at
+	// the next boot.
 	CutOff []string
-	// ChangesSharedSeed is set if the run changes the contents of a proxmox_seed_iso in one of its drives.
+	// ChangesSharedSeed is set if the run changes the contents of a proxmox_seed_iso that is in one of the VM's drives.
 	ChangesSharedSeed bool
-	// MayHaveReadSeed is set if the plan cannot tell whether the VM has booted with the seed that it gets.
+	// MayHaveReadSeed is set if the VM may already have booted with its planned seed image. The plan cannot find that
+	// out.
 	MayHaveReadSeed bool
 	// Backup is where the backup of a new guest was found.
 	Backup guests.BackupPlace
-	// DeletedTags are the tags that a warning names, in lower case.
+	// DeletedTags are the tags, in lower case, whose deletion a warning has announced.
 	DeletedTags []string
 
 	policy    *forecast.Policy
 	unchecked []string
-	// reported has the subjects of [Findings.IsFirst].
+	// reported has the subjects that were passed to [Findings.IsFirst].
 	reported map[string]bool
-	// hasFailed is set if the plan had an error before these checks.
+	// hasFailed is set if the plan had an error before these checks. isHalted is set by [Findings.Halt].
 	hasFailed, isHalted bool
 }
 
-// Migration is a migration that the checks have found possible.
+// Migration has what the checks have found out about a migration that is possible.
 type Migration struct {
 	// How has sentences about what moves with the guest. Each starts with a space.
 	How string
-	// IsTied is set if HA migrates other guests along, so that all of them must have the same target.
+	// IsTied is set if HA migrates other guests together with this guest, so that all of them need the same target
+	// node.
 	IsTied bool
 }
 
@@ -84,14 +89,16 @@ func (f *Findings) Forecast(finding forecast.Finding) (fails bool) {
 	return f.policy.Report(&f.Diagnostics, finding)
 }
 
-// WillNotRun reports that a new guest will not be created, or will fail the start that the apply makes. That only warns,
-// unless a running guest is destroyed for it. It is then a forecast, because the CLI hides the warnings of a -replace.
-// The summary may be that of a warning, so it names no object.
+// WillNotRun reports that PVE will not create a new guest, or will fail to start it during the apply. The finding is
+// only a warning, unless the apply destroys a running guest for the new guest. It is then handled as by
+// [Findings.Forecast], because the CLI hides the warnings of a -replace. The finding's summary may become the summary
+// of a warning, so it must not name an object.
 func (f *Findings) WillNotRun(finding forecast.Finding) (fails bool) {
 	return f.policy.ReportIfCostly(&f.Diagnostics, finding)
 }
 
-// WillNotStart is [Findings.WillNotRun] for a failure of the start. It only warns if the guest is to stay stopped.
+// WillNotStart is like [Findings.WillNotRun] for a guest that will fail to start. If the guest is to stay stopped, the
+// finding is always a warning.
 func (f *Findings) WillNotStart(c *Change, finding forecast.Finding) {
 	if c.After().Up == predict.No {
 		f.Append(finding.AsWarning())
@@ -100,15 +107,17 @@ func (f *Findings) WillNotStart(c *Change, finding forecast.Finding) {
 	f.WillNotRun(finding)
 }
 
-// MayNotRun is [Findings.WillNotRun] for what a list lacks that may be incomplete, or that the same run may add to.
-// That proves nothing, so it always only warns. Placement still prefers a node without it.
+// MayNotRun is like [Findings.WillNotRun] for something that is missing from a list, if the list may be incomplete or
+// the same run may add to it. Such a list proves nothing, so the finding is always a warning. Placement still prefers a
+// node that has no such warning.
 func (f *Findings) MayNotRun(finding forecast.Finding) { f.Append(finding.AsWarning()) }
 
 // Halt skips the remaining checks of the cluster and the node, which would only repeat an error.
 func (f *Findings) Halt() { f.isHalted = true }
 
-// CouldNotCheck records that a read has failed, and reports whether it has. what completes "could not check".
-// A missing privilege is not reported: every plan of that token would warn of it, and Proxmox VE checks the apply anyway.
+// CouldNotCheck records err, the error of a read that a check needs, and reports whether err is not nil. what completes
+// the sentence "could not check ...". A missing privilege is not recorded: every plan with that API token would warn of
+// it, and Proxmox VE checks the apply anyway.
 func (f *Findings) CouldNotCheck(what string, err error) bool {
 	if err != nil && !apierrors.IsPermission(err) && f.IsFirst(err.Error()) {
 		f.unchecked = append(f.unchecked, what+": "+err.Error())
@@ -116,7 +125,8 @@ func (f *Findings) CouldNotCheck(what string, err error) bool {
 	return err != nil
 }
 
-// IsFirst reports whether no check has mentioned a subject before.
+// IsFirst reports whether this is the first call with a subject, so that several checks can avoid reporting the same
+// problem.
 func (f *Findings) IsFirst(subject string) bool {
 	if f.reported == nil {
 		f.reported = map[string]bool{}
@@ -135,13 +145,14 @@ func (f *Findings) run(ctx context.Context, c *Change, checks []Check) {
 	}
 }
 
-// checker runs a kind's checks on copies of a filled plan.
+// checker runs the checks for a kind of guest on copies of a plan whose values are all planned.
 type checker struct {
 	*Draft
 	planner Planner
 }
 
-// check runs a kind's checks, and is the one place where their findings become diagnostics and decisions.
+// check runs the checks for the kind of guest. It is the only place where their findings become the plan's diagnostics
+// and decisions.
 func (k checker) check(ctx context.Context) {
 	c, checks := k.copied(), k.planner.Checks()
 	c.Node = c.checkedNode()
@@ -203,8 +214,8 @@ func (c *Change) who() string {
 	return c.Kind.Describe(c.State)
 }
 
-// checkedNode returns the node that has to provide for the plan. A container's reinstall runs on its current
-// node, and any migration follows it.
+// checkedNode returns the node that must have what the plan needs. For a container's reinstall this is the current
+// node, because the reinstall comes before any migration.
 func (c *Change) checkedNode() string {
 	if c.Recreates() {
 		return c.State.Node()
@@ -221,8 +232,8 @@ func (c *Change) canCheckCluster(ctx context.Context, f *Findings) bool {
 	return isInRange && c.Data.RequireQuorum(ctx, &f.Diagnostics)
 }
 
-// readBackup reads the backup of a new guest on the node that is checked, which may be the only one that has it.
-// The checks report why it cannot be read.
+// readBackup reads the backup of a new guest on the node that is being checked, because other nodes may not have the
+// backup. It stores any error in SourceError, which the checks report.
 func (c *Change) readBackup(ctx context.Context) {
 	volid := c.Config.Text(guestschema.RestoreFromName)
 	if !c.Creates() || c.Node == "" || proxmox.BackupKind(volid) != c.Kind.Kind {

@@ -13,8 +13,8 @@ import (
 
 const linkedClone = "linked_clone"
 
-// PlanLinked plans linked_clone, which matters only at creation. forces tells whether another value
-// forces replacement, which it does not if the guest's source is unknown.
+// PlanLinked plans linked_clone, which matters only at creation. forces specifies whether a change of the value forces
+// replacement. It is false if the guest's source is unknown.
 func (d *Draft) PlanLinked(forces bool) {
 	config, state := d.Config.Values[linkedClone], d.State.Values[linkedClone]
 	switch {
@@ -36,8 +36,8 @@ func checkTemplateDestroy(ctx context.Context, r *guests.Resource, from tfsdk.St
 	}
 }
 
-// checkTemplateReplacement checks that a replaced template can be destroyed, and warns if its clones
-// will not follow the new one.
+// checkTemplateReplacement checks that a replaced template can be destroyed. It also warns if the template's clones
+// will not be replaced or reinstalled from the new template.
 func checkTemplateReplacement(ctx context.Context, r *guests.Resource, d *Draft) {
 	switch {
 	case d.Client == nil:

@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// announceConsequences warns of what an update does to its guest. The prediction decides which statements hold, and
-// the kinds and the checks only supply their details.
+// announceConsequences warns of the effects of an update on its guest, such as a restart or a deleted volume. The
+// predicted guest decides which effects occur. The planners and the checks only supply details for the messages.
 func (k checker) announceConsequences(ctx context.Context, c *Change, f *Findings) (warnsOfPending bool) {
 	isSettled := !c.Changes() && len(c.State.RebootRequired()) == 0
 	updatesGuest := c.UpdatesInPlace() && !c.Kind.OnlyTemplates
@@ -46,14 +46,15 @@ func (k checker) announceConsequences(ctx context.Context, c *Change, f *Finding
 	return warnsOfPending
 }
 
-// announcement words what an update does to its guest.
+// announcement builds the warnings about an update's effects.
 type announcement struct {
 	*Change
-	// found has the details that the checks supply.
+	// found has the details that the checks supply for the warnings.
 	found *Findings
 }
 
-// statements returns one for each consequence, except the one about user data, which follows from a seed's contents.
+// statements returns one statement for each possible effect of the update. It omits the effect on cloud-init's user
+// data, which follows from the contents of the seed image.
 func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	ofReinstall, otherDeletions := a.deletions(ctx)
 	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + ofReinstall}}
@@ -93,7 +94,8 @@ func (a announcement) restart() consequences.Statement {
 	return s
 }
 
-// explainStop returns a clause, with its period, on the volumes that move only in a stopped guest.
+// explainStop returns the end of a sentence, with its period, that names the volumes that PVE moves only in a stopped
+// guest.
 func (a announcement) explainStop() string {
 	return fmt.Sprintf("Proxmox VE cannot move the %s of a running %s.", cmp.Or(a.found.StoppedOnly, "volumes"), a.Kind)
 }
@@ -102,8 +104,8 @@ const afterSetup = "An earlier apply has not finished its setup. The container i
 
 const pendingChangeOf = "the pending change of "
 
-// describeEarlierChanges names the pending changes that a restart puts into effect although the diff does not show them.
-// areNamed is set if they are named as its cause.
+// describeEarlierChanges names the pending changes of earlier applies that a restart puts into effect, although the
+// diff does not show them. areNamed is set if the warning already names them as the cause of the restart.
 func (a announcement) describeEarlierChanges(areNamed bool) (detail string) {
 	var waiting, unread []string
 	for _, key := range a.State.RebootRequired() {
@@ -124,12 +126,13 @@ func (a announcement) describeEarlierChanges(areNamed bool) (detail string) {
 	return detail
 }
 
-// describeCauseOfReboot names what calls for the reboot at the end of the update.
+// describeCauseOfReboot names the changes that require the reboot at the end of the update.
 func (a announcement) describeCauseOfReboot() string {
 	after := a.After()
 	names := a.changedAttributes(func(key string) bool { return after.Waited[key] >= max(after.Reboots, predict.Maybe) })
 	if guests.RebootsForCloudInit(a.Plan) {
-		inputs := slices.DeleteFunc(a.CloudInitInputs(), func(name string) bool { // An edit may only spell out what the VM has.
+		// An edit of cloud_init may only spell out values that the VM already has.
+		inputs := slices.DeleteFunc(a.CloudInitInputs(), func(name string) bool {
 			return name == "cloud_init" && !slices.Contains(a.found.CloudInitChanges, name)
 		})
 		names = slices.Compact(slices.Sorted(slices.Values(append(names, inputs...))))
@@ -160,7 +163,8 @@ func (a announcement) shutdown() consequences.Statement {
 	return s
 }
 
-// pause is silent for an unknown power, for which the plan says that the guest may be shut down.
+// pause returns the statement that the update pauses the guest. It has no warning if power is unknown, because the plan
+// then already warns that the guest may be shut down.
 func (a announcement) pause() consequences.Statement {
 	s := consequences.Statement{Of: consequences.Pause, At: settings.At("power"), Detail: `It does not respond until power is "running" again.`}
 	if a.Plan.Power() == guests.PowerPaused && a.State.Status() != guests.PowerPaused {
@@ -170,7 +174,8 @@ func (a announcement) pause() consequences.Statement {
 	return s
 }
 
-// liveMigration is silent if it would only restate an edit of node.
+// liveMigration returns the statement that the VM migrates while it runs. It has no warning if that would only repeat
+// the user's edit of node.
 func (a announcement) liveMigration() consequences.Statement {
 	if node := a.Config.Node(); node != "" && node == a.Plan.Node() && len(a.Decided.StorageMap) == 0 {
 		return consequences.Statement{}
@@ -196,7 +201,8 @@ func (a announcement) describeRoute() string {
 	return "from " + a.State.Node() + " to " + cmp.Or(a.Plan.Node(), strings.Join(a.Targets, " or "), "a node that is unknown until apply")
 }
 
-// disconnection is silent for a guest that goes down anyway.
+// disconnection returns the statement that the update disconnects network devices. It has no warning for a guest that
+// goes down anyway.
 func (a announcement) disconnection() consequences.Statement {
 	after := a.After()
 	s := consequences.Statement{Of: consequences.Disconnection, Holds: after.Disconnects(), At: settings.At("network")}
@@ -232,7 +238,8 @@ func (a announcement) disconnection() consequences.Statement {
 	return s
 }
 
-// keepsOldLease reports whether an interface of a running container moves to another network with its address from DHCP or SLAAC.
+// keepsOldLease reports whether an interface of a running container moves to another network, but keeps the address
+// that it got from DHCP or SLAAC in the old network.
 func (a announcement) keepsOldLease(slot string) bool {
 	if a.Kind.Kind != guestconfig.KindContainer || a.After().Pending[slot] != predict.Yes {
 		return false
@@ -241,7 +248,8 @@ func (a announcement) keepsOldLease(slot string) bool {
 	return stale.HasOldLease(slot)
 }
 
-// unplug is silent for a VM that goes down anyway, and for a disk whose deletion is announced.
+// unplug returns the statement that the update unplugs disks from a running VM. It has no warning if the VM goes down
+// anyway, and omits a disk whose deletion has a warning of its own.
 func (a announcement) unplug() consequences.Statement {
 	after := a.After()
 	s := consequences.Statement{Of: consequences.Unplug, At: settings.At("disks")}
@@ -258,7 +266,8 @@ func (a announcement) unplug() consequences.Statement {
 	return s
 }
 
-// describeTurn returns a paragraph on when a running member of a rolling update group goes down, or "".
+// describeTurn returns a paragraph that explains when a running member of a rolling update group goes down. It returns
+// "" for any other guest.
 func (a announcement) describeTurn() string {
 	policy := guests.PolicyOf(a.Plan)
 	isServing := a.State.Provisioned() && a.State.Status() == guests.PowerRunning

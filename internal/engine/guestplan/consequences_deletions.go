@@ -14,8 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// deletions lists the volumes that the update deletes. The gate lets the apply delete no others. Those that a
-// reinstall replaces are a paragraph of its own warning.
+// deletions lists the volumes that the update deletes. The client's ownership gate lets the apply delete no other
+// volume. The volumes that a reinstall replaces are returned separately, as a paragraph for the warning about the
+// reinstall.
 func (a announcement) deletions(ctx context.Context) (ofReinstall string, others consequences.Statement) {
 	others.Of = consequences.Deletion
 	var replaced, lines []string
@@ -41,7 +42,7 @@ func (a announcement) deletions(ctx context.Context) (ofReinstall string, others
 	return ofReinstall, others
 }
 
-// isRemoved reports whether the entry of a slot has left the configuration.
+// isRemoved reports whether the entry for a slot was removed from the configuration.
 func (a announcement) isRemoved(slot string) bool {
 	return slot != "" && !settings.IsNull(a.Kind.DeviceIn(a.State, slot)) && settings.IsNull(a.Kind.DeviceIn(a.Plan, slot))
 }
@@ -66,13 +67,15 @@ func (a announcement) finishedDeletions() (deletions proxmox.Deletions) {
 	return deletions
 }
 
-// sizeOf returns a volume's size, or 0 if it cannot be read. Only its storage has that of an unused one.
+// sizeOf returns the size of a volume that is to be deleted, or 0 if it cannot be read. The size of an unused volume
+// has to be read from its storage.
 func (a announcement) sizeOf(ctx context.Context, deletion proxmox.Deletion) codec.Size {
 	if deletion.Slot != "" || a.Client == nil {
 		return deletion.Size
 	}
 	storage := codec.Disk{Volume: deletion.Volume}.Storage()
-	listed, _ := a.Client.Storage.VolumesOf(ctx, a.State.Node(), storage, a.Kind.Kind, a.State.VMID()) // The warning then names the volume without a size.
+	// After an error, the warning names the volume without a size.
+	listed, _ := a.Client.Storage.VolumesOf(ctx, a.State.Node(), storage, a.Kind.Kind, a.State.VMID())
 	if i := slices.IndexFunc(listed, func(v proxmox.Volume) bool { return v.VolID == deletion.Volume }); i >= 0 {
 		return codec.Size(listed[i].SizeToShow())
 	}

@@ -13,11 +13,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// pendingChanges is about the changes that a running guest gets only at its next start. The next plan will be empty, as
-// if they were in effect. Changes that were pending before are only listed beside new ones.
+// pendingChanges returns the statement that a running guest gets some changes only at its next start. The next plan
+// will be empty, as if the changes were in effect. Changes that were already pending are listed only together with new
+// ones.
 func (a announcement) pendingChanges() consequences.Statement {
 	before, after, cloudInit := a.Before(), a.After(), a.found.CloudInitChanges
-	getsOtherSystem := a.Recreates() || a.Swap.Most > 0 // A VM keeps running if an earlier run has swapped its disks.
+	// If an earlier run has already swapped a VM's disks, the VM keeps running.
+	getsOtherSystem := a.Recreates() || a.Swap.Most > 0
 	if a.Unfinished() || getsOtherSystem {
 		return consequences.Statement{}
 	}
@@ -26,7 +28,7 @@ func (a announcement) pendingChanges() consequences.Statement {
 		return consequences.Statement{}
 	}
 	if a.mayReboot() && guests.RebootsForCloudInit(a.Plan) && !a.HasUnknown("reboot") {
-		cloudInit = nil // The guest is restarted for them.
+		cloudInit = nil // The update restarts the guest for these changes, so they do not stay pending.
 	}
 	setsBootOrder := !settings.IsNull(a.Config.Values["boot_order"]) || a.Applied.Has(settings.At("boot_order"))
 	isPending := func(key string, holds predict.Fact) bool {
@@ -42,7 +44,8 @@ func (a announcement) pendingChanges() consequences.Statement {
 		if isKnown && name == guests.SeedKey {
 			isKnown = settings.IsFullyKnown(a.Config.Values["cdrom"]) || a.found.ChangesSharedSeed
 		}
-		mayHaveBootedWith := (a.RunsReinstall || a.found.MayHaveReadSeed) && name == guests.SeedKey // The state lacks the seed of a killed reinstall.
+		// A reinstall that was killed may have attached a seed image that the state lacks.
+		mayHaveBootedWith := (a.RunsReinstall || a.found.MayHaveReadSeed) && name == guests.SeedKey
 		if isKnown && !mayHaveBootedWith && after.Restarts == predict.No {
 			certain = append(certain, name)
 		} else {
@@ -50,7 +53,7 @@ func (a announcement) pendingChanges() consequences.Statement {
 		}
 	}
 	earlier := slices.DeleteFunc(a.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !a.Kind.IsCloudInitKey(key) })
-	// A failed change may have left the guest without that network device, which every plan reports.
+	// A failed change of a network device may have left the guest without the device. Every plan reports that.
 	lacksNIC := slices.ContainsFunc(earlier, func(key string) bool {
 		return guestconfig.NetworkSlots.Has(key) && !a.isStale(key) && after.Pending[key] == predict.Yes
 	})
@@ -62,7 +65,8 @@ func (a announcement) pendingChanges() consequences.Statement {
 		holds = predict.Maybe
 	}
 	names := slices.Concat(certain, possible)
-	earlier = slices.DeleteFunc(earlier, func(key string) bool { // One that changes again is named by its attribute.
+	// A pending key that this update changes again is already named by its attribute.
+	earlier = slices.DeleteFunc(earlier, func(key string) bool {
 		return slices.ContainsFunc(a.changedAttributes(func(each string) bool { return each == key }), func(name string) bool { return slices.Contains(names, name) })
 	})
 	names = slices.Compact(slices.Sorted(slices.Values(append(names, earlier...))))
@@ -83,7 +87,8 @@ func (a announcement) pendingChanges() consequences.Statement {
 	return s
 }
 
-// awaitingRoute names the interfaces of a container that do not change, but lose their default route through a change of another.
+// awaitingRoute names the container's interfaces that do not change themselves, but lose their default route because
+// another interface changes.
 func (a announcement) awaitingRoute(holds predict.Fact) (names []string) {
 	before, after := a.Before(), a.After()
 	for _, slot := range after.Wanted.Keys(guestconfig.NetworkSlots) {
@@ -95,7 +100,8 @@ func (a announcement) awaitingRoute(holds predict.Fact) (names []string) {
 	return names
 }
 
-// changedAttributes returns the sorted attributes of the selected keys among those that the update changes.
+// changedAttributes returns the sorted names of the changed attributes that belong to the PVE keys which selects
+// accepts.
 func (a announcement) changedAttributes(selects func(key string) bool) (names []string) {
 	before, after := a.Before().Wanted, a.After().Wanted
 	for _, key := range after.Changed(before) {
@@ -103,7 +109,8 @@ func (a announcement) changedAttributes(selects func(key string) bool) (names []
 			continue
 		}
 		losesSeed := key == settings.TextOf(a.State.Seed()["slot"]) && settings.IsNull(a.Plan.Values["seed"])
-		if losesSeed && a.Before().Pending[key] == predict.Yes { // The drive that was added for it is still pending.
+		// The drive that was added for the seed image is still pending.
+		if losesSeed && a.Before().Pending[key] == predict.Yes {
 			names = append(names, "seed")
 		}
 		for name := range a.Kind.Table.RowsOf(key, cmp.Or(after.Get(key).Text, before.Get(key).Text)) {

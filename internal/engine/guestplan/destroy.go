@@ -21,8 +21,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// planDestroy checks the destroy of a guest, or its replacement because of a configuration change. It returns the
-// loss to warn of, or nil.
+// planDestroy checks the destroy of a guest, or its replacement because of a configuration change. It returns what the
+// destroy deletes, for the caller to warn of, or nil.
 func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) *losses.Loss {
 	diags := &resp.Diagnostics
 	state, config := settings.Load(ctx, req.State, diags), settings.Load(ctx, req.Config, diags)
@@ -58,7 +58,8 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 	return nil
 }
 
-// lastKnown returns what a state has of a guest's configuration, for when that cannot be read.
+// lastKnown builds a guest's PVE configuration from the devices and the protection in its state. It is used if the real
+// configuration cannot be read.
 func lastKnown(state settings.Document, guest run.ManagedGuest) *guestconfig.Config {
 	values := map[string]string{}
 	for slot, device := range state.Devices() {
@@ -70,8 +71,8 @@ func lastKnown(state settings.Document, guest run.ManagedGuest) *guestconfig.Con
 	return &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID, Current: values}
 }
 
-// checkLoss rejects a destroy that would fail during the apply, or else returns the loss to warn of.
-// It reports whether the guest could be read.
+// checkLoss rejects a destroy that would fail during the apply. Otherwise it returns what the destroy deletes, for the
+// caller to warn of. wasRead reports whether the guest could be read.
 func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *diag.Diagnostics) (_ *losses.Loss, wasRead bool) {
 	client, guest := r.Data.Client, l.Guest
 	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
@@ -86,7 +87,7 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		}
 	}
 	if err != nil {
-		return nil, false // It is gone or unreachable, which the refresh reports.
+		return nil, false // The guest is gone or unreachable, which the refresh reports.
 	}
 	l.Data, l.Config = r.Data, config
 	var refusals []guests.Refusal
@@ -116,14 +117,16 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 	return &l, true
 }
 
-// checkInRange rejects an action on a guest that a narrowed VMID range no longer contains.
+// checkInRange rejects an action on a guest whose VMID is no longer in the provider's VMID range, and reports whether
+// the action is allowed.
 func checkInRange(data *tfbase.ProviderData, kind *guests.Kind, vmid int, action string, diags *diag.Diagnostics) bool {
 	err := data.Client.Gate.CheckRange(proxmox.Guest{Kind: kind.Kind, VMID: vmid})
 	explain.AddError(diags, action, err)
 	return err == nil
 }
 
-// rejectLoss reports the refusals. Those of a guest that may only be leaving the state are left to the apply.
+// rejectLoss adds an error for each reason that prevents a destroy. It adds none if the guest may only be removed from
+// the state, and leaves the errors to the apply.
 func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostics) {
 	if l.MayBeForgotten {
 		return
@@ -133,7 +136,7 @@ func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostic
 	}
 }
 
-// refusalsOf returns why a guest with this configuration cannot be destroyed.
+// refusalsOf returns the reasons why a guest with this PVE configuration cannot be destroyed.
 func refusalsOf(k *guests.Kind, guest run.ManagedGuest, config *guestconfig.Config) []guests.Refusal {
 	if guest.Adopting {
 		return []guests.Refusal{k.Unmarked(guest)}
@@ -148,7 +151,8 @@ func refusalsOf(k *guests.Kind, guest run.ManagedGuest, config *guestconfig.Conf
 	return refusals
 }
 
-// saveUsesChecked records that the plan of a destroy has called [guests.Resource.ForeignUses].
+// saveUsesChecked records when the plan of a destroy checked that no other guest uses the guest's volumes: see
+// [guests.Resource.ForeignUses].
 func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	guests.PlannedUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
 }

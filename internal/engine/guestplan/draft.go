@@ -19,38 +19,42 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Draft is a plan under construction. Its methods plan values and make decisions.
+// Draft is a plan under construction. Its methods set the planned values, and decide what the apply does.
 type Draft struct {
 	*Change
 	Diags *diag.Diagnostics
 	// Private is the private state as the CLI sent it, with what the plan has added.
 	Private tfbase.PrivateWriter
-	// KeptVolumes lists the volumes whose data a reinstall keeps. One can also be among the deletions,
-	// if it is copied or renamed, or if a rollback would replace it.
+	// KeptVolumes lists the volumes whose data a reinstall keeps. A kept volume can also be among the planned
+	// deletions, if it is copied or renamed, or if a rollback would replace it.
 	KeptVolumes []string
 
 	// prior is the state as the CLI sent it.
 	prior settings.Document
-	// table has the planned settings, once a pass over them has found the final values.
+	// table caches the planned settings, once [Draft.planTable] has found their final values.
 	table attr.Value
-	// keptNullEntries lists the null entries that stand for devices.
+	// keptNullEntries lists the null entries of device maps for which an earlier release has created a device.
 	keptNullEntries path.Paths
 	// sameTags is set if the configured tags differ from the guest's only in case, and the cluster
 	// does not preserve case.
 	sameTags bool
-	// mayKeep lists the paths at which the plan that the apply repeats may keep the prior state.
+	// mayKeep lists the attribute paths that may keep their prior values when the CLI repeats the plan during the
+	// apply.
 	mayKeep path.Paths
 	// offline lists the nodes that were offline at the last refresh or, for an HA guest, in maintenance mode.
 	offline []string
-	// mayReturn is the value of [guests.PrivateReturns].
+	// mayReturn is the value of [guests.PrivateReturns]. It is set if a removed setting that PVE would keep, such as a
+	// bridge, may return to its inherited value.
 	mayReturn bool
-	// inheritance returns the value of [guests.PrivateInheritance], or nil. Only a plan with a deleted line decodes it.
+	// inheritance returns the guest's record of inherited values, or nil: see [guests.PrivateInheritance]. It is a
+	// function so that only a plan that removes a setting decodes the record.
 	inheritance func() *settings.Inheritance
-	// backup is the backup of a new guest, once a check has read it.
+	// backup is where the backup of a new guest was found, once a check has read it.
 	backup guests.BackupPlace
-	// loss is the guest that the plan replaces, if it can be destroyed.
+	// loss describes the old guest that the plan replaces. It is nil unless that guest can be destroyed.
 	loss *losses.Loss
-	// reportsUpdate is set by [Draft.PlanReported], and finishes by [Draft.PlanUnfinished].
+	// reportsUpdate is set once [Draft.PlanReported] has run for an existing guest. finishes is set by
+	// [Draft.PlanUnfinished] if the update finishes the work of an earlier run.
 	reportsUpdate, finishes bool
 }
 
@@ -88,8 +92,8 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	}
 	d.keepNullEntries()
 	d.forgetImported()
-	// A volume that exists already needs an update that records it.
-	d.forgets = d.forgets || slices.ContainsFunc(d.unrecordedVolumes(), func(slot string) bool { return d.OwnVolume(slot) != "" })
+	// If a configured volume already exists but is not recorded as known, an update is needed to record it.
+	d.forcesUpdate = d.forcesUpdate || slices.ContainsFunc(d.unrecordedVolumes(), func(slot string) bool { return d.OwnVolume(slot) != "" })
 	d.forgetVanishedVolumes()
 	if d.Creates() {
 		d.forgetPredecessor()
@@ -101,8 +105,8 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	return d
 }
 
-// PlanPlace plans the guest's node, pool, VMID, power and marker, and makes a first pass over the
-// settings, which the kind-specific steps depend on.
+// PlanPlace plans the guest's node, pool, VMID, power state and ownership marker. It also plans the settings for the
+// first time, because the steps that are specific to VMs or containers depend on them.
 func (d *Draft) PlanPlace(ctx context.Context) {
 	d.Plan = d.State.Clone()
 	if d.Creates() {
@@ -125,21 +129,24 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	}
 }
 
-// PlanSettings plans the settings of the table and the power state, without the values that only an import has set.
+// PlanSettings plans the power state and all settings of the kind's table. It drops the values that only an import has
+// put into the state.
 func (d *Draft) PlanSettings() {
 	d.planPower(false)
 	d.planTable(false)
-	if len(d.KeptRemovals()) > 0 || d.KeepsFormerPool() { // An update has to record such a removal.
+	// The guest keeps these values, but an update has to record that they are no longer configured.
+	if len(d.KeptRemovals()) > 0 || d.KeepsFormerPool() {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 	d.checkHAPower()
 }
 
-// LoadActual loads the guest's configuration, and for a plan with changes its settings into Actual, because the state
-// contains only the configured ones. Usually the refresh has just read them. Without a refresh, it makes an API call
-// only for a newly configured setting, which may already be in effect, and for a member of a rolling update group.
+// LoadActual loads the guest's configuration from PVE. If the plan has changes, it also stores all of the guest's
+// settings in Actual, because the state contains only the configured settings. Usually the refresh has just read the
+// guest. Without a refresh, LoadActual makes an API call only for a newly configured setting, which may already be in
+// effect, and for a member of a rolling update group.
 func (d *Draft) LoadActual(ctx context.Context) {
-	if d.Client == nil || d.IsGone() || d.IsTaken() { // Whatever has the VMID now is another guest.
+	if d.Client == nil || d.IsGone() || d.IsTaken() { // If any guest has the VMID now, it is another guest.
 		return
 	}
 	node, vmid := d.State.Node(), d.State.VMID()
@@ -164,15 +171,15 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	}
 }
 
-// writesMarker reports whether the update writes the marker to an unmarked guest.
+// writesMarker reports whether the update writes the ownership marker to a guest that lacks it.
 func (c *Change) writesMarker() bool {
 	lost := c.State.Exists() && !settings.IsNull(c.State.Values["marked"]) && !settings.IsTrue(c.State.Values["marked"])
 	return lost && (c.Adopting != "" || settings.IsTrue(c.Config.Values["restore_marker"]))
 }
 
-// OnlyImported reports whether an imported guest matches its configuration, apart from what PVE
-// cannot report: the provider-side settings. Those cause no diff; the next real
-// change records them. The exceptions are in [Change.needsRecording] and [Change.LacksSource].
+// OnlyImported reports whether an imported guest matches its configuration, apart from the settings that exist only in
+// the provider. PVE cannot report those settings, so they cause no diff, and the next real change records them. The
+// exceptions are in [Change.needsRecording] and [Change.LacksSource].
 func (c *Change) OnlyImported() bool {
 	isImportedGuest := c.Imported && c.State.Exists() && c.State.Provisioned()
 	if !isImportedGuest || c.Changes() {
@@ -181,9 +188,9 @@ func (c *Change) OnlyImported() bool {
 	return len(c.Known.Leftovers) == 0 && !c.needsRecording()
 }
 
-// needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait
-// for the next change. The CLI accepts the state's value in place of a configured attribute only if it is
-// not null. And a destroy or a refresh has no configuration, so it reads from the state what it may do.
+// needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait for the next
+// change. There are two reasons. The CLI accepts the state's value in place of a configured attribute only if that
+// value is not null. And a destroy or a refresh gets no configuration, so it reads from the state what it may do.
 func (c *Change) needsRecording() bool {
 	isMissing := func(name string) bool {
 		return !settings.IsNull(c.Config.Values[name]) && settings.IsNull(c.State.Values[name])
@@ -206,8 +213,8 @@ func (c *Change) needsRecording() bool {
 	return isMissing(linkedClone) || isMissing("reinstall")
 }
 
-// LacksSource reports whether the state of an imported guest lacks a configured template or image. The first apply
-// has to record it, or a later plan could not tell that it has changed.
+// LacksSource reports whether the state of an imported guest lacks a configured template or image. The first apply has
+// to record the template or image, or a later plan could not detect a change of it.
 func (c *Change) LacksSource() bool {
 	for slot, disk := range c.Elements("disks") {
 		if !settings.IsNull(disk["import_from"]) && settings.IsNull(settings.Field(c.State.Disks()[slot], "import_from")) {
@@ -221,7 +228,7 @@ func (c *Change) LacksSource() bool {
 // mayBeOnlyImported reports whether [Change.OnlyImported] depends on values that are unknown.
 func (c *Change) mayBeOnlyImported() bool {
 	isImportedGuest := c.Imported && c.State.Provisioned()
-	isUndecided := isImportedGuest && !c.forgets && !c.Config.IsFullyKnown()
+	isUndecided := isImportedGuest && !c.forcesUpdate && !c.Config.IsFullyKnown()
 	if !isUndecided {
 		return false
 	}
@@ -252,8 +259,9 @@ func (d *Draft) planTable(keepLocal bool) {
 	}
 }
 
-// reportLostMarker reports a guest that has lost its marker, unless the plan restores it. The refresh cannot, because
-// it does not see the configuration.
+// reportLostMarker warns of a guest that has lost its ownership marker, or fails a plan that changes such a guest. It
+// reports nothing if the plan restores the marker. The refresh cannot do this, because it does not see the
+// configuration.
 func (d *Draft) reportLostMarker() {
 	adoptsTemplate := d.Kind.OnlyTemplates && d.Adopting != "" // A template has no attribute marked.
 	if d.ownership != proxmox.Damaged.String() || d.writesMarker() || adoptsTemplate {

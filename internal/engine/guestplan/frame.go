@@ -14,29 +14,29 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Planner is a kind's own part of a plan. [Plan] calls its methods in this order.
+// Planner is the part of a plan that is specific to one kind of guest. [Plan] calls its methods in this order.
 type Planner interface {
 	// Fill plans the values, and decides on replacement and reinstall.
 	Fill(ctx context.Context)
-	// Resolve plans what follows from a clone's source or a migration's target. It runs only if
-	// there are changes, and leaves it to the checks to report what it cannot read.
+	// Resolve plans the values that follow from a clone's source or a migration's target. It runs only if the plan has
+	// changes. If it cannot read something, the checks report the error.
 	Resolve(ctx context.Context)
-	// Needs returns the kind's privilege scope, and the storages that the plan creates volumes on,
-	// each with the attribute that names it.
+	// Needs returns the privilege scope for the kind of guest, and the storages on which the apply creates volumes,
+	// each with the attribute that names the storage.
 	Needs(c *Change) (privileges.Scope, map[string]path.Path)
 	Predictor
-	// Checks returns the list of the kind's checks.
+	// Checks returns the checks for the kind of guest.
 	Checks() Checks
-	// Report plans the values that are reported without being configured. They come last, so that
+	// Report plans the values that the state reports although they are not configured. They are planned last, so that
 	// no other step mistakes them for a change.
 	Report()
 }
 
-// PlannerOf returns a kind's planner for a draft.
+// PlannerOf returns the planner of one kind of guest for a plan under construction.
 type PlannerOf func(context.Context, *Draft) Planner
 
-// Plan is the ModifyPlan of every guest. It fills the plan, predicts the guest that results, checks that, and records the decision. A plan
-// without changes makes no API call.
+// Plan implements ModifyPlan for every guest. It sets the planned values, predicts the resulting guest, checks that
+// guest, and records the decisions for the apply. A plan without changes makes no API call.
 func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, plannerOf PlannerOf) {
 	ctx, cancel := r.WithReadTimeout(unbounded) // An unresponsive cluster fails the plan instead of blocking it.
 	defer cancel()
@@ -58,17 +58,17 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 
 	planner := d.fill(ctx, plannerOf)
 	if d.FollowsDestroy {
-		ctx = proxmox.WhileDown(ctx, d.Plan.Node()) // The configuration may leave the node to the plan.
+		ctx = proxmox.WhileDown(ctx, d.Plan.Node()) // The node is known only now if the configuration does not set it.
 	}
 	d.recordNewTemplate(ctx)
-	d.withholdFormerTemplate(ctx)
+	d.reserveFormerTemplateVMID(ctx)
 	d.planReplacement(resp)
 	d.planResult(ctx, planner)
 	d.recordInRun()
 
 	checkReplacement(ctx, r, d, req, resp)
 	d.reportLostMarker()
-	checker{d, planner}.checkWhereItIs(ctx)
+	checker{d, planner}.checkOnActualNode(ctx)
 	if d.isReplaced() {
 		d.preview(ctx, r, settings.Load(ctx, req.Config, diags), plannerOf)
 	} else {
@@ -80,12 +80,12 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	d.record(ctx, resp)
 	d.recordBackup(ctx, resp.Private)
 	d.recordNeeds(ctx, planner, resp.Private)
-	d.allowPrior(ctx, req, resp)
-	d.explainDeparture(ctx)
+	d.allowPriorValues(ctx, req, resp)
+	d.explainMissingGuest(ctx)
 	d.deferWarnings(ctx)
 }
 
-// fill lets the kind's planner plan the values.
+// fill creates the planner for the kind of guest, and lets it set the planned values.
 func (d *Draft) fill(ctx context.Context, plannerOf PlannerOf) Planner {
 	planner := plannerOf(ctx, d)
 	d.predictor = planner
@@ -93,7 +93,7 @@ func (d *Draft) fill(ctx context.Context, plannerOf PlannerOf) Planner {
 	return planner
 }
 
-// planOnlyDestroy checks a destroy that no new guest follows, and warns of what it deletes.
+// planOnlyDestroy checks a destroy that is not part of a replacement, and warns of what it deletes.
 func planOnlyDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if loss := planDestroy(ctx, r, req, resp); loss != nil {
 		loss.Warn(ctx, &resp.Diagnostics)
@@ -101,20 +101,21 @@ func planOnlyDestroy(ctx context.Context, r *guests.Resource, req resource.Modif
 	checkTemplateDestroy(ctx, r, req.State, &resp.Diagnostics)
 }
 
-// planReplacement tells the CLI which attributes force replacement.
+// planReplacement reports to the CLI which attributes force replacement.
 func (d *Draft) planReplacement(resp *resource.ModifyPlanResponse) {
 	replaces := d.Replaces
-	if d.IsGone() { // It has left something behind, which the destroy of a replacement cleans up.
+	if d.IsGone() { // The guest has left something in PVE, which the destroy of a replacement cleans up.
 		d.Plan.SetUnknown("status")
 		replaces = path.Paths{settings.At("status")}
 	}
 	resp.RequiresReplace = append(resp.RequiresReplace, replaces...)
 }
 
-// isReplaced reports whether this is the first plan of a replacement, and knows that.
+// isReplaced reports whether this plan has found that the guest must be replaced. It is false for a replacement that
+// only the CLI knows of, such as one with -replace.
 func (c *Change) isReplaced() bool { return c.IsGone() || len(c.Replaces) > 0 }
 
-// planResult plans the values that follow from the configured ones.
+// planResult plans the computed values that follow from the configured values.
 func (d *Draft) planResult(ctx context.Context, planner Planner) {
 	if d.needsCheck() {
 		planner.Resolve(ctx)
@@ -125,7 +126,7 @@ func (d *Draft) planResult(ctx context.Context, planner Planner) {
 	d.planPredicted()
 }
 
-// recordInRun tells the plans of other resources what happens to this guest.
+// recordInRun records what happens to this guest, for the plans of other resources in the same run.
 func (d *Draft) recordInRun() {
 	d.recordOutcome()
 	if d.Client == nil {
@@ -137,8 +138,8 @@ func (d *Draft) recordInRun() {
 	successor.RecordPlan(d.Client.Facts, d.Kind, d.Plan, d.State, len(d.Replaces) > 0, d.Diags)
 }
 
-// needsCheck reports whether the plan has changes to check. The successor of a guest that is gone,
-// or of a replaced template, is planned and checked separately.
+// needsCheck reports whether the plan has changes to check. It is false for a guest that is gone and for a replaced
+// template, because their replacements are planned and checked separately.
 func (c *Change) needsCheck() bool {
 	if c.Kind.OnlyTemplates {
 		return c.Changes() && len(c.Replaces) == 0
@@ -146,8 +147,8 @@ func (c *Change) needsCheck() bool {
 	return !c.IsGone() && c.Changes() && !c.isBlockedByLostMarker()
 }
 
-// isBlockedByLostMarker reports whether the plan changes a guest that has lost its marker, without
-// restoring it.
+// isBlockedByLostMarker reports whether the plan changes a guest that has lost its ownership marker, without restoring
+// the marker.
 func (c *Change) isBlockedByLostMarker() bool {
 	if c.Kind.OnlyTemplates || c.IsGone() {
 		return false
@@ -156,16 +157,17 @@ func (c *Change) isBlockedByLostMarker() bool {
 	return isUnmarked && c.Changes()
 }
 
-// checkReplacement reports what the plan replaces, and checks that a replaced guest can
-// be destroyed.
+// checkReplacement checks that a replaced guest or template can be destroyed, and records what its destroy deletes.
 func checkReplacement(ctx context.Context, r *guests.Resource, d *Draft, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if !d.IsGone() && len(d.Replaces) > 0 && !d.Kind.OnlyTemplates { // A template's destroy is checked in its successor's plan.
+	// A template's destroy is checked in the plan of the template that replaces it.
+	if !d.IsGone() && len(d.Replaces) > 0 && !d.Kind.OnlyTemplates {
 		d.loss = planDestroy(ctx, r, req, resp)
 	}
 	checkTemplateReplacement(ctx, r, d)
 }
 
-// planReadiness leaves it to the apply whether a stopped member that is not ready becomes ready.
+// planReadiness marks rolling_update.ready as unknown if the update may start a stopped group member that is not ready.
+// Only the apply can find out whether the member becomes ready.
 func (d *Draft) planReadiness() {
 	isMember := d.Client != nil && settings.TextOf(guests.RollingFields(d.Config)["group"]) != ""
 	isDown := (d.State.Status() == guests.PowerStopped || d.Decided.Resumes) && settings.IsFalse(guests.RollingFields(d.State)["ready"])

@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// checkLinkedClones rejects, once per run, the destroy of a template that has unmanaged linked clones. Managed
-// ones are left to the apply, because the run can replace them first.
+// checkLinkedClones rejects the destroy of a template that has unmanaged linked clones, once per run. Managed clones
+// are left to the apply, because the run can replace them first.
 func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags *diag.Diagnostics) {
 	if vmid == 0 || !r.Ready() {
 		return
@@ -30,7 +30,8 @@ func rejectLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags
 	var unmanaged []string
 	for _, clone := range clones {
 		name, isMarked := Identify(ctx, r.Data.Client, clone)
-		isLeftover := clone.Node == "" && r.Data.CloneRange.Contains(clone.VMID) // The run may finish its destroy.
+		// The run may finish the interrupted destroy of this clone.
+		isLeftover := clone.Node == "" && r.Data.CloneRange.Contains(clone.VMID)
 		if !isMarked && !isLeftover && !r.Data.Run().Guest(clone.VMID).IsDestroyed {
 			unmanaged = append(unmanaged, proxmox.NameGuest(r.Kind.Kind, clone.VMID, name, clone.Node))
 		}
@@ -42,8 +43,8 @@ func rejectLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags
 	}
 }
 
-// Identify reads a guest's name, which the cluster's list lacks for a new guest, and whether it has
-// this provider's marker. The name is for messages, and "" if it is unknown.
+// Identify reads a guest's name, and whether the guest has this provider's ownership marker. The cluster's resource
+// list lacks the name of a new guest. The name is for messages, and is "" if it is unknown.
 func Identify(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) (name string, marked bool) {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if err != nil {

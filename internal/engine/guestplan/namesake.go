@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// WarnOfNamesake warns that a new guest gets the name of another managed one. It has one text whether or not the run
-// destroys that guest, which the CLI may plan only later.
+// WarnOfNamesake warns that a new guest gets the name of another managed guest. The text is the same whether or not the
+// run destroys the other guest, because the CLI may plan that destroy only later.
 func WarnOfNamesake(k *guests.Kind, other proxmox.Guest, name string, diags *diag.Diagnostics) {
 	diags.AddAttributeWarning(settings.At(k.NameAttribute), fmt.Sprintf("Another %s has the same name", k),
 		fmt.Sprintf("This provider has already created %s, whose data the new %s of that name does not get. If this plan destroys it at another address, "+
@@ -22,8 +22,9 @@ func WarnOfNamesake(k *guests.Kind, other proxmox.Guest, name string, diags *dia
 			proxmox.NameGuest(k.Kind, other.VMID, name, other.Node), k, other.VMID))
 }
 
-// warnOfNewKey gives that warning in the plan of a removed guest, if the plan of a new one has come first and treated it as
-// its tainted predecessor. If another guest of that name is tainted, this one is deposed.
+// warnOfNewKey calls [WarnOfNamesake] in the plan of a guest that is removed from the configuration. That is needed if
+// a new guest of the same name was planned first, and has treated this guest as the tainted guest that it replaces. It
+// does not warn if another guest of that name is tainted, because this guest is then deposed.
 func warnOfNewKey(r *guests.Resource, guest run.ManagedGuest, diags *diag.Diagnostics) {
 	isNamesake := func(other run.ManagedGuest) bool { return other.Name == guest.Name }
 	if r.Data.Run().Guest(guest.VMID).IsTreatedAsTainted && !slices.ContainsFunc(r.Data.Run().MayBeTainted(r.Data.ForTemplates), isNamesake) {

@@ -14,8 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// recordNeeds passes what a new guest needs to the destroy of the guest that it may replace. It omits what
-// the run creates or changes, which may come after that destroy, and what ignore_checks names.
+// recordNeeds records the nodes, storages and template that a new guest needs, so that the destroy of the guest that it
+// replaces can check them first. It omits what the run creates or changes, because that may happen after the destroy.
+// It also omits what ignore_checks names.
 func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.PrivateWriter) {
 	if !d.Creates() || d.Client == nil {
 		return
@@ -47,7 +48,8 @@ func (d *Draft) followsSource() bool {
 	return isChosenByPlan && !hasDefault && len(d.Config.AllowedNodes()) != 1
 }
 
-// existingOSTemplate returns the template of a new container, unless the run provides it.
+// existingOSTemplate returns the volume ID of a new container's OS template. It returns "" if the run downloads the
+// template, or creates or changes its storage.
 func (d *Draft) existingOSTemplate(nodes []string) string {
 	if d.Kind.Kind != guestconfig.KindContainer || guests.IsRestored(d.Config) {
 		return ""
@@ -63,7 +65,8 @@ func (d *Draft) existingOSTemplate(nodes []string) string {
 	return volid
 }
 
-// existingStorages returns the storages of a new guest's volumes, seed and OS template that the run leaves as they are.
+// existingStorages returns the storages for a new guest's volumes, seed image and OS template, except those that the
+// run creates or changes.
 func (d *Draft) existingStorages(planner Planner, osTemplate string) []guests.StorageNeed {
 	all := []guests.StorageNeed{
 		{Name: settings.TextOf(d.Plan.Seed()["storage"]), Content: "iso"},

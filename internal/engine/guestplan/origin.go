@@ -16,23 +16,24 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Origin is the guest from before a line: what its record has or, if that does not tell, what its source has today.
+// Origin has the values that a guest had before a setting or device was configured. They come from the guest's record
+// of inherited values. If that record lacks them, they come from the guest's template or backup as it is today.
 type Origin struct {
 	// IsNone is set for a guest that is created without a source.
 	IsNone bool
-	// Source names the source for a message, if the values are not from the record.
+	// Source names the template or backup for a message. It is "" if the values come from the record.
 	Source string
-	// Problem is a clause on why the source is gone or not known, or "".
+	// Problem is a clause that explains why the source is gone or unknown, or "".
 	Problem string
 	// IsRebuilt is set if the source is another build of the guest's template.
 	IsRebuilt bool
-	// isPresent is set if the values are the guest's present ones, because of the Problem.
+	// isPresent is set if the values are the guest's current values, because Problem prevents reading the source.
 	isPresent bool
-	// values is what a new guest would keep of it.
+	// values are the PVE settings that a new guest would inherit from the origin, by key.
 	values map[string]string
-	// isOpen is set if it may be different by the time of the apply.
+	// isOpen is set if the values may be different by the time of the apply.
 	isOpen bool
-	// err is why a source that may still exist cannot be read.
+	// err is the error from reading a source that may still exist.
 	err error
 }
 
@@ -46,23 +47,26 @@ func (o *Origin) has(device settings.Omission) bool {
 	return isOfGroup
 }
 
-// origins finds the [Origin] of each deleted line of one plan.
+// origins finds the [Origin] of each line that was deleted from the configuration. A line is a setting or a device's
+// entry.
 type origins struct {
 	c     *Change
 	diags *diag.Diagnostics
-	// record is nil for a guest without one.
+	// record is the guest's record of inherited values, or nil if it has none.
 	record *settings.Inheritance
-	// lines are the deleted settings.
+	// lines are the settings that were deleted from the configuration.
 	lines []settings.Omission
-	// isReinstalled tells whether a reinstall from the planned template has given or gives the VM its system.
+	// isReinstalled specifies whether the VM's operating system comes from a reinstall from the planned template, in
+	// this apply or an earlier one.
 	isReinstalled predict.Fact
-	// recorded, lookedUp, template and present are nil until a line needs them.
+	// These cache the origins from the record, the guest's source, its template and its current values. Each is nil
+	// until a deleted line needs it.
 	recorded, lookedUp, template, present *Origin
-	// blocked are the lines whose result depends on a source that cannot be read.
+	// blocked are the deleted lines whose result depends on a source that cannot be read.
 	blocked []settings.Omission
 }
 
-// of returns the origin of a line. It makes calls only for one that the record does not decide.
+// of returns the origin of a deleted line. It makes API calls only if the guest's record does not decide the line.
 func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	r, unit := all.record, line.Unit()
 	if all.followsTemplate(line) {
@@ -72,7 +76,7 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 		}
 	}
 	isUnrecorded := r == nil || r.Unrecorded[unit]
-	// Deleting the entry of a device that stays is no request to unset its imported options.
+	// If a device stays although its entry is deleted, the user has not asked to unset its imported options.
 	if isUnrecorded || (r.Repeated[unit] && !all.c.Stays(line.Key)) {
 		if all.lookedUp == nil {
 			all.lookedUp = all.lookUp(ctx, all.c.Kind.SourceName(all.c.Config, all.c.Plan))
@@ -94,8 +98,9 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	return &replaced
 }
 
-// followsTemplate reports whether the template decides on a line although a record or a backup could. After a
-// reinstall those have the boot hardware of an erased system, and after a recovery the line's own value.
+// followsTemplate reports whether a deleted line returns to the template's value, although the guest's record or a
+// backup has a value too. After a reinstall, the record and the backup have the boot hardware of the erased system.
+// After a restore from the guest's own backup, they have the value that the deleted line itself had set.
 func (all *origins) followsTemplate(line settings.Omission) bool {
 	r, unit := all.record, line.Unit()
 	switch {
@@ -114,14 +119,14 @@ func (all *origins) followsTemplate(line settings.Omission) bool {
 	return !slices.ContainsFunc(all.lines, func(each settings.Omission) bool { return each.Unit() == unit && !each.Repeats(r.Before(each)) })
 }
 
-// ofTemplate returns the origin of a line that follows the template. Without a template that can be read, the guest
-// keeps its value. It returns nil for a network device that stays although the template lacks it.
+// ofTemplate returns the origin of a deleted line that returns to the template's value. If the template cannot be read,
+// the guest keeps its current value. It returns nil for a network device that stays although the template lacks it.
 func (all *origins) ofTemplate(ctx context.Context, line settings.Omission) *Origin {
 	if all.template == nil {
 		all.template = all.lookUpTemplate(ctx)
 	}
 	switch origin := all.template; {
-	case origin.isOpen, line.Row.ByName: // No line could delete an item that stays.
+	case origin.isOpen, line.Row.ByName: // If a named item of a set stayed, no edit of the configuration could delete it.
 		return origin
 	case origin.Problem == "":
 		isStayingNIC := all.c.Kind.Network.Has(line.Key) && all.c.Stays(line.Key)
@@ -132,7 +137,7 @@ func (all *origins) ofTemplate(ctx context.Context, line settings.Omission) *Ori
 	}
 	if all.present == nil {
 		all.present = &Origin{Source: all.template.Source, Problem: all.template.Problem, isPresent: true}
-		guest, err := all.peek(ctx)
+		guest, err := all.readUncached(ctx)
 		if explain.AddError(all.diags, "read the guest's present settings", err); err == nil {
 			all.present.values = guests.EffectiveValues(guest)
 		}
@@ -140,7 +145,8 @@ func (all *origins) ofTemplate(ctx context.Context, line settings.Omission) *Ori
 	return all.present
 }
 
-// lookUpTemplate reads the template of a reinstalled or recovered guest, and never its backup.
+// lookUpTemplate reads the template of a guest that was reinstalled, or restored from its own backup. It never reads
+// the backup.
 func (all *origins) lookUpTemplate(ctx context.Context) *Origin {
 	origin := all.lookUp(ctx, all.c.Kind.SourceAttribute)
 	if origin.IsNone && !all.isFromImage() { // restore_from may have taken the template's place in the configuration.
@@ -165,7 +171,8 @@ func (all *origins) isOpen() bool {
 	return mayChange(all.lookedUp) || mayChange(all.template)
 }
 
-// require is [origins.of] for a line whose result cannot be planned without its origin.
+// require is like [origins.of] for a deleted line whose result cannot be planned without its origin. If the source
+// cannot be read, [reverter.rejectBlocked] fails the plan.
 func (all *origins) require(ctx context.Context, line settings.Omission) *Origin {
 	origin := all.of(ctx, line)
 	if origin.err != nil {
@@ -174,7 +181,7 @@ func (all *origins) require(ctx context.Context, line settings.Omission) *Origin
 	return origin
 }
 
-// lookUp reads the source of an existing guest that an attribute names.
+// lookUp reads the template or backup of an existing guest. name is the attribute that specifies it.
 func (all *origins) lookUp(ctx context.Context, name string) *Origin {
 	planned := all.c.Plan.Values[name]
 	switch {
@@ -185,12 +192,12 @@ func (all *origins) lookUp(ctx context.Context, name string) *Origin {
 	}
 	origin, named := &Origin{isOpen: planned.IsUnknown() || settings.IsUnknown(all.c.Config.Values[name])}, all.c.Plan
 	if planned.IsUnknown() {
-		named = all.c.State // Its successor most likely has the same devices.
+		named = all.c.State // The new template most likely has the same devices as the old one.
 	}
 	origin.isOpen = origin.isOpen || all.c.Data.Run().Guest(named.Integer(name)).Template.AwaitsChange
 	var guest *guestconfig.Config
 	if named.Integer(name) != 0 && all.isReinstalled == predict.No {
-		guest, _ = all.peek(ctx) // The refresh or the apply reports a guest that cannot be read.
+		guest, _ = all.readUncached(ctx) // The refresh or the apply reports a guest that cannot be read.
 	}
 	source, err := all.c.Kind.ReadSource(ctx, all.c.Client, named, name, all.c.State.Node(), all.c.Kind.Resembling(guest, all.c.State, all.c.Applied))
 	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, all.withoutDropped(source.Values), err
@@ -206,7 +213,8 @@ func (all *origins) withoutDropped(source map[string]string) map[string]string {
 	return values
 }
 
-// rejectBlocked fails a plan that would have to guess what a deleted line returns to.
+// rejectBlocked fails the plan if a deleted line returns to a value of a source that cannot be read. The plan would
+// otherwise have to guess that value.
 func (p reverter) rejectBlocked() {
 	if len(p.origins.blocked) == 0 {
 		return

@@ -21,7 +21,8 @@ import (
 // PlanLocation plans the guest's node and pool, which change in place, and its VMID.
 func (d *Draft) PlanLocation(ctx context.Context) {
 	nodePlan{d}.plan(ctx)
-	// Without a configured pool, a guest stays where it is. A template's pool is not computed, so the CLI accepts no prior value for it.
+	// Without a configured pool, a guest stays where it is. A template's pool is not computed, so the CLI accepts no
+	// prior value for it.
 	if config := d.Config.Values["pool"]; d.Creates() || d.Kind.OnlyTemplates || !settings.IsNull(config) {
 		d.Plan.Values["pool"] = config
 	}
@@ -31,8 +32,8 @@ func (d *Draft) PlanLocation(ctx context.Context) {
 // nodePlan plans the node on which a guest is created, or to which it migrates.
 type nodePlan struct{ *Draft }
 
-// plan plans the guest's node. A guest that has moved to another allowed node stays there; from
-// any other node it is migrated back.
+// plan plans the guest's node. A guest that has moved to another allowed node stays there. From any other node, the
+// guest is migrated back.
 func (n nodePlan) plan(ctx context.Context) {
 	config, state := n.Config.Values["node"], n.State.Values["node"]
 	if !n.Kind.OnlyTemplates {
@@ -55,8 +56,8 @@ func (n nodePlan) plan(ctx context.Context) {
 	}
 }
 
-// planNew plans the configured node of a new guest or the provider's default, and otherwise
-// leaves it unknown.
+// planNew plans the node of a new guest: the configured node, or else the provider's default node. If neither applies,
+// the node stays unknown.
 func (n nodePlan) planNew(ctx context.Context) {
 	if n.Client != nil && len(n.Config.AllowedNodes()) > 1 {
 		inventory, _ := n.Client.View.Inventory(ctx) // The checks report any error.
@@ -78,10 +79,11 @@ func (n nodePlan) allowsDefaultNode() bool {
 	return n.Defaults.Node != "" && n.AllowsNode(n.Defaults.Node)
 }
 
-// prefer plans the node of a new guest that configures none. If that node is offline, the apply chooses among the
-// allowed ones: a node that the plan named would not hold if the preferred one were back by then.
+// prefer plans a node for a new guest that configures none. If that node is offline, the apply chooses among the
+// allowed nodes. The plan cannot name another node, because the plan that the CLI repeats during the apply would
+// disagree if the preferred node were back by then.
 func (n nodePlan) prefer(node string) {
-	if n.isDisplaced = len(n.Config.AllowedNodes()) > 1 && slices.Contains(n.offline, node); n.isDisplaced {
+	if n.leavesNodeToApply = len(n.Config.AllowedNodes()) > 1 && slices.Contains(n.offline, node); n.leavesNodeToApply {
 		n.Plan.SetUnknown("node")
 		return
 	}
@@ -89,7 +91,7 @@ func (n nodePlan) prefer(node string) {
 }
 
 // isPlacedByApply reports whether the apply chooses the node of a new guest.
-func (c *Change) isPlacedByApply() bool { return c.isDisplaced || guests.Spreads(c.Config) }
+func (c *Change) isPlacedByApply() bool { return c.leavesNodeToApply || guests.Spreads(c.Config) }
 
 // AllowsNode reports whether allowed_nodes contains a node, or is not set.
 func (c *Change) AllowsNode(node string) bool {
@@ -97,21 +99,21 @@ func (c *Change) AllowsNode(node string) bool {
 	return len(allowed) == 0 || slices.Contains(allowed, node)
 }
 
-// HasUnknownAllowedNodes reports whether allowed_nodes, or one of them, is known only at apply.
+// HasUnknownAllowedNodes reports whether allowed_nodes, or one of its elements, is unknown until apply.
 func (c *Change) HasUnknownAllowedNodes() bool {
 	allowed := c.Config.Values["allowed_nodes"] // A template has no such attribute.
 	return settings.IsUnknown(allowed) || slices.Contains(settings.ItemsOf(allowed), "")
 }
 
-// NeedsNode reports whether a new guest has no node yet, and one can be chosen in this plan.
+// NeedsNode reports whether a new guest has no planned node yet, and this plan can choose the node.
 func (c *Change) NeedsNode() bool {
 	hasNoNode := c.Plan.Values["node"].IsUnknown() && settings.IsNull(c.Config.Values["node"])
 	return hasNoNode && !c.isPlacedByApply() && !c.HasUnknownAllowedNodes()
 }
 
-// planMigration plans the node that the guest migrates to. While that node is offline, as after an
-// HA failover, or HA has given up on the guest, it stays where it is: an error here would block every other
-// change, including a destroy and the way out of HA's error state.
+// planMigration plans the node that the guest migrates to. The guest stays where it is while the target is offline, as
+// after an HA failover, and while its HA resource is in the error state. Both cases only warn: an error would block
+// every other change, including a destroy and the way out of HA's error state.
 func (n nodePlan) planMigration() {
 	node, targets := n.Config.Node(), n.Config.AllowedNodes() // The best target is first.
 	if node == n.State.Node() {
@@ -130,7 +132,8 @@ func (n nodePlan) planMigration() {
 		}
 		n.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because its HA resource is in the error state", detail)
 	case hasChoice && guests.Spreads(n.Config) && !n.Unfinished():
-		// The plan that the apply repeats finds other guests moved, and could not repeat a choice.
+		// The apply chooses the target. When the CLI repeats the plan, other guests may have moved, so that plan could
+		// not repeat a choice made here.
 		n.Targets = online
 		n.Plan.SetUnknown("node")
 	case len(online) > 0:
@@ -146,15 +149,15 @@ func (n nodePlan) planMigration() {
 	}
 }
 
-// PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node and has no
-// source to take one from. It waits for the provider's configuration, whose default comes first.
-// image is the file that the guest gets its system from, or "".
+// PlanAllowedNode plans one of the allowed nodes for a new guest that configures no node, and has no template to take a
+// node from. It does nothing until the provider is configured, because the provider's default node takes precedence.
+// image is the file that the guest gets its operating system from, or "".
 func (d *Draft) PlanAllowedNode(image string, isImageKnown bool) {
 	n, allowed := nodePlan{d}, d.Config.AllowedNodes()
 	switch {
 	case len(allowed) == 0 || d.Client == nil || !d.NeedsNode():
 	case n.allowsBothArchitectures() && (!isImageKnown || d.HasUnknown("architecture")):
-		d.isDisplaced = true // The plan that the apply repeats knows the architecture.
+		d.leavesNodeToApply = true // The architecture is known only when the CLI repeats the plan during the apply.
 	default:
 		n.prefer(n.suitableNode(slices.Min(allowed), proxmox.ArchitectureOfFile(image)))
 	}
@@ -183,8 +186,8 @@ func (d *Draft) planVMID() {
 	}
 }
 
-// PlanClone makes a template or container the source of a new guest, and plans the guest's node if it has none yet:
-// see [guests.NodeOfClone]. The source is taken as the clone will find it: on another node if the run migrates it first.
+// PlanClone sets the template or container that a new guest is cloned from. It also plans the guest's node if there is
+// none yet: see [guests.NodeOfClone]. If the run migrates the source first, the source's new node counts.
 func (d *Draft) PlanClone(source *guestconfig.Config) {
 	planned := d.Data.Run().Guest(source.VMID).Template
 	node, changes := planned.Node, planned.AwaitsChange
@@ -201,15 +204,15 @@ func (d *Draft) PlanClone(source *guestconfig.Config) {
 	d.inherit(source)
 }
 
-// HasLeft reports whether the node in the state says that it does not have the guest.
+// HasLeft reports whether the node in the state responds that it does not have the guest.
 func (c *Change) HasLeft(ctx context.Context) bool {
 	_, err := c.Client.Pending(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
 	return apierrors.IsNotFound(err)
 }
 
-// checkWhereItIs runs the checks. An HA rule or group that the apply has changed first makes HA migrate the guest at any
-// moment. If they fail because it has reached its planned node, they run again there.
-func (k checker) checkWhereItIs(ctx context.Context) {
+// checkOnActualNode runs the checks. If the apply has already changed an HA rule or group, HA may migrate the guest at
+// any moment. So if the checks fail, and the guest turns out to be on its planned node, they run again for that node.
+func (k checker) checkOnActualNode(ctx context.Context) {
 	earlier := len(*k.Diags)
 	k.check(ctx)
 	isMovedByHA := k.Moves() && k.Plan.Node() != "" && guests.Recovers(k.State)
@@ -228,9 +231,10 @@ func (k checker) checkWhereItIs(ctx context.Context) {
 	k.Decided = arrived.Decided
 }
 
-// explainDeparture replaces the errors of the steps that could not read a guest because it was
-// migrated or destroyed after the refresh. The plan that an apply repeats has no refresh of its own.
-func (d *Draft) explainDeparture(ctx context.Context) {
+// explainMissingGuest replaces the errors about a missing guest with one error that explains them, if the guest was
+// migrated or destroyed after the refresh. This can happen in the plan that the CLI repeats during the apply, which has
+// no refresh of its own.
+func (d *Draft) explainMissingGuest(ctx context.Context) {
 	missesGuest := func(each diag.Diagnostic) bool {
 		return each.Severity() == diag.SeverityError && strings.Contains(each.Detail(), fmt.Sprintf("/%d.conf", d.State.VMID()))
 	}
@@ -243,7 +247,7 @@ func (d *Draft) explainDeparture(ctx context.Context) {
 	changed.Report("update "+d.Kind.Describe(d.State), d.Diags)
 }
 
-// HowToStay returns the edit that keeps a guest on its current node.
+// HowToStay returns advice on the configuration edit that keeps a guest on its current node.
 func (c *Change) HowToStay() string {
 	if c.Kind.OnlyTemplates {
 		return fmt.Sprintf("configure node = %q, or remove the node attribute", c.State.Node())

@@ -15,11 +15,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// defaultMemory is the memory of a VM or container that sets none, in bytes.
+// defaultMemory is the memory, in bytes, that PVE gives a VM or container that configures none.
 const defaultMemory = 512 << 20
 
-// checkNodes checks a plan against the cluster. If the apply chooses the guest's node, it checks each candidate,
-// and lets the apply choose among those that pass.
+// checkNodes checks a plan against the cluster. If the apply chooses the guest's node, checkNodes checks each candidate
+// node, and lets the apply choose among the nodes that pass.
 func (k checker) checkNodes(ctx context.Context, f *Findings, check func(*Change, *Findings)) {
 	switch allowed := k.Config.AllowedNodes(); {
 	case k.Targets != nil:
@@ -29,16 +29,16 @@ func (k checker) checkNodes(ctx context.Context, f *Findings, check func(*Change
 		c.Node = c.checkedNode()
 		check(c, f)
 		f.isHalted = false
-	case len(allowed) == 0: // Unknown until apply.
-		check(k.on(types.StringUnknown()), f)
+	case len(allowed) == 0: // allowed_nodes is unknown until apply.
+		check(k.withNode(types.StringUnknown()), f)
 		f.isHalted = false
 	default:
 		k.checkOnEach(ctx, f, allowed, "is created on", check)
 	}
 }
 
-// on returns the change as if a node were configured.
-func (c *Change) on(node attr.Value) *Change {
+// withNode returns a copy of the change in which the given node is both configured and planned.
+func (c *Change) withNode(node attr.Value) *Change {
 	other := c.copied()
 	other.Config.Values["node"], other.Plan.Values["node"] = node, node
 	other.Node, other.prediction = other.checkedNode(), c.prediction.reset()
@@ -46,15 +46,16 @@ func (c *Change) on(node attr.Value) *Change {
 	return other
 }
 
-// checkOnEach decides on the nodes on which the checks pass. outcome is what happens to the guest there.
+// checkOnEach runs the checks for each node, and records the nodes that pass for the apply to choose from. outcome
+// words what happens to the guest on such a node, such as "is created on".
 func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, outcome string, check func(*Change, *Findings)) {
 	var fit, reasons []string
 	var failures diag.Diagnostics
 	found := map[string]*Findings{}
 	for _, node := range slices.Sorted(slices.Values(nodes)) {
-		c, there := k.on(types.StringValue(node)), &Findings{policy: f.policy}
+		c, there := k.withNode(types.StringValue(node)), &Findings{policy: f.policy}
 		check(c, there)
-		f.addOfNode(there)
+		f.addCandidateWarnings(there)
 		if there.HasError() {
 			failures = append(failures, there.Errors()...)
 			reasons = append(reasons, node+": "+forecast.CauseOf(there.Errors()[0]))
@@ -80,7 +81,8 @@ func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, o
 		}
 		return isWorse
 	})
-	// The plan that the apply repeats may only warn of what has failed here. With the same text, the warning is shown once.
+	// A check that has failed here may only warn when the CLI repeats the plan during the apply. Sorting gives both
+	// plans the same text, so that the warning is shown once.
 	slices.Sort(reasons)
 	// A node in maintenance mode has the least load, but is about to reboot, so it is only a last resort.
 	inMaintenance := k.Client.View.NodesInMaintenance(ctx)
@@ -98,7 +100,8 @@ func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, o
 	k.Decided.Nodes = fit
 }
 
-// compareForecasts orders two candidates by their forecasts that only warn. The likely ones count first.
+// compareForecasts orders two candidate nodes by the number of their warnings that PVE may reject something. The
+// warnings of likely failures count first.
 func compareForecasts(a, b *Findings) int {
 	counts := func(f *Findings) []int {
 		all := forecast.WarningsIn(f.Diagnostics)
@@ -107,9 +110,9 @@ func compareForecasts(a, b *Findings) int {
 	return slices.Compare(counts(a), counts(b))
 }
 
-// addOfNode adds the warnings that were found for one candidate, except forecasts, those about that node itself, and those
-// that another candidate had too.
-func (f *Findings) addOfNode(there *Findings) {
+// addCandidateWarnings adds the warnings that the checks have found for one candidate node. It skips forecasts,
+// warnings about the node attribute, and warnings that an earlier candidate had too.
+func (f *Findings) addCandidateWarnings(there *Findings) {
 	earlier := f.Warnings()
 	for _, warning := range there.Warnings() {
 		located, hasPath := warning.(diag.DiagnosticWithPath)

@@ -7,9 +7,10 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// planPower plans the configured power state. If power is omitted, the value of an import or of a deleted line
-// is dropped, because the plan and the apply would treat it as configured. Only "running" stays while it is not
-// enforced: it acts like null, and most imported guests have it, so dropping it would be a needless diff.
+// planPower plans the configured power state. If power is not configured, a value from an import or from an earlier
+// configuration is dropped, because the plan and the apply would treat it as configured. Only "running" stays, unless
+// enforce_power is set: it acts like null, and most imported guests have it, so dropping it would cause a needless
+// diff.
 func (d *Draft) planPower(keepsImported bool) {
 	const name = "power"
 	configured, hasPower := d.Config.Values[name]

@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// planPredicted plans the computed attributes that follow from the guest that results.
+// planPredicted plans the computed attributes that follow from the predicted guest after the apply.
 func (d *Draft) planPredicted() {
 	changes := d.Changes()
 	if changes {
@@ -24,13 +24,13 @@ func (d *Draft) planPredicted() {
 	}
 	if changes {
 		before := startingPoint{d.Change}.lastKnown()
-		after := course{d.Change, before}.result(true)
+		after := applySteps{d.Change, before}.result(true)
 		d.planDevices(after)
 		// A guest that is reinstalled goes down anyway, so it may be rebooted for whatever stays pending.
 		d.Decided.Restarts = after.Reboots != predict.No || (d.RunsReinstall && d.mayReboot())
 		maps.DeleteFunc(after.Waited, func(_ string, waits predict.Fact) bool { return waits == predict.No })
 		d.Decided.RestartsFor = slices.Sorted(maps.Keys(after.Waited))
-		if d.mayTakeBack() {
+		if d.mayKeepRemovedMountPoint() {
 			d.Plan.SetUnknown("devices")
 			d.Plan.SetUnknown("reboot_required")
 		}
@@ -41,7 +41,8 @@ func (d *Draft) planPredicted() {
 	if !d.finishes {
 		d.planAddresses()
 	}
-	if !changes && d.Changes() { // A removed network device is gone already, and only the record still lists it.
+	// A removed network device is already gone from the guest, and only the record of applied settings still lists it.
+	if !changes && d.Changes() {
 		d.planPaths()
 	}
 	if changes && guests.PolicyOf(d.Plan).Group != "" {
@@ -50,24 +51,25 @@ func (d *Draft) planPredicted() {
 	}
 }
 
-// mayTakeBack reports whether unknown values may decide if a container keeps a mount point whose removal is pending.
-func (c *Change) mayTakeBack() bool {
+// mayKeepRemovedMountPoint reports whether unknown values may decide if a container keeps a mount point whose removal
+// is pending.
+func (c *Change) mayKeepRemovedMountPoint() bool {
 	return c.Kind.Kind == guestconfig.KindContainer && len(c.Outgoing()) > 0 && !c.Config.IsFullyKnown()
 }
 
-// mayDisconnect reports whether the update may disconnect a network device if the guest runs. One that is stopped
-// may be started before the apply.
+// mayDisconnect reports whether the update may disconnect a network device if the guest runs. A stopped guest is
+// treated as running, because it may be started before the apply.
 func (c *Change) mayDisconnect() bool {
 	if c.Creates() || !c.Differs(c.Kind.Network.Name) {
 		return false
 	}
 	start := c.Before()
 	start.Up = predict.Yes
-	return predict.Apply(start, course{c, start}.steps()).Disconnects() != predict.No
+	return predict.Apply(start, applySteps{c, start}.steps()).Disconnects() != predict.No
 }
 
-// planPaths decides which paths the apply writes. It marks the record of applied settings as unknown if the set
-// of configured paths changes, or may change once all values are known.
+// planPaths decides which attribute paths the apply writes. It marks the attribute applied as unknown if the set of
+// configured paths changes, or may change once all values are known.
 func (d *Draft) planPaths() {
 	if d.Creates() {
 		return
@@ -89,9 +91,10 @@ func (d *Draft) planPaths() {
 	}
 }
 
-// planDevices plans "devices". The CLI displays an unknown map as if every entry were removed, and holds the apply
-// to the keys of a known one. So the plan lists exactly the slots that the guest will have, and leaves the whole map
-// unknown if it cannot. A listed slot that turns out empty would be "" until the next refresh.
+// planDevices plans the attribute devices. The CLI displays an unknown map as if every entry were removed, and requires
+// the apply to return exactly the keys of a known map. So the plan lists exactly the slots that the guest will have,
+// and leaves the whole map unknown if it cannot. A listed slot that turns out to be empty would be "" until the next
+// refresh.
 func (d *Draft) planDevices(after predict.Result) {
 	prior, devices := guests.DevicesIn(d.State), map[string]attr.Value{}
 	isKnown := after.Wanted.KnowsSlots(guestconfig.UnusedSlots) && !d.reverts.hasOpenDevices
@@ -109,7 +112,8 @@ func (d *Draft) planDevices(after predict.Result) {
 		}
 	}
 	for key, device := range after.Wanted.All() {
-		// A reinstall adds a disk only once its template is known, and the apply's plan must not have more keys than the first.
+		// A reinstall adds a disk only once its template is known. The disk is omitted, because the plan that the CLI
+		// repeats during the apply must not have more keys than the first plan.
 		isAdded := d.NewDisks[key] != "" && prior[key] == "" && !d.Kind.ConfiguresSlot(d.Config, key)
 		if d.Kind.IsDevice(key) && !isAdded {
 			plan(key, device)
@@ -123,8 +127,8 @@ func (d *Draft) planDevices(after predict.Result) {
 	}
 }
 
-// isOnlyGrown reports whether a device changes in nothing but its size, which no storage rounds. Its text is then
-// known, so that the diff does not suggest another volume.
+// isOnlyGrown reports whether only the size of a device changes, to a whole number of GiB, which no storage rounds. The
+// plan can then show the device's new value, so that the diff does not suggest another volume.
 func isOnlyGrown(prior, device string) bool {
 	const gib = 1 << 30
 	size := guestconfig.SizeIn(device)

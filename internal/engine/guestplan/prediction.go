@@ -15,46 +15,47 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// The same function predicts a guest twice. Planned values must survive the plan that the apply repeats, which has
-// no refresh, so they come from a prediction that starts with the state. The checks read one that starts with
-// what was read, if anything was.
+// A plan predicts its guest twice, with the same function. Planned values come from a prediction that starts with the
+// state, because they must stay the same when the CLI repeats the plan during the apply, without a refresh. The checks
+// use a prediction that starts with the guest's configuration in PVE, if the run has read it.
 
-// Predictor is a kind's own part of the prediction.
+// Predictor is the part of the prediction that is specific to one kind of guest.
 type Predictor interface {
-	// Copy returns how a new guest is copied from its source, or nil if it has none.
+	// Copy returns how a new guest is cloned or restored, or nil if the guest has no source.
 	Copy(c *Change) *predict.Copy
-	// NewDevice returns the initial value of a slot that the apply fills.
+	// NewDevice returns the initial value of a device that the apply adds to an empty slot.
 	NewDevice(c *Change, g *settings.Group, slot string) predict.Value
-	// WriteBaseline turns the values of an existing guest's origin into those of a new guest with its configuration.
-	// write puts the settings of the table over them.
+	// WriteBaseline changes values, which an existing guest has inherited, into the values that a new guest with the
+	// same configuration would have. It calls write to put the configured settings over the values.
 	WriteBaseline(c *Change, origin *Origin, values *predict.Values, write func())
-	// AddSteps adds what the kind does beyond the settings of its table.
+	// AddSteps adds the steps that the apply performs for this kind of guest, besides writing the settings of its
+	// table.
 	AddSteps(c *Change, start predict.Guest, steps *predict.Steps)
 }
 
-// prediction is computed when it is first read.
+// prediction caches the guest before and after the apply. Each is computed when it is first needed.
 type prediction struct {
 	before *predict.Guest
 	after  *predict.Result
-	// observe is the function of [WithObserver], or nil.
+	// observe is the function that a test has passed to [WithObserver], or nil.
 	observe func(Observation)
-	// isForCandidate is set if the node is only one of those among which the apply chooses.
+	// isForCandidate is set if the prediction is for one of several nodes among which the apply chooses.
 	isForCandidate bool
 }
 
-// reset returns an empty prediction, for other inputs.
+// reset returns an empty prediction with the same observer, for a Change whose inputs are different.
 func (p *prediction) reset() *prediction {
 	return &prediction{observe: p.observe, isForCandidate: p.isForCandidate}
 }
 
-// Observation is one prediction of a plan with changes.
+// Observation is one prediction that a plan with changes has made. Tests receive it through [WithObserver].
 type Observation struct {
 	Kind *guests.Kind
 	// IsFromState is set for the prediction that planned values come from.
 	IsFromState bool
 	// Creates is set for a new guest.
 	Creates bool
-	// IsForCandidate is set if it holds only if the apply chooses its node.
+	// IsForCandidate is set if the prediction is true only if the apply chooses the node that it was made for.
 	IsForCandidate bool
 	Result         predict.Result
 }
@@ -72,7 +73,8 @@ func newPrediction(ctx context.Context) *prediction {
 	return &prediction{observe: observe}
 }
 
-// Before returns the guest before the apply or, for a new guest, its source. It must not be modified.
+// Before returns the guest before the apply. For a new guest, it returns the template or backup that the guest is
+// copied from. The result must not be modified.
 func (c *Change) Before() predict.Guest {
 	if c.prediction.before == nil {
 		c.prediction.before = new(startingPoint{c}.guest())
@@ -83,7 +85,7 @@ func (c *Change) Before() predict.Guest {
 // After returns the guest after the apply, with what it inherits and what stays pending. It must not be modified.
 func (c *Change) After() predict.Result {
 	if c.prediction.after == nil {
-		c.prediction.after = new(course{c, c.Before()}.result(false))
+		c.prediction.after = new(applySteps{c, c.Before()}.result(false))
 	}
 	return *c.prediction.after
 }
@@ -94,11 +96,13 @@ func (c *Change) Predicted(at string) attr.Value {
 	return c.Kind.Table.PredictedAt(c.After().Wanted, at)
 }
 
-// WasRead reports whether the prediction starts with an existing guest's configuration, and not only with its state.
+// WasRead reports whether the prediction starts with the guest's configuration as read from PVE, and not only with its
+// state.
 func (c *Change) WasRead() bool { return c.read != nil }
 
-// Read returns the change of an existing guest with a prediction that starts with its configuration. That
-// takes an API call in a plan without a refresh, such as the one that an apply repeats. After an error it returns c.
+// Read returns a Change whose prediction starts with the existing guest's configuration as read from PVE. That takes an
+// API call in a plan without a refresh, such as the plan that the CLI repeats during the apply. After an error, Read
+// returns c.
 func (c *Change) Read(ctx context.Context) (*Change, error) {
 	if c.Creates() || c.read != nil {
 		return c, nil
@@ -129,7 +133,8 @@ func (p startingPoint) guest() predict.Guest {
 	default:
 		g := withoutRecords(p.read, p.isUp())
 		for _, key := range p.State.RebootRequired() {
-			if guestconfig.NetworkSlots.Has(key) || p.isStale(key) { // A failed change may have left the guest without that device.
+			// A failed change of a network device may have left the guest without the device.
+			if guestconfig.NetworkSlots.Has(key) || p.isStale(key) {
 				g.Pending[key] = predict.Yes
 			}
 		}
@@ -137,12 +142,14 @@ func (p startingPoint) guest() predict.Guest {
 	}
 }
 
-// isStale reports whether a running container has yet to read an earlier change of a key.
+// isStale reports whether an earlier change of a PVE key takes effect only at the running container's next start,
+// although PVE does not list the key as pending.
 func (c *Change) isStale(key string) bool {
 	return slices.Contains(c.PendingCloudInit.Stale.Keys(), key)
 }
 
-// withoutRecords returns a guest that was read, without its marker and the tags of its groups.
+// withoutRecords converts a configuration from PVE to a guest for the prediction. It removes what the provider has
+// recorded there: the ownership marker, and the tags of the guest's groups.
 func withoutRecords(config *guestconfig.Config, up predict.Fact) predict.Guest {
 	g, values := predict.Of(config, up), guests.EffectiveValues(config)
 	for _, key := range []string{"description", guests.TagsName} {
@@ -156,31 +163,33 @@ func (p startingPoint) isUp() predict.Fact {
 	return predict.Known(guests.WasSeenUp(p.State)).Unless(p.State.Status() == "" && !p.Kind.OnlyTemplates)
 }
 
-// LastKnown returns the value of a key before the apply, as far as a planned value may depend on it.
+// LastKnown returns the value of a PVE key before the apply, according to the state and the private state. A planned
+// value may depend on nothing else.
 func (c *Change) LastKnown(key string) predict.Value {
 	return startingPoint{c}.lastKnown().Wanted.Get(key)
 }
 
-// lastKnown returns the guest as far as its state and private state have it.
+// lastKnown returns the guest before the apply, according to its state and private state.
 func (p startingPoint) lastKnown() predict.Guest {
 	devices := guests.DevicesIn(p.State)
 	g := predict.Guest{Kind: p.Kind.Kind, VMID: p.State.VMID(), Node: p.State.Node(), Up: p.isUp(), Pending: map[string]predict.Fact{}, Doomed: p.pending.Deleted}
 	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !p.Kind.IsDevice(key) })
 	pending := slices.DeleteFunc(p.State.RebootRequired(), p.Kind.IsCloudInitKey)
 	isRecorded := func(key string) bool { return p.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
-	isConfiguredVM := p.Kind.Kind == guestconfig.KindVM && p.WasConfigured // A container may be created again.
+	// An unfinished container may be created again, so this holds only for a VM.
+	isConfiguredVM := p.Kind.Kind == guestconfig.KindVM && p.WasConfigured
 	isConfigured := p.State.Provisioned() || isConfiguredVM
 	for _, key := range guests.HotplugInputs {
 		if isConfigured && isRecorded(key) && !slices.Contains(pending, key) {
 			g.Wanted.Set(key, predict.Value{Text: p.hotplugInputs[key]})
 		}
 	}
-	for slot, device := range devices { // The defaults of some settings depend on them.
+	for slot, device := range devices { // The defaults of some settings depend on the devices.
 		if !strings.HasSuffix(slot, guests.UntilReboot) {
 			g.Wanted.Set(slot, predict.Value{Text: device})
 		}
 	}
-	if p.State.Provisioned() { // Otherwise the state has what was planned.
+	if p.State.Provisioned() { // The state of an unfinished guest has only planned values.
 		state := p.State.Clone()
 		for _, group := range p.Kind.Table.Groups {
 			isDeviceGroup := group.InDevices && (group.Slots != nil || group.Device != "")
@@ -190,7 +199,8 @@ func (p startingPoint) lastKnown() predict.Guest {
 		}
 		(&settings.Writer{IsOnARMNode: p.Decided.IsARMNode(g.Node)}).Predict(p.Kind.Table, &g.Wanted, state.Object(), state.Object(), func(group *settings.Group, slot string) predict.Value {
 			device := p.predictor.NewDevice(p.Change, group, slot)
-			if predict.IsUnnamed(device.Volume()) { // The volume exists, so it need not be where a new one would go.
+			// The volume already exists, and may be on another storage than a new volume would get.
+			if predict.IsUnnamed(device.Volume()) {
 				return predict.NewVolume(settings.TextOf(settings.Field(p.Kind.DeviceIn(p.State, slot), "storage")))
 			}
 			return device
@@ -203,7 +213,7 @@ func (p startingPoint) lastKnown() predict.Guest {
 		current, hasCurrent := p.hotplugInputs[key]
 		switch wanted := g.Wanted.Get(key); {
 		case p.isStale(key) && wanted.Exists() != predict.No:
-			continue // The configuration has no other value.
+			continue // PVE's configuration has only one value for this key.
 		case isRecorded(key):
 			g.Current.Set(key, predict.Value{Text: current})
 		case slices.Contains(p.pending.Incoming, key):
@@ -222,7 +232,8 @@ func (p startingPoint) lastKnown() predict.Guest {
 			g.Pending[slot] = predict.Yes
 		}
 	}
-	for i, volid := range p.pending.Foreign { // The record lacks their slots, so they get ones that PVE does not use.
+	// The private state lacks the slots of these volumes, so they get slots that PVE does not use.
+	for i, volid := range p.pending.Foreign {
 		slot := "mp" + strconv.Itoa(firstSpareMount+i)
 		g.Current.Set(slot, predict.Value{Text: volid})
 		g.Pending[slot] = predict.Yes
@@ -230,15 +241,17 @@ func (p startingPoint) lastKnown() predict.Guest {
 	return g
 }
 
-// firstSpareMount follows the last mount point that PVE accepts.
+// firstSpareMount is the lowest number of a mount point that PVE does not accept.
 const firstSpareMount = 256
 
-func (c course) result(isFromState bool) predict.Result {
+func (c applySteps) result(isFromState bool) predict.Result {
 	if !c.Changes() {
 		return predict.Result{Guest: c.start}
 	}
 	steps := c.steps()
-	if c.Client != nil && !isFromState { // The plan that the apply repeats may not have read it.
+	// Planned values must not depend on PVE's version, because the plan that the CLI repeats during the apply may not
+	// have read it.
+	if c.Client != nil && !isFromState {
 		version, _ := c.Client.View.CachedVersion()
 		steps.Major, steps.Minor = version.Major, version.Minor
 	}
@@ -249,8 +262,8 @@ func (c course) result(isFromState bool) predict.Result {
 	return result
 }
 
-// UnreadVolume returns what stands for the volumes of a new guest's source that cannot be read yet, and whether
-// there is such a source.
+// UnreadVolume returns a placeholder for the volumes that a new guest gets from a source that cannot be read yet. It
+// also reports whether the guest has such a source.
 func (c *Change) UnreadVolume() (predict.Value, bool) {
 	if !c.Creates() || c.Before().Wanted.KnowsSlots(guestconfig.UnusedSlots) {
 		return predict.Value{}, false

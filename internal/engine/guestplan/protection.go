@@ -40,7 +40,7 @@ func (d *Draft) planBlockedDrives() {
 	d.Decided.NeedsUnprotected = slices.Compact(blocked)
 }
 
-// UnprotectRemedy is the way out for an update that protection prevents.
+// UnprotectRemedy is the advice for an update that fails because the guest is protected.
 const UnprotectRemedy = "Set protection = false, which works in the same apply."
 
 // MayTurnProtectionOff reports whether the guest ends up unprotected, or may once all values are known.

@@ -12,7 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// record writes the plan to the response, with its decision if there is anything to apply.
+// record writes the planned values to the response. If there is anything to apply, it also stores the plan's decisions
+// for the apply in the private state.
 func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	if d.Changes() {
 		d.Kind.Identify(d.Plan)
@@ -31,7 +32,7 @@ func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	tfbase.RecordDecision(ctx, resp.Private, d.Decided, d.Diags)
 }
 
-// appliedAfter returns the paths that count as applied once the plan is.
+// appliedAfter returns the attribute paths that count as applied after this plan has been applied.
 func (d *Draft) appliedAfter() settings.Applied {
 	applied := d.Kind.ConfiguredPaths(d.Config)
 	if d.State.Provisioned() {
@@ -50,8 +51,9 @@ func (d *Draft) appliedAfter() settings.Applied {
 	return applied
 }
 
-// removedPaths returns the applied paths that are no longer configured. One that the state lacks as well
-// is left alone, since the plan cannot show its removal. Only secrets are never in a state.
+// removedPaths returns the attribute paths that were applied, and are no longer configured. It omits a path that the
+// state lacks as well, because the plan cannot show its removal. Secrets are the exception, because they are never in a
+// state.
 func (c *Change) removedPaths(configured settings.Applied) settings.Applied {
 	removed := maps.Clone(c.Applied)
 	maps.DeleteFunc(removed, func(at string, _ bool) bool { return configured[at] })

@@ -22,7 +22,7 @@ import (
 // Removal is a device of the guest that was applied, and is no longer configured.
 type Removal struct {
 	Slot string
-	// Destroys is set if the state has on_removal = "destroy" for it.
+	// Destroys is set if the device has on_removal = "destroy" in the state.
 	Destroys bool
 	// undecided is set if it is unknown whether the device is still configured.
 	undecided bool
@@ -63,8 +63,8 @@ func (c *Change) Recreates() bool { return c.RunsReinstall && c.Kind.Kind == gue
 // UpdatesInPlace reports whether the plan keeps an existing guest.
 func (c *Change) UpdatesInPlace() bool { return !c.Creates() && !c.IsGone() && len(c.Replaces) == 0 }
 
-// PlanDeletion adds the volume in a slot to those that the update deletes, if it is the guest's own.
-// when is the condition for that, or "".
+// PlanDeletion plans the deletion of the volume in a slot, if the guest owns the volume. when is the condition for the
+// deletion, in words for the warning, or "".
 func (d *Draft) PlanDeletion(slot, when string) {
 	if volid := d.OwnVolume(slot); volid != "" && !d.Decided.Deletes.Has(volid) {
 		deletion := proxmox.DeletionOf(slot, d.Device(slot))
@@ -73,7 +73,8 @@ func (d *Draft) PlanDeletion(slot, when string) {
 	}
 }
 
-// PlanUnusedDeletion adds volumes that the guest does not have attached to those that the update deletes.
+// PlanUnusedDeletion plans the deletion of volumes that are not attached to the guest. when is as in
+// [Draft.PlanDeletion].
 func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 	for _, volid := range volids {
 		if !d.Decided.Deletes.Has(volid) {
@@ -82,12 +83,14 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 	}
 	for slot, device := range guests.DevicesIn(d.State) {
 		if guests.IsDetached(slot) && slices.Contains(volids, codec.VolumeIn(device)) {
-			d.Decided.Touches = append(d.Decided.Touches, slot) // A migration may give its name to another one.
+			// A migration may give this volume's name to another volume.
+			d.Decided.Touches = append(d.Decided.Touches, slot)
 		}
 	}
 }
 
-// removedVolumes returns the removals that take one of its own volumes from the guest, unless a reinstall decides on those.
+// removedVolumes returns the removed devices whose volumes the guest owns. It returns nil if a reinstall decides what
+// happens to the volumes.
 func (c *Change) removedVolumes() []Removal {
 	wasDestroyedByReinstall := c.Unfinished() && c.IsLost()
 	if c.Recreates() || c.ResumesReinstall || wasDestroyedByReinstall {
@@ -96,8 +99,8 @@ func (c *Change) removedVolumes() []Removal {
 	return slices.DeleteFunc(c.Removals(), func(r Removal) bool { return c.OwnVolume(r.Slot) == "" || c.IsAlsoElsewhere(r.Slot) })
 }
 
-// DeletesMountPoint tells whether a running container is restarted for a removed mount point with on_removal = "destroy".
-// A reboot would only detach its volume, so the container has to be stopped for the update.
+// DeletesMountPoint returns whether a running container is stopped and started to delete a removed mount point that has
+// on_removal = "destroy". A reboot would only detach the volume, so the container has to be stopped during the update.
 func (c *Change) DeletesMountPoint() (deletes predict.Fact) {
 	_, isBlocked := c.blockingSnapshot()
 	if isBlocked == predict.Yes {
@@ -112,7 +115,8 @@ func (c *Change) DeletesMountPoint() (deletes predict.Fact) {
 	return deletes
 }
 
-// blockingSnapshot tells whether a snapshot keeps PVE from deleting a removed mount point. A reboot then detaches them all.
+// blockingSnapshot returns a snapshot that keeps PVE from deleting the volume of a removed mount point, and whether
+// there is one. In that case a reboot only detaches all removed mount points.
 func (c *Change) blockingSnapshot() (name string, blocks predict.Fact) {
 	for _, r := range c.removedVolumes() {
 		if snapshot := c.snapshotted[c.OwnVolume(r.Slot)]; r.Destroys && snapshot != "" {
@@ -144,7 +148,8 @@ func (d *Draft) planRemovals() {
 	}
 }
 
-// describeKeptVolumes returns sentences on the volumes of removed devices that stay and block the destroy, or "".
+// describeKeptVolumes returns the text of a warning about removed devices whose volumes stay as unused disks, and then
+// block the guest's destroy. It returns "" if there are none.
 func (c *Change) describeKeptVolumes() string {
 	var detached []string
 	wayBack := ""
@@ -159,7 +164,8 @@ func (c *Change) describeKeptVolumes() string {
 			remedy = fmt.Sprintf(`For on_removal = "destroy" to take effect, first delete the snapshot %q and any other that has the volume, in an apply of their own.`, snapshot)
 		case r.Destroys:
 			remedy = `A running container cannot give up a mount point, so on_removal = "destroy" deletes it only with power = "stopped" or reboot = "auto" in the same apply.`
-		case codec.RequestsVolume(volid): // A pending mount point has no volume yet, unlike the one that it replaces.
+		case codec.RequestsVolume(volid):
+			// A pending mount point has no volume yet, so the warning names the volume that it replaces.
 			volid = cmp.Or(c.Outgoing()[r.Slot], volid)
 		case guestconfig.DiskSlots.Has(r.Slot):
 			wayBack = ", unless you set attach to the volume's ID"
@@ -175,8 +181,8 @@ func (c *Change) describeKeptVolumes() string {
 		`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(c.Kind.Describe(c.State)), strings.Join(detached, ", "), wayBack, remedy)
 }
 
-// hasOnlyPlannedState reports whether no refresh has read a guest since its creation was interrupted, mostly because its
-// task is still running. The state has what that creation has planned and sent, and no devices.
+// hasOnlyPlannedState reports whether no refresh has read the guest since its creation was interrupted, usually because
+// the creation task is still running. The state then has only what the creation has planned and sent, and no devices.
 func (c *Change) hasOnlyPlannedState() bool {
 	isInterruptedCreation := c.Unfinished() && c.IsAsCopied() && len(c.Applied) > 0
 	return isInterruptedCreation && c.State.Devices() == nil && !c.Kind.OnlyTemplates
@@ -202,8 +208,8 @@ func (d *Draft) announceUnreadVolumes() {
 	}
 }
 
-// IsAlsoElsewhere reports whether another slot has the same volume, as a restore may leave it. Such a
-// volume is only detached.
+// IsAlsoElsewhere reports whether the volume in a slot is also in another slot, which can happen after a restore.
+// Removing the slot then only detaches the volume.
 func (c *Change) IsAlsoElsewhere(slot string) bool {
 	for other, device := range guests.DevicesIn(c.State) {
 		isOtherDrive := other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other)
@@ -214,7 +220,8 @@ func (c *Change) IsAlsoElsewhere(slot string) bool {
 	return false
 }
 
-// staysAttached reports whether a volume is in a slot that the plan does not remove, or enters one at the next start.
+// staysAttached reports whether a volume is in a slot that the plan does not remove, or enters such a slot at the
+// guest's next start.
 func (c *Change) staysAttached(volid string) bool {
 	for slot, device := range guests.DevicesIn(c.State) {
 		if guestconfig.IsDrive(slot) && !guests.IsDetached(slot) && codec.VolumeIn(device) == volid {
@@ -224,8 +231,8 @@ func (c *Change) staysAttached(volid string) bool {
 	return false
 }
 
-// TouchedSlots returns the slots whose devices the update adds, changes or removes. One that finishes a
-// guest writes them all, and a reinstall all its volumes.
+// TouchedSlots returns the slots whose devices the update adds, changes or removes. An update that finishes
+// provisioning a guest writes all of its devices, and a reinstall writes all of its volumes.
 func (c *Change) TouchedSlots() []string {
 	slots := slices.Concat(c.Decided.Touches, c.Decided.DeletedSlots)
 	for _, deletion := range c.Decided.Deletes {

@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// trackReplacement detects whether a plan replaces a guest, so that its dependents can restore
-// themselves. It checks the old guest's destroy, unless [planDestroy] already has, and
-// records the new guest's VMID.
+// trackReplacement detects whether the plan replaces a guest, and records that so that the resources that depend on the
+// guest can restore themselves. It checks the old guest's destroy, unless [planDestroy] already has, and records the
+// new guest's VMID.
 func (d *Draft) trackReplacement(ctx context.Context, r *guests.Resource) {
 	if d.Client == nil {
 		return
@@ -44,7 +44,7 @@ func (d *Draft) trackReplacement(ctx context.Context, r *guests.Resource) {
 	checkTainted(ctx, r, d, vmid)
 }
 
-// recordSuccessor tells the run of a new guest's VMID, and of the guest that it replaces.
+// recordSuccessor records the VMIDs of a new guest and of the guest that it replaces, for the other plans of the run.
 func (d *Draft) recordSuccessor(ctx context.Context) {
 	if d.Client == nil {
 		return
@@ -57,12 +57,12 @@ func (d *Draft) recordSuccessor(ctx context.Context) {
 	}
 }
 
-// forgetPredecessor drops what the second plan of a replacement has read about the old guest from
-// the first one's private state.
+// forgetPredecessor resets the fields that describe the old guest. The second plan of a replacement has read them from
+// the private state of the first plan.
 func (d *Draft) forgetPredecessor() { d.Adopting, d.Imported, d.ownership = "", false, "" }
 
-// checkTainted checks the destroy of a tainted guest. The CLI refreshes it, and then plans a new
-// guest with no reference to it, so the two are matched by VMID or, if none is configured, by name.
+// checkTainted checks the destroy of a tainted guest. The CLI refreshes the tainted guest, and then plans a new guest
+// with no reference to it. So the two are matched by VMID or, if no VMID is configured, by name.
 func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 	name := d.Config.Text(r.Kind.NameAttribute)
 	for _, guest := range r.Data.Run().MayBeTainted(r.Data.ForTemplates) {
@@ -76,7 +76,7 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 			Guest: guest, Replaced: true, KeepsID: !byName, Tainted: true, Guessed: byName, MayBeForgotten: byName && handover.PlanOf(ctx).RefreshesForgotten,
 		}, &found)
 		needsCertainty := len(found) > 0 || guests.IsRestored(d.Config)
-		isNotTainted := byName && needsCertainty && getsPlanned(ctx, r, guest.VMID)
+		isNotTainted := byName && needsCertainty && isPlannedSoon(ctx, r, guest.VMID)
 		if isNotTainted || !r.Data.Run().TakeTainted(guest.VMID) {
 			continue
 		}
@@ -92,15 +92,16 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 	}
 }
 
-// The CLI plans a guest that is not tainted right after its refresh. planGrace is how long a plan
-// waits for that before it fails because of a guest that seems tainted.
+// The CLI plans a guest that is not tainted right after refreshing it. planGrace is how long a new guest's plan waits
+// for that to happen, before it fails because of a guest that seems tainted.
 const (
 	planGrace     = 2 * time.Second
 	planGraceStep = 20 * time.Millisecond
 )
 
-// getsPlanned reports whether a refreshed guest is planned with its state within planGrace.
-func getsPlanned(ctx context.Context, r *guests.Resource, vmid int) bool {
+// isPlannedSoon waits up to planGrace for the CLI to plan a refreshed guest with its state, and reports whether that
+// happened. Such a guest is not tainted.
+func isPlannedSoon(ctx context.Context, r *guests.Resource, vmid int) bool {
 	ctx, cancel := context.WithTimeout(ctx, planGrace)
 	defer cancel()
 	for r.Data.Run().Guest(vmid).MayBeTainted {

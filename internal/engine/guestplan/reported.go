@@ -17,11 +17,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// The attributes in this file duplicate "addresses" in the form that older configurations read.
-// They are deprecated only in their descriptions, because the schema's flag makes Terraform 1.15
-// warn about every output that contains a whole guest.
+// The deprecated attributes duplicate the attribute addresses in the form that older configurations read. Only their
+// descriptions call them deprecated, because the schema's flag makes Terraform 1.15 warn about every output that
+// contains a whole guest.
 
-// planDeprecated marks the attributes as unknown wherever "addresses" is.
+// planDeprecated marks the deprecated address attributes as unknown wherever the attribute addresses is unknown.
 func (d *Draft) planDeprecated() {
 	addresses := d.Plan.Addresses()
 	isOpen := func(slot, name string) bool {
@@ -44,11 +44,12 @@ func (d *Draft) planDeprecated() {
 	})
 }
 
-// The state contains what is configured and, within a configured device, the values that only
-// Proxmox VE can report. With the provider's report_inherited_values it contains every setting.
-// Both are planned last, so that no other step of the plan mistakes them for a change.
+// The state contains the configured settings. Within a configured device, it also has the values that only Proxmox VE
+// can report. With the provider's report_inherited_values, it contains every setting. The values that are not
+// configured are planned last, so that no other step of the plan mistakes them for a change.
 
-// planInherited plans the values that are reported without being configured. A template has none.
+// planInherited plans the values that the state reports although they are not configured. A template has no such
+// values.
 func (d *Draft) planInherited() {
 	if d.Kind.OnlyTemplates {
 		return
@@ -65,8 +66,9 @@ func (d *Draft) planInherited() {
 	}
 }
 
-// PlanReported loads an existing guest's actual settings, and marks the computed attributes as unknown that the update
-// may affect whatever its settings are. [Draft.planPredicted] adds the others.
+// PlanReported loads an existing guest's actual settings. It then marks the computed attributes as unknown that the
+// update may affect regardless of those settings. [Draft.planPredicted] plans the computed attributes that depend on
+// the settings.
 func (d *Draft) PlanReported(ctx context.Context) {
 	d.reportsUpdate = true
 	d.LoadActual(ctx)
@@ -96,8 +98,8 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	}
 }
 
-// planStopToMove decides whether a running guest is stopped, and started again, for a move of volumes that Proxmox VE
-// makes only in a stopped guest. moves tells whether the update has such a move.
+// planStopToMove decides whether a running guest is stopped and started again, for a move of volumes that Proxmox VE
+// performs only in a stopped guest. moves specifies whether the update has such a move.
 func (d *Draft) planStopToMove(moves predict.Fact) {
 	restartsAnyway := d.Kind.Kind == guestconfig.KindContainer && d.isCertainToMove()
 	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway
@@ -122,8 +124,8 @@ func (d *Draft) PlanUnfinished() {
 	d.planUnfinishedAddresses()
 }
 
-// planReinstalled marks the status as unknown if a reinstall may change it. A VM stays down if it is fenced while its
-// new disks are created.
+// planReinstalled marks the computed attributes as unknown that a reinstall may change. That includes the status of a
+// running VM, which stays down if it is fenced while its new disks are created.
 func (d *Draft) planReinstalled() {
 	isContainer := d.Kind.Kind == guestconfig.KindContainer
 	isVMThatIsUp := !isContainer && d.State.Status() != guests.PowerStopped
@@ -138,8 +140,7 @@ func (d *Draft) planReinstalled() {
 	}
 }
 
-// reinstallChangesPower reports whether a reinstall may leave the guest in another power state than it
-// is in.
+// reinstallChangesPower reports whether a reinstall may change the guest's power state.
 func (c *Change) reinstallChangesPower() bool {
 	status := c.State.Status()
 	differs := func(power string) bool { return power != "" && power != status }
@@ -184,8 +185,8 @@ func (c *Change) KeepsRunning() bool {
 	return c.State.Exists() && c.State.Status() != guests.PowerStopped && !mayStop
 }
 
-// MayChangePower reports whether the plan may change the power state, including through an unknown value or
-// HA.
+// MayChangePower reports whether the update may change the guest's power state. A change by HA counts too, and so does
+// an unknown value that could cause a change.
 func (c *Change) MayChangePower() bool {
 	ha := c.Plan.Values[guestschema.HA.Name]
 	for _, value := range []attr.Value{c.Plan.Values["power"], c.Plan.Values["enforce_power"], ha, settings.Fields(ha)["state"]} {

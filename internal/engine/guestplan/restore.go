@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PlanRestore plans restore_from, which only matters at creation. known reports whether the state
-// records the guest's source, which it does unless the guest was imported.
+// PlanRestore plans restore_from, which only matters at creation. known specifies whether the state records the guest's
+// source. It is false for an imported guest.
 func (d *Draft) PlanRestore(known bool) {
 	config, here := d.Config.Values[guestschema.RestoreFromName], settings.At(guestschema.RestoreFromName)
 	switch {
@@ -41,7 +41,8 @@ func (d *Draft) PlanRestore(known bool) {
 	}
 }
 
-// recordBackup records the backup that the plan has checked, see [guests.PlannedBackup].
+// recordBackup records where the plan has found the backup of a new guest, so that the destroy of the old guest can
+// check the backup again: see [guests.PlannedBackup].
 func (d *Draft) recordBackup(ctx context.Context, to tfbase.PrivateWriter) {
 	if d.Creates() && guests.IsRestored(d.Config) {
 		guests.PlannedBackup.Set(ctx, to, d.backup, d.Diags)

@@ -13,36 +13,40 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// A guest is its source with today's configuration written over it. So what leaves the configuration returns to that
-// baseline, which starts from the guest's record (origin.go). The results are planned in the attribute "reverted", to
-// which the CLI holds the plan that the apply repeats.
+// A guest consists of its template or backup, with today's configuration written over it. This is called the baseline.
+// A setting that is removed from the configuration returns to its value in the baseline, which starts from the guest's
+// record of inherited values (origin.go). The resulting values are planned in the attribute reverted, so the CLI
+// rejects a different result when it repeats the plan during the apply.
 //
-// The results are not planned at their own attributes. They would have to stay in the state, where a later manual
-// change would be drift and ignore_changes would pass them on as configured. An entry that leaves a map can show no
-// value at all.
+// The resulting values are not planned in the settings' own attributes. They would have to stay in the state, where a
+// later manual change would be drift, and ignore_changes would pass them on as configured. Also, an entry that is
+// removed from a map cannot show any value.
 
 // Reverts is what becomes of the settings and devices that are no longer configured.
 type Reverts struct {
-	// Settings lacks those of removed devices, and those that Proxmox VE keeps.
+	// Settings are the settings that return to an inherited value. It lacks the settings of removed devices, and the
+	// settings that Proxmox VE keeps.
 	Settings []Revert
-	// LostDevices are removed although the guest has inherited them, and ExtraDevices stay although it has not.
-	// If the source is gone, only the last network devices count as lost.
+	// LostDevices are removed although the guest has inherited them. ExtraDevices stay although the guest has not
+	// inherited them. If the guest's source is gone, only its last network devices count as lost.
 	LostDevices, ExtraDevices []Revert
-	// forgotten are the items that only leave the state.
+	// forgotten are the items of a set that are dropped from the state, but stay in the guest.
 	forgotten []string
-	// hasOpenDevices is set if an unknown value decides whether a device stays, and isOpen if the source may change.
+	// hasOpenDevices is set if an unknown value decides whether a device stays. isOpen is set if the guest's source may
+	// change before the apply.
 	hasOpenDevices, isOpen bool
 }
 
-// Revert is a setting that returns to the baseline, or a device whose entry is deleted.
+// Revert is a removed setting that returns to its inherited value, or a device whose entry is deleted from the
+// configuration.
 type Revert struct {
 	settings.Omission
-	// Result may be null or unknown. It is nil for a device.
+	// Result is the value that the setting returns to. It may be null or unknown, and is nil for a device.
 	Result attr.Value
 	Origin *Origin
 }
 
-// Changed returns the settings that get another value, or may.
+// Changed returns the removed settings whose values change, or may change.
 func (r Reverts) Changed() []Revert {
 	return slices.DeleteFunc(slices.Clone(r.Settings), Revert.isUnchanged)
 }
@@ -54,7 +58,8 @@ func (r Revert) isUnchanged() bool {
 	return !r.Result.IsUnknown() && r.Row.Form.Same(r.Prior, r.Result)
 }
 
-// IsKept reports whether a setting keeps its value only because the plan lacks the template that should decide.
+// IsKept reports whether a removed setting keeps its value only because the plan cannot use the template whose value it
+// should return to.
 func (r Revert) IsKept() bool {
 	if r.Origin.isPresent {
 		return true
@@ -63,22 +68,24 @@ func (r Revert) IsKept() bool {
 	return isBootHardwareOfSource && r.isUnchanged() && !r.Repeats(r.Origin.values[r.Key])
 }
 
-// Reverts returns what becomes of that which an update no longer configures. It must not be modified.
+// Reverts returns what becomes of the settings and devices that are no longer configured. The result must not be
+// modified.
 func (c *Change) Reverts() Reverts { return c.reverts }
 
-// Stays reports whether a slot keeps its device although its entry is deleted.
+// Stays reports whether a slot keeps its device although the device's entry is deleted from the configuration.
 func (c *Change) Stays(slot string) bool { return slices.Contains(c.Decided.Baseline.Staying, slot) }
 
-// reverter plans what the deleted lines of one update return to.
+// reverter plans what becomes of the settings and devices that one update removes from the configuration.
 type reverter struct {
 	*Draft
 	omitted settings.Omissions
 	origins *origins
 }
 
-// PlanReverts decides what the settings and devices return to that are no longer configured. It follows the plan of
-// the settings and of the source, and reads the source only for a line that the guest's record does not decide.
-// isReinstalled tells whether a reinstall from the planned template has given or gives a VM its system.
+// PlanReverts decides what becomes of the settings and devices that are no longer configured. Call it after the
+// settings and the guest's source are planned. It reads the source only if the guest's record of inherited values lacks
+// a removed setting. isReinstalled specifies whether a VM's operating system comes from a reinstall from the planned
+// template, in this apply or an earlier one.
 func (d *Draft) PlanReverts(ctx context.Context, isReinstalled predict.Fact) {
 	if !d.UpdatesInPlace() || !d.Changes() {
 		return
@@ -110,7 +117,8 @@ func (p reverter) isOfUnmanagedDevice(o settings.Omission) bool {
 	})
 }
 
-// planUnlistedNames finds the names that leave a set such as environment. Those that the state only reports stay.
+// planUnlistedNames finds the names that are removed from a set such as environment. Names that the state only reports,
+// and that no apply has written, stay in the guest.
 func (p reverter) planUnlistedNames() {
 	unlisted := map[string][]string{}
 	for i := range p.Kind.Table.Settings {
@@ -129,7 +137,8 @@ func (p reverter) planUnlistedNames() {
 	p.Decided.Baseline.Unlisted = unlisted
 }
 
-// baselineValues returns a new guest with the configuration, as far as its settings go.
+// baselineValues returns the settings that a new guest would have if it were created from origin with the current
+// configuration.
 func (p reverter) baselineValues(origin *Origin) predict.Values {
 	values := predict.ValuesOf(origin.values)
 	p.predictor.WriteBaseline(p.Change, origin, &values, func() {
@@ -148,11 +157,13 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 	baseline.Values, baseline.Returning = map[string]predict.Value{}, settings.Applied{}
 	for _, o := range p.omitted.Settings {
 		isRemoved := !p.Stays(o.Key) && slices.ContainsFunc(p.omitted.Devices, func(device settings.Omission) bool { return device.Key == o.Key })
-		if isRemoved || o.Row.Filled || o.Row.Policy == settings.KeepAttached { // No copy has its source's MAC address or volume.
+		// A clone never has the MAC address or the volume of its source.
+		if isRemoved || o.Row.Filled || o.Row.Policy == settings.KeepAttached {
 			continue
 		}
 		originOf := p.origins.require
-		if o.Row.Policy.AlwaysKeeps() { // The guest does not change.
+		// The guest keeps this value, so the plan does not fail if the source cannot be read.
+		if o.Row.Policy.AlwaysKeeps() {
 			originOf = p.origins.of
 		}
 		origin := originOf(ctx, o)
@@ -166,14 +177,15 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 		for _, each := range o.WithPartners(p.Config) {
 			baseline.Values[each.At.String()] = value
 		}
-		if r := (Revert{o, baseline.In(guestsBy[origin], o, p.IsOnARMNode()), origin}); !o.Row.Policy.MayKeep() || p.planReturn(r, value) {
+		if r := (Revert{o, baseline.In(guestsBy[origin], o, p.IsOnARMNode()), origin}); !o.Row.Policy.MayKeep() || p.planReturnToBaseline(r, value) {
 			p.reverts.Settings = append(p.reverts.Settings, r)
 		}
 	}
 }
 
-// planReturn reports whether a setting that Proxmox VE would keep has a value to return to, and plans that.
-func (p reverter) planReturn(r Revert, baseline predict.Value) bool {
+// planReturnToBaseline handles a removed setting that Proxmox VE would otherwise keep. If the setting has an inherited
+// value to return to, planReturnToBaseline plans the return and reports true.
+func (p reverter) planReturnToBaseline(r Revert, baseline predict.Value) bool {
 	_, isSet := r.Row.Place.Get(baseline.Text)
 	mayChange := r.Row.Policy == settings.RevertIfKnown && (p.mayReturn || p.Stays(r.Key))
 	mayBeSame := r.Result.IsUnknown() || r.Result.Equal(r.Prior)
@@ -191,11 +203,11 @@ func (p reverter) planReturn(r Revert, baseline predict.Value) bool {
 	return true
 }
 
-// keptDevice is the value in "reverted" of a device that stays.
+// keptDevice is the value that the attribute reverted shows for a device that stays although its entry is deleted.
 const keptDevice = "(the device stays)"
 
-// reverted returns the attribute of that name. An entry lasts until its setting is configured again, so that no
-// later plan shows it as removed.
+// reverted returns the planned value of the attribute reverted. An entry stays until its setting is configured again,
+// so that no later plan shows the entry as removed.
 func (p reverter) reverted() attr.Value {
 	unknown, results := types.MapUnknown(types.StringType), map[string]attr.Value{}
 	configured := map[string]bool{}
@@ -243,5 +255,6 @@ func (p reverter) reverted() attr.Value {
 	return types.MapValueMust(types.StringType, results)
 }
 
-// dotted returns a path in the form of [Change.Predicted], which the CLI shows without escapes.
+// dotted converts an attribute path to the form that [Change.Predicted] takes, such as disks.scsi0. The CLI shows this
+// form without escapes.
 var dotted = strings.NewReplacer(`["`, ".", `"]`, "").Replace

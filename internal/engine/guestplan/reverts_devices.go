@@ -13,11 +13,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Undoing an entry and removing its device are the same edit, so no record can tell them apart. The device is removed,
-// unless the guest would be of no use without it.
+// A user who deletes a device's entry may want to undo its settings or to remove the device. The edit is the same, so
+// the provider cannot know which is meant. It removes the device, unless the guest would be useless without it.
 
-// planOmittedDevices keeps the boot disk, the display's serial port, and an inherited network device beside which the
-// guest has no other.
+// planOmittedDevices decides which devices stay although their entries are deleted: the boot disk, the serial port that
+// the display uses, and an inherited network device that is the guest's only one.
 func (p reverter) planOmittedDevices(ctx context.Context) {
 	nics := p.remainingNICs(ctx)
 	for _, device := range p.omitted.Devices {
@@ -53,7 +53,8 @@ func (p reverter) planOmittedDevices(ctx context.Context) {
 	}
 }
 
-// isPlainlyImported reports whether an entry has changed nothing of an imported device. Deleting it then undoes no edit.
+// isPlainlyImported reports whether a deleted entry only repeated the settings of an imported device. Deleting such an
+// entry undoes no edit.
 func (all *origins) isPlainlyImported(device settings.Omission, omitted settings.Omissions) bool {
 	if all.record == nil || all.record.Start != settings.AtImport {
 		return false
@@ -63,7 +64,8 @@ func (all *origins) isPlainlyImported(device settings.Omission, omitted settings
 	})
 }
 
-// remainingNICs returns the slots of the network devices, without those that only a deleted entry has added.
+// remainingNICs returns the slots of the guest's network devices. It omits a device whose entry is deleted, unless the
+// guest has inherited the device.
 func (p reverter) remainingNICs(ctx context.Context) []string {
 	slots := slices.Collect(maps.Keys(p.State.Devices()))
 	if record := p.origins.record; p.hasOnlyPlannedState() && record != nil {
@@ -89,7 +91,7 @@ func (c *Change) bootValues() map[string]string {
 func (p reverter) bootsFrom(ctx context.Context, disk settings.Omission) bool {
 	configs := []map[string]string{p.bootValues()}
 	if p.Client != nil { // The state lacks the legacy key bootdisk.
-		config, err := p.origins.peek(ctx)
+		config, err := p.origins.readUncached(ctx)
 		if err != nil {
 			explain.AddError(p.Diags, "read the VM's boot order", err)
 			return true
@@ -109,9 +111,9 @@ func (p reverter) bootsFrom(ctx context.Context, disk settings.Omission) bool {
 	})
 }
 
-// releasesOnlyDisk reports whether the configuration gives up a VM's only disk, which its boot order leaves out. Such a VM
-// may still reach the disk through a boot loader from the network. So it takes a configured order, and the disk is only
-// ever detached. With an unknown order, the plan announces the worse outcome.
+// releasesOnlyDisk reports whether the configuration removes a VM's only disk, which the boot order omits. Such a VM
+// may still reach the disk through a boot loader from the network. So the removal requires a configured boot_order, and
+// never deletes the disk's volume. If boot_order is unknown, the plan warns of the worse outcome.
 func (p reverter) releasesOnlyDisk(disk settings.Omission) bool {
 	order := p.Config.Values["boot_order"]
 	if settings.IsNull(order) || guestschema.DestroysOnRemoval(disk.Prior) {
@@ -123,8 +125,8 @@ func (p reverter) releasesOnlyDisk(disk settings.Omission) bool {
 	return !slices.Contains(settings.ItemsOf(order), disk.Key)
 }
 
-// displaysOn reports whether a VM's display is on a serial port after the update, and the port has to stay for it. It
-// does not if the configuration asks for that display although a new VM would lack the port.
+// displaysOn reports whether a serial port has to stay because the VM's display uses it after the update. The port does
+// not stay if the configuration sets that display although a new VM would lack the port.
 func (p reverter) displaysOn(ctx context.Context, port settings.Omission) bool {
 	at := settings.At("vga").AtName("type")
 	isOnPort := func(values map[string]string) bool {
@@ -144,14 +146,15 @@ func (p reverter) displaysOn(ctx context.Context, port settings.Omission) bool {
 	if display, isOmitted := p.omitted.Setting(at); isOmitted {
 		return isOnPort(p.origins.of(ctx, display).values)
 	}
-	config, err := p.origins.peek(ctx)
+	config, err := p.origins.readUncached(ctx)
 	explain.AddError(p.Diags, "read the VM's display", err)
 	return err != nil || isOnPort(config.WantedValues())
 }
 
-// peek returns the guest's configuration without caching it. Otherwise the plan that an apply repeats would reject
-// what has changed since the first one, which the apply itself explains better.
-func (all *origins) peek(ctx context.Context) (*guestconfig.Config, error) {
+// readUncached reads the guest's configuration from PVE without adding it to the cache. With a cached configuration,
+// the plan that the CLI repeats during the apply would fail on whatever has changed since the first plan. The apply
+// itself explains such changes better.
+func (all *origins) readUncached(ctx context.Context) (*guestconfig.Config, error) {
 	if config, isCached := all.c.Client.View.CachedConfig(all.c.Kind.Kind, all.c.State.Node(), all.c.State.VMID()); isCached {
 		return config, nil
 	}

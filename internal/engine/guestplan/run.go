@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// recordNewTemplate tells the guests that refer to a new template that its VMID, which is unknown,
-// differs from that of every earlier template.
+// recordNewTemplate records that a new template's unknown VMID will differ from the VMID of every earlier template. The
+// plans of the guests that refer to the template need to know that.
 func (d *Draft) recordNewTemplate(ctx context.Context) {
 	createsTemplate := d.Creates() && d.Kind.IsTemplate(d.Config)
 	if !createsTemplate || settings.IsKnown(d.Config.Values["vmid"]) {
@@ -27,16 +27,16 @@ func (d *Draft) recordNewTemplate(ctx context.Context) {
 	}
 }
 
-// withholdFormerTemplate keeps a new template from getting the VMID of the one that the guest was cloned from.
-// The guest would see no change, and stay on its old system.
-func (d *Draft) withholdFormerTemplate(ctx context.Context) {
+// reserveFormerTemplateVMID prevents a new template from getting the VMID of the template that the guest was cloned
+// from. Otherwise the guest's plan would see no change, and the guest would keep its old operating system.
+func (d *Draft) reserveFormerTemplateVMID(ctx context.Context) {
 	if name := d.Kind.SourceAttribute; name != "" && d.FollowsTemplate(ctx, name) && d.IsTemplateVMIDFree(ctx) {
 		d.Client.Templates().IDs.Keep(d.State.Integer(name))
 	}
 }
 
-// IsTemplateVMIDFree reports whether the guest's template is gone, and a new one could get its VMID. Only a note
-// prevents that, which an apply on another machine may lack.
+// IsTemplateVMIDFree reports whether the guest's template is gone, so that a new template could get its VMID. Only a
+// note in a temporary file prevents that, and an apply on another machine may lack the note.
 func (c *Change) IsTemplateVMIDFree(ctx context.Context) bool {
 	vmid := c.State.Integer(c.Kind.SourceAttribute)
 	if c.Client == nil || !c.Client.Templates().VMIDRange().Contains(vmid) {
@@ -46,7 +46,8 @@ func (c *Change) IsTemplateVMIDFree(ctx context.Context) bool {
 	return err != nil || !exists
 }
 
-// recordOutcome tells the later plans of the run, such as those of clones and HA rules, what this one makes of the guest.
+// recordOutcome records what this plan does with the guest, for the later plans of the run, such as those of clones and
+// HA rules.
 func (d *Draft) recordOutcome() {
 	if d.Client != nil && guests.HasServices(d.Plan) {
 		d.Data.Run().RecordHA(d.Plan.VMID(), !settings.IsNull(d.Config.Values[guestschema.HA.Name]))

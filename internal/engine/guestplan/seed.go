@@ -8,7 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// SwapsSharedSeed reports whether a CD-ROM drive may get a proxmox_seed_iso with contents that it does not have.
+// SwapsSharedSeed reports whether a CD-ROM drive may get a proxmox_seed_iso whose contents differ from those of its
+// current medium.
 func SwapsSharedSeed(plan, state settings.Document) bool {
 	for slot := range plan.CDROMs() {
 		if HasUnknownMedium(plan, slot) || GetsKnownSeed(plan, state, slot) {
@@ -24,7 +25,8 @@ func HasUnknownMedium(plan settings.Document, slot string) bool {
 	return settings.IsUnknown(plan.Values["cdrom"]) || settings.IsUnknown(drive) || settings.IsUnknown(settings.Fields(drive)["volume_id"])
 }
 
-// GetsKnownSeed reports whether a CD-ROM drive is known to get a seed with contents that it does not have.
+// GetsKnownSeed reports whether a CD-ROM drive is known to get a seed image whose contents differ from those of its
+// current medium.
 func GetsKnownSeed(plan, state settings.Document, slot string) bool {
 	digest := records.SeedDigest(guests.Medium(plan, slot))
 	return digest != "" && digest != records.SeedDigest(guests.Medium(state, slot)) && !strings.Contains(settings.TextOf(state.Devices()[slot]), digest)

@@ -20,7 +20,7 @@ func (c *Change) HAChangesPower() bool {
 	return updatesHA && want != "" && (want == guests.PowerStopped) != (c.State.Status() == guests.PowerStopped)
 }
 
-// checkHAPower rejects a power that conflicts with ha.state.
+// checkHAPower rejects a configuration in which power conflicts with ha.state.
 func (d *Draft) checkHAPower() {
 	power, want := d.Config.Power(), guests.HAPower(d.Config)
 	if power == "" || want == "" || (power == guests.PowerStopped) == (want == guests.PowerStopped) {

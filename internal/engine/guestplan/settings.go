@@ -27,7 +27,7 @@ func (c *Change) EachChange(visit settings.Visitor) {
 	}
 }
 
-// changedSetting is one visit of [Change.EachChange].
+// changedSetting has the arguments that [Change.EachChange] passes to its visitor for one setting.
 type changedSetting struct {
 	setting        *settings.Setting
 	at             path.Path
@@ -59,8 +59,8 @@ func (c *Change) EachWritten(visit settings.Visitor) {
 	})
 }
 
-// EachRemoval visits the settings in the state that the update removes: the setting or its slot was
-// applied and is no longer configured. It skips those that [Change.Reverts] has.
+// EachRemoval visits the settings in the state that the update removes, because the setting or its slot was applied and
+// is no longer configured. It skips the settings that return to an inherited value, which are in [Change.Reverts].
 func (c *Change) EachRemoval(visit settings.Visitor) {
 	configured := settings.Applied{}
 	c.Kind.Table.Walk(path.Empty(), c.Config.Object(), func(at path.Path) { configured[at.String()] = true })
@@ -83,7 +83,7 @@ func (c *Change) EachRemoval(visit settings.Visitor) {
 	})
 }
 
-// KeptRemovals returns the settings that leave the configuration with this plan, but keep their values.
+// KeptRemovals returns the settings that were just removed from the configuration, but keep their values in PVE.
 func (c *Change) KeptRemovals() []settings.KeptRemoval {
 	removals := c.Kind.Table.KeptRemovals(c.Applied, c.Config, c.Plan, c.State)
 	if !settings.IsNull(c.State.Values[guestschema.HA.Name]) && !c.MayChangePower() { // HA's state follows the power.
@@ -92,8 +92,8 @@ func (c *Change) KeptRemovals() []settings.KeptRemoval {
 	return removals
 }
 
-// KeepsFormerPool reports whether pool leaves the configuration with this plan, and the guest stays in another pool
-// than a new one would get.
+// KeepsFormerPool reports whether pool was just removed from the configuration, and the guest stays in a pool other
+// than the provider's default pool.
 func (c *Change) KeepsFormerPool() bool {
 	isDeleted := c.Applied.Has(settings.At(guests.PoolName)) && settings.IsNull(c.Config.Values[guests.PoolName])
 	return isDeleted && c.Client != nil && c.State.Pool() != c.Defaults.Pool

@@ -15,13 +15,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// planResume has a hibernated VM resumed first if the plan starts it. The rest of the plan then sees the running VM
-// that the apply will change.
+// planResume decides that the apply first resumes a hibernated VM, if the plan starts the VM. The rest of the plan then
+// sees the running VM that the apply will change.
 func (d *Draft) planResume() {
 	isToRun := d.Config.Power() == guests.PowerRunning && guests.ChangesPower(d.Config, d.State)
 	startsHibernatedVM := d.states.Lock == gueststate.Hibernated && isToRun
 	if startsHibernatedVM && d.State.Provisioned() && !d.IsGone() {
-		d.Decided.Resumes, d.forgets = true, true
+		d.Decided.Resumes, d.forcesUpdate = true, true
 		d.State.SetStatus(guests.PowerRunning)
 	}
 }
@@ -50,7 +50,8 @@ func (c *Change) operations() []gueststate.Operation {
 	return all
 }
 
-// powerOperations returns the start and the change of HA that follow an update's writes, and precede its reboot.
+// powerOperations returns the start and the HA operation that an update performs after its writes and before its
+// reboot.
 func (c *Change) powerOperations() (all []gueststate.Operation) {
 	if guests.ChangesPower(c.Plan, c.State) && c.Plan.Power() != guests.PowerStopped && c.State.Status() != guests.PowerRunning {
 		all = append(all, gueststate.Start)
@@ -72,7 +73,8 @@ func (c *Change) powerOperations() (all []gueststate.Operation) {
 	return append(all, gueststate.StopByHA)
 }
 
-// deferredReboot returns why the guest's state leaves a reboot pending, if it does.
+// deferredReboot reports whether the guest's current condition makes the apply postpone a reboot, and returns the
+// reason.
 func (c *Change) deferredReboot() (_ gueststate.Judgment, isDeferred bool) {
 	if c.states == (gueststate.States{}) {
 		return gueststate.Judgment{}, false
@@ -82,8 +84,9 @@ func (c *Change) deferredReboot() (_ gueststate.Judgment, isDeferred bool) {
 	return judged, judged.Verdict == gueststate.Pending
 }
 
-// checkStates refuses an update that the guest's state rules out, and returns its steps for the apply. An unfinished
-// guest has none, because its apply first waits for the task of the earlier run.
+// checkStates rejects an update that the guest's current condition, such as a lock, does not allow. It returns the
+// update's steps, which the apply checks again. An unfinished guest gets no steps, because its apply first waits for
+// the task of the earlier run.
 func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps {
 	if !c.UpdatesInPlace() || c.Unfinished() || c.IsLost() {
 		return gueststate.Steps{}
@@ -101,8 +104,8 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	return steps
 }
 
-// judge returns the verdict on steps for the states of the last refresh. Unless that is known to be this run's, a
-// refusal has to be confirmed by the cluster's lists.
+// judge returns whether the guest's condition at the last refresh allows the steps. isFresh is set if that refresh is
+// known to belong to this run. Otherwise judge confirms a rejection with the cluster's current lists.
 func judge(ctx context.Context, client *proxmox.Client, found gueststate.Found, steps gueststate.Steps, isFresh bool) gueststate.Judgment {
 	judged := found.Judge(steps)
 	if judged.Refusal() == nil || isFresh {
@@ -112,7 +115,8 @@ func judge(ctx context.Context, client *proxmox.Client, found gueststate.Found, 
 	return found.Judge(steps)
 }
 
-// destroyRefusals returns why the states of the last refresh rule out the destroy of a state's guest.
+// destroyRefusals returns the reasons why the guest's condition at the last refresh, such as a lock, does not allow its
+// destroy.
 func destroyRefusals(ctx context.Context, r *guests.Resource, state settings.Document, states gueststate.States) []guests.Refusal {
 	client := r.Data.Client
 	_, isFresh := client.View.CachedConfig(r.Kind.Kind, state.Node(), state.VMID())

@@ -12,15 +12,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// course is the way of one guest through the apply.
-type course struct {
+// applySteps derives the steps that the apply will perform on one guest, and predicts their result.
+type applySteps struct {
 	*Change
 	// start is the guest before the first step.
 	start predict.Guest
 }
 
 // steps returns what the apply does to the guest.
-func (c course) steps() predict.Steps {
+func (c applySteps) steps() predict.Steps {
 	steps := predict.Steps{
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
 		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Volumes: c.volumeSteps(), MayAttachDetached: c.attachesUnknownVolume(),
@@ -45,7 +45,8 @@ func (c course) steps() predict.Steps {
 	return steps
 }
 
-// WriteSettings writes the configured settings, as the apply does. running is [settings.Writer.Running].
+// WriteSettings writes the configured settings into predicted values, in the same way as the apply writes them to PVE.
+// running has the values that are in effect for the keys with a pending change.
 func (c *Change) WriteSettings(values *predict.Values, running map[string]string) {
 	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.IsAsCopied()}
 	w.Storages, w.IsOnARMNode = c.Decided.DiskStorages, c.IsOnARMNode()
@@ -55,7 +56,8 @@ func (c *Change) WriteSettings(values *predict.Values, running map[string]string
 	if !c.Unfinished() {
 		return
 	}
-	for _, slot := range c.Known.Slots { // A holder may have the volumes that the guest lacks.
+	// The holder container of an unfinished reinstall may have the volumes that the guest lacks.
+	for _, slot := range c.Known.Slots {
 		isRemoved := slices.ContainsFunc(c.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(slot) && c.Applied.Has(g.PathOf(slot)) })
 		if !isRemoved && values.Get(slot).Exists() == predict.No {
 			values.Set(slot, predict.NewVolume(""))
@@ -66,8 +68,8 @@ func (c *Change) WriteSettings(values *predict.Values, running map[string]string
 	}
 }
 
-// volumeSteps returns where the configured volumes go, and what they grow to.
-func (c course) volumeSteps() map[string]predict.Volume {
+// volumeSteps returns the storage, format and size that each configured volume is to have, by slot.
+func (c applySteps) volumeSteps() map[string]predict.Volume {
 	volumes := map[string]predict.Volume{}
 	for _, g := range c.Kind.Table.Groups {
 		if g.Volume == nil && g.Device != guests.RootSlot {
@@ -99,7 +101,7 @@ func (c course) volumeSteps() map[string]predict.Volume {
 		}
 	}
 	if c.becomesTemplate() {
-		for slot := range c.start.Wanted.All() { // It becomes a template, whose volumes have other names.
+		for slot := range c.start.Wanted.All() { // PVE renames the volumes of a guest that becomes a template.
 			if volume := volumes[slot]; guestconfig.IsDrive(slot) {
 				volume.Renamed = true
 				volumes[slot] = volume
@@ -117,8 +119,9 @@ func (c *Change) becomesTemplate() bool {
 	return c.Unfinished() || (c.State.Exists() && !c.Kind.IsTemplate(c.State))
 }
 
-// attachesUnknownVolume reports whether a slot gets an existing volume whose ID is unknown, and may be the guest's own.
-func (c course) attachesUnknownVolume() bool {
+// attachesUnknownVolume reports whether a slot gets an existing volume whose ID is unknown. That may be one of the
+// guest's own volumes.
+func (c applySteps) attachesUnknownVolume() bool {
 	for slot, disk := range c.Elements("disks") {
 		if settings.IsUnknown(disk["attach"]) && c.Device(slot) == "" {
 			return true
@@ -132,8 +135,8 @@ func (c course) attachesUnknownVolume() bool {
 	return false
 }
 
-// addPowerSteps adds when the guest is stopped, started and rebooted.
-func (c course) addPowerSteps(steps *predict.Steps) {
+// addPowerSteps adds the steps that stop, start and reboot the guest.
+func (c applySteps) addPowerSteps(steps *predict.Steps) {
 	plan, state := c.Plan, c.State
 	if c.Kind.IsTemplate(plan) {
 		return
@@ -154,7 +157,7 @@ func (c course) addPowerSteps(steps *predict.Steps) {
 	case c.Creates(), guests.ChangesPower(plan, state), c.HAChangesPower():
 		steps.Starts = predict.Yes.Unless(c.HasUnknown("power"))
 	case hasUnknownPower, hasUnknownHA, c.Unfinished(), c.RunsReinstall && state.Status() == guests.PowerStopped:
-		steps.Starts = predict.Maybe // An earlier run may have stopped it for a change.
+		steps.Starts = predict.Maybe // An earlier run may have stopped the guest for a change.
 	default:
 		steps.Starts = predict.Known(stopsToMove != predict.No)
 	}

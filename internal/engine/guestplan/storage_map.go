@@ -18,18 +18,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A guest that changes node and storage is migrated with a map of storages, so that its volumes are copied once. Where
-// that is impossible and the target has the old storage too, they go there first, and move afterwards.
+// If a guest changes both node and storage, the migration gets a map from old to new storages, so that each volume is
+// copied only once. If that is impossible and the target node has the old storage too, the volumes migrate to the old
+// storage first, and are moved afterwards.
 
-// StoredVolume is a volume that a migration takes along.
+// StoredVolume is one of a guest's volumes, as seen by the plan of a migration.
 type StoredVolume struct {
 	codec.Disk
 	Slot string
-	// Wanted is its configured storage: "" if there is none, and [predict.Unnamed] if that is unknown.
+	// Wanted is the volume's configured storage. It is "" if none is configured, and [predict.Unnamed] if the storage
+	// is unknown.
 	Wanted string
 }
 
-// Leaves reports whether the volume is configured on another storage, or may be.
+// Leaves reports whether the volume's configured storage differs from its current storage, or may differ.
 func (v StoredVolume) Leaves() bool { return v.Wanted != "" && v.Wanted != v.Storage() }
 
 // MayStayOn reports whether the configuration leaves a slot's volume on a storage, or may do so.
@@ -67,12 +69,12 @@ func storageName(value attr.Value) string {
 	return settings.TextOf(value)
 }
 
-// PlanMoves decides how volumes get to their configured storages. stoppedOnly tells whether a move is left after the
-// migration that Proxmox VE makes only in a stopped guest.
+// PlanMoves decides how volumes get to their configured storages. stoppedOnly returns whether a volume still has to be
+// moved after the migration, in a way that Proxmox VE allows only in a stopped guest.
 func (d *Draft) PlanMoves(ctx context.Context, stoppedOnly func(*Change) predict.Fact) {
 	d.planStorageMap(ctx)
 	if d.planStopToMove(stoppedOnly(d.Change)); d.Decided.StopsToMove {
-		d.planStorageMap(ctx) // Less is possible without the running VM.
+		d.planStorageMap(ctx) // A stopped VM can be migrated to fewer storages than a running VM.
 	}
 }
 
@@ -103,8 +105,8 @@ func (d *Draft) planStorageMap(ctx context.Context) {
 // storageRoutes finds the storages to which a migration can take the guest's volumes.
 type storageRoutes struct{ *Change }
 
-// candidatesFor returns the storages to which the volumes of one storage are configured to move. The VM's own counts only
-// if there are none.
+// candidatesFor returns the storages to which the volumes of one storage are configured to move. If there are none, it
+// returns the VM's top-level storage attribute.
 func (r storageRoutes) candidatesFor(volumes []StoredVolume) (candidates []string) {
 	for _, v := range volumes {
 		if v.Leaves() && !slices.Contains(candidates, v.Wanted) {
@@ -117,8 +119,8 @@ func (r storageRoutes) candidatesFor(volumes []StoredVolume) (candidates []strin
 	return candidates
 }
 
-// chooseTarget returns the first candidate that Proxmox VE can copy all volumes of one storage to. Without a target,
-// obstacle is set if the migration needs one.
+// chooseTarget returns the first candidate storage to which Proxmox VE can copy all volumes of one storage. If there is
+// none, and the migration cannot do without a new storage, obstacle explains the problem.
 func (r storageRoutes) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
 	for _, candidate := range r.candidatesFor(volumes) {
 		t, exists := r.transferOf(ctx, volumes, candidate)
@@ -137,19 +139,21 @@ func (r storageRoutes) chooseTarget(ctx context.Context, volumes []StoredVolume)
 	return "", obstacle
 }
 
-// ArrivesAsConfigured reports whether the migration leaves a slot's volume on its configured storage, in its configured format.
+// ArrivesAsConfigured reports whether the migration leaves a slot's volume on its configured storage, in its configured
+// format.
 func (c *Change) ArrivesAsConfigured(slot string) bool {
 	disk, configured := codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}, c.Kind.DeviceIn(c.Config, slot)
 	format := settings.TextOf(settings.Field(configured, "format"))
 	return c.MigratesTo(disk.Storage(), storageIn(configured, "storage")) && (format == "" || format == disk.VolumeFormat())
 }
 
-// MigratesTo reports whether the migration takes the volumes of a storage to another, so that they need no move.
+// MigratesTo reports whether the migration itself takes the volumes of the storage source to the storage target, so
+// that they need no separate move.
 func (c *Change) MigratesTo(source, target string) bool {
 	return target != "" && c.Decided.StorageMap[source] == target
 }
 
-// transfer is the copy of all volumes of one storage to another on the target node.
+// transfer is the part of a migration that copies all volumes of one storage to another storage on the target node.
 type transfer struct {
 	volumes  []StoredVolume
 	from, to proxmox.NodeStorage
@@ -165,7 +169,8 @@ func (r storageRoutes) possibleTargets() []string {
 	return r.Targets
 }
 
-// transferOf returns the transfer to a storage, if that is another one. The checks report what cannot be read.
+// transferOf returns the transfer of volumes to the storage target. exists is false if they are already there, or if
+// the storages cannot be read. The checks report that error.
 func (r storageRoutes) transferOf(ctx context.Context, volumes []StoredVolume, target string) (t transfer, exists bool) {
 	source := volumes[0].Storage()
 	if target == "" || target == source {
@@ -182,12 +187,13 @@ func (r storageRoutes) transferOf(ctx context.Context, volumes []StoredVolume, t
 	return t, exists
 }
 
-// isShortcut reports whether the transfer saves the move of each volume after the migration.
+// isShortcut reports whether the transfer takes every volume straight to its configured storage, which saves the moves
+// after the migration.
 func (t transfer) isShortcut(ctx context.Context, c *Change) bool {
 	return !slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return v.Wanted != t.to.Storage }) && t.keepsResult(ctx, c)
 }
 
-// keepsResult reports whether the guest ends up as it would after a migration to the old storage.
+// keepsResult reports whether the guest ends up the same with this transfer as with a migration to the old storage.
 func (t transfer) keepsResult(ctx context.Context, c *Change) bool {
 	stay := slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return !v.Leaves() })
 	isSettled := !c.RunsReinstall && !c.Unfinished() && len(c.State.RebootRequired()) == 0
@@ -198,7 +204,7 @@ func (t transfer) keepsResult(ctx context.Context, c *Change) bool {
 	return err == nil && !slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == c.State.VMID() })
 }
 
-// obstacle returns why Proxmox VE cannot make the transfer, with the way out, or "".
+// obstacle returns why Proxmox VE cannot perform the transfer, with a remedy, or "" if it can.
 func (t transfer) obstacle(ctx context.Context, c *Change) string {
 	if c.Recreates() {
 		return "a container is reinstalled before it migrates. First apply node and storage, and reinstall it in a second apply"
@@ -210,7 +216,8 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 		switch {
 		case v.Wanted == t.from.Storage:
 			return v.Slot + " is configured to stay there. Give it a storage of the target node too"
-		case !t.from.CanSend(v.Volume, t.from): // The check of the migration finds what cannot leave at all.
+		case !t.from.CanSend(v.Volume, t.from):
+			// The check of the migration reports a volume that cannot leave its storage at all.
 		case !c.mirrors(v) && t.to.Type != "" && !t.from.CanSend(v.Volume, t.to):
 			return fmt.Sprintf("Proxmox VE cannot copy %s (%s) from a storage of type %s to one of type %s: it converts only the attached disks of a running VM. %s",
 				v.Slot, v.Volume, t.from.Type, t.to.Type, v.howToDetour())
@@ -226,17 +233,17 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 	return ""
 }
 
-// mirrors reports whether QEMU copies a volume while the VM runs.
+// mirrors reports whether QEMU copies a volume live, while the VM runs.
 func (c *Change) mirrors(v StoredVolume) bool {
 	isLive := c.Kind.Kind == guestconfig.KindVM && c.KeepsRunning() && !c.Decided.StopsToMove
 	isMirrorable := !v.IsCloudInit() && v.Slot != "tpmstate0" && !guests.IsDetached(v.Slot)
 	return isLive && isMirrorable
 }
 
-// Detour is the way out of a migration that cannot change a storage.
+// Detour is the advice for a migration that cannot change a volume's storage.
 const Detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
 
-// howToDetour returns the way out for a volume that the migration cannot copy.
+// howToDetour returns the advice for a volume that the migration cannot copy.
 func (v StoredVolume) howToDetour() string {
 	switch {
 	case v.IsCloudInit():
@@ -247,8 +254,9 @@ func (v StoredVolume) howToDetour() string {
 	return Detour
 }
 
-// blockingSnapshots returns the snapshots of the volumes if the new storage keeps snapshots in another way than the old one.
-// The check of the migration finds those that cannot leave the old storage at all.
+// blockingSnapshots returns the snapshots that prevent the transfer, because the new storage stores snapshots in
+// another way than the old storage. The check of the migration reports the snapshots that cannot leave the old storage
+// at all.
 func (t transfer) blockingSnapshots(ctx context.Context, c *Change) []string {
 	config, _, _ := c.Client.View.StorageConfig(ctx, t.to.Storage) // The migration's task checks what cannot be read here.
 	areBothFileBased := t.from.Features().Files && t.to.Features().Files

@@ -14,25 +14,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A migration may put a volume on a storage that is not configured for it. A full thin pool gives all of its guests
-// I/O errors, and Proxmox VE does not prevent that. So such a storage must have room: see [proxmox.NodeStorages.Shortage].
+// A migration may put a volume on a storage that is not configured for the volume. A full thin pool causes I/O errors
+// in all of its guests, and Proxmox VE does not prevent that. So the plan checks that the storage has room: see
+// [proxmox.NodeStorages.Shortage].
 
-// Arrivals returns where the planned migration puts the volumes that it copies, or nil if all stay on their storages.
-// After an error, some sizes are 0.
+// Arrivals returns the storages and sizes of the volumes that the planned migration copies, or nil if all volumes keep
+// their storages. After an error, some sizes are 0.
 func (c *Change) Arrivals(ctx context.Context) ([]proxmox.Arrival, error) {
-	cargo, err := storageRoutes{c}.cargo(ctx)
-	return storageRoutes{c}.arrivalsWith(ctx, cargo, c.Decided.StorageMap, c.Plan.Node()), err
+	toCopy, err := storageRoutes{c}.volumesToCopy(ctx)
+	return storageRoutes{c}.arrivalsWith(ctx, toCopy, c.Decided.StorageMap, c.Plan.Node()), err
 }
 
-// sizedVolume is a volume that a migration copies.
+// sizedVolume is a volume that a migration copies, with its size and the node that it is on.
 type sizedVolume struct {
 	StoredVolume
 	size codec.Size
 	node string
 }
 
-// cargo returns the volumes that the migration copies, if any of them changes its storage.
-func (r storageRoutes) cargo(ctx context.Context) (cargo []sizedVolume, failure error) {
+// volumesToCopy returns the volumes that the migration copies, if any of them changes its storage.
+func (r storageRoutes) volumesToCopy(ctx context.Context) (toCopy []sizedVolume, failure error) {
 	volumes := r.StoredVolumes()
 	for _, slot := range slices.Sorted(maps.Keys(r.Held)) {
 		volumes = append(volumes, StoredVolume{codec.Disk{Volume: r.Held[slot]}, slot, storageIn(r.Kind.DeviceIn(r.Config, slot), "storage")})
@@ -53,26 +54,27 @@ func (r storageRoutes) cargo(ctx context.Context) (cargo []sizedVolume, failure 
 			continue
 		}
 		size, node := guestconfig.SizeIn(r.Device(v.Slot)), r.State.Node()
-		if size == 0 { // The state has none for an unused or held volume.
+		if size == 0 { // The state has no size for an unused volume, or for a volume in the holder container.
 			if r.FetchedHolder != nil && r.Held[v.Slot] != "" {
 				node = r.FetchedHolder.Node
 			}
 			listed, _, err := r.Client.Storage.Volume(ctx, node, v.Volume)
 			size, failure = codec.Size(cmp.Or(listed.Size, listed.ApproximateSize, listed.Used)), errors.Join(failure, err)
 		}
-		cargo = append(cargo, sizedVolume{v, size, node})
+		toCopy = append(toCopy, sizedVolume{v, size, node})
 	}
-	return cargo, failure
+	return toCopy, failure
 }
 
-// arrivalsWith returns where a migration with a map of storages puts the volumes on a node.
-func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, mapped proxmox.StorageMap, node string) []proxmox.Arrival {
+// arrivalsWith returns where the volumes would be stored on a node, if the migration used the given map of storages.
+func (r storageRoutes) arrivalsWith(ctx context.Context, toCopy []sizedVolume, mapped proxmox.StorageMap, node string) []proxmox.Arrival {
 	own, ofClone := storageName(r.Config.Values["storage"]), ""
-	if r.Unfinished() && r.Kind.Kind == guestconfig.KindVM { // The migration takes a clone to its storage.
+	// The migration takes the volumes of an unfinished clone to the VM's configured or default storage.
+	if r.Unfinished() && r.Kind.Kind == guestconfig.KindVM {
 		ofClone = cmp.Or(own, r.Defaults.Storage)
 	}
 	var arrivals []proxmox.Arrival
-	for _, v := range cargo {
+	for _, v := range toCopy {
 		storage := cmp.Or(mapped[v.Storage()], ofClone, v.Storage())
 		if storage == v.Storage() && r.hasReplicaOn(ctx, node, storage) {
 			continue
@@ -81,7 +83,8 @@ func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, ma
 		if v.Wanted == "" {
 			wanted = []string{v.Storage(), own, ofClone}
 		}
-		isWanted := slices.Contains(wanted, storage) || slices.Contains(wanted, predict.Unnamed) // The apply plans again.
+		// An unknown storage is checked when the CLI repeats the plan during the apply.
+		isWanted := slices.Contains(wanted, storage) || slices.Contains(wanted, predict.Unnamed)
 		arrival := proxmox.Arrival{Slot: v.Slot, Storage: storage, Size: v.size, IsWanted: isWanted, Source: v.Volume, SourceNode: v.node, Kind: r.Kind.Kind}
 		if r.mirrors(v.StoredVolume) {
 			discard, _ := settings.Prop{Name: "discard"}.Get(r.Device(v.Slot))
@@ -95,22 +98,24 @@ func (r storageRoutes) arrivalsWith(ctx context.Context, cargo []sizedVolume, ma
 	return arrivals
 }
 
-// hasReplicaOn reports whether a node has the guest's volumes on a storage already.
+// hasReplicaOn reports whether replication has already copied the guest's volumes to a storage of a node.
 func (r storageRoutes) hasReplicaOn(ctx context.Context, node, storage string) bool {
 	if storages, _ := r.Client.View.Storages(ctx, node); !storages.Named(storage).Features().Replicates {
 		return false
 	}
-	jobs, _ := r.Client.View.ReplicationJobs(ctx) // Without them, the volumes need room.
+	jobs, _ := r.Client.View.ReplicationJobs(ctx) // If the jobs cannot be read, the volumes count as needing room.
 	return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == r.State.VMID() && job.Target == node })
 }
 
-// mapWithRoom returns the decided map of storages, or another one if that lacks room. It prefers one with room for the full
-// sizes to one that only may fit. If none does, the check of the migration rejects it.
+// mapWithRoom returns the decided map of storages if its storages have room for the volumes. Otherwise it searches for
+// another map, and prefers a map with room for the full sizes to a map where the volumes only may fit. If no map fits,
+// it returns the decided map, which the check of the migration rejects.
 func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]StoredVolume) proxmox.StorageMap {
-	cargo, _ := r.cargo(ctx) // The check reports what cannot be read.
-	// The map decides where a volume without a configured storage stays. The repeated plan has to agree on that, and
-	// may find less free space. So only the storages' capacities count then.
-	decidesResult := slices.ContainsFunc(cargo, func(v sizedVolume) bool { return v.Wanted == "" && r.Decided.StorageMap[v.Storage()] != "" })
+	toCopy, _ := r.volumesToCopy(ctx) // The check reports what cannot be read.
+	// The map decides where a volume without a configured storage ends up. The plan that the CLI repeats during the
+	// apply has to agree on that, but may find less free space. So only the total capacities of the storages count in
+	// this case.
+	decidesResult := slices.ContainsFunc(toCopy, func(v sizedVolume) bool { return v.Wanted == "" && r.Decided.StorageMap[v.Storage()] != "" })
 	fits := func(gauge proxmox.Gauge, acceptsDoubt bool) func(proxmox.StorageMap) bool {
 		return func(mapped proxmox.StorageMap) bool {
 			return !slices.ContainsFunc(r.possibleTargets(), func(node string) bool {
@@ -118,13 +123,13 @@ func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]St
 				if decidesResult {
 					storages = emptied(storages)
 				}
-				shortage := storages.Shortage(node, r.arrivalsWith(ctx, cargo, mapped, node), gauge)
+				shortage := storages.Shortage(node, r.arrivalsWith(ctx, toCopy, mapped, node), gauge)
 				mayLackRoom := shortage.Text != ""
 				return shortage.IsCertain || (mayLackRoom && !acceptsDoubt)
 			})
 		}
 	}
-	if len(cargo) == 0 || fits(proxmox.FullSize, false)(r.Decided.StorageMap) {
+	if len(toCopy) == 0 || fits(proxmox.FullSize, false)(r.Decided.StorageMap) {
 		return r.Decided.StorageMap
 	}
 	choices := r.possibleMaps(ctx, bySource)
@@ -135,7 +140,7 @@ func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]St
 	return choices[max(best, 0)]
 }
 
-// possibleMaps returns the decided map of storages, followed by the others.
+// possibleMaps returns all maps of storages that the migration could use, with the decided map first.
 func (r storageRoutes) possibleMaps(ctx context.Context, bySource map[string][]StoredVolume) []proxmox.StorageMap {
 	choices := []proxmox.StorageMap{r.Decided.StorageMap}
 	for _, source := range slices.Sorted(maps.Keys(bySource)) {
@@ -166,7 +171,7 @@ func (r storageRoutes) possibleStorages(ctx context.Context, volumes []StoredVol
 	})
 }
 
-// emptied returns the storages as if nothing were on them.
+// emptied returns a copy of the storages in which all space is free.
 func emptied(storages proxmox.NodeStorages) proxmox.NodeStorages {
 	storages = slices.Clone(storages)
 	for i := range storages {

@@ -14,11 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// OldVMID returns the VMID of the guest that a new one replaces, tainted or not. It is 0 for any other plan.
+// OldVMID returns the VMID of the guest that a new guest replaces, whether or not the old guest is tainted. It is 0 for
+// any other plan.
 func (c *Change) OldVMID() int { return cmp.Or(c.Predecessor, c.Tainted) }
 
-// OldGuest returns the configuration of the guest that is destroyed for the checked one, by a replacement or by a
-// container's reinstall. It returns nil if there is none, or it cannot be read.
+// OldGuest returns the PVE configuration of the guest that a replacement or a container's reinstall destroys. It
+// returns nil if there is no such guest, or if the guest cannot be read.
 func (c *Change) OldGuest(ctx context.Context) *guestconfig.Config {
 	vmid := c.OldVMID()
 	if c.Recreates() {
@@ -38,7 +39,7 @@ func (c *Change) OldGuest(ctx context.Context) *guestconfig.Config {
 	return config
 }
 
-// DescribeOldGuest names the guest that a new one replaces, for messages.
+// DescribeOldGuest names the guest that the new guest replaces, for messages.
 func (c *Change) DescribeOldGuest(ctx context.Context) string {
 	var name string
 	if old := c.OldGuest(ctx); old != nil {
@@ -47,8 +48,8 @@ func (c *Change) DescribeOldGuest(ctx context.Context) string {
 	return proxmox.NameGuest(c.Kind.Kind, c.OldVMID(), name, "")
 }
 
-// endsRunningGuest reports whether the apply destroys a running or paused guest for the checked one. The plan that
-// precedes a destroy is never applied.
+// endsRunningGuest reports whether a replacement or a container's reinstall destroys a guest that is running or paused.
+// It is false in a destroy command, because the ordinary plan that precedes the destroy is never applied.
 func (c *Change) endsRunningGuest() bool {
 	if c.Client == nil || c.Data.Command.Destroys {
 		return false
@@ -65,8 +66,8 @@ func (c *Change) RestoresPredecessor() bool {
 	return old != 0 && proxmox.BackupVMID(c.Config.Text(guestschema.RestoreFromName)) == strconv.Itoa(old)
 }
 
-// announceLoss warns of what is deleted with a replaced guest, and what its successor does not get back. creation is the
-// plan of that successor.
+// announceLoss warns of what is deleted with a replaced guest, and of what the new guest does not get back from a
+// backup. creation is the plan of the new guest.
 func (d *Draft) announceLoss(ctx context.Context, creation *Change) {
 	if d.loss == nil {
 		return
@@ -84,7 +85,8 @@ func (d *Draft) announceLoss(ctx context.Context, creation *Change) {
 	}
 }
 
-// withBackup returns a creation with its backup, as read on its node or, if that is not known, on the old guest's.
+// withBackup returns a copy of a new guest's plan that has read the guest's backup. It reads the backup on the new
+// guest's node or, if that node is unknown, on the old guest's node.
 func (c *Change) withBackup(ctx context.Context, oldNode string) *Change {
 	other := c.copied()
 	other.Node = cmp.Or(c.Config.Node(), c.Plan.Node(), oldNode)

@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// KeepUndecided plans an attribute of an existing guest whose configured value is unknown, and
-// reports whether it is one. forces tells whether another value would force replacement. The guest
-// is then kept, because the CLI would destroy it even if the value turned out to be the same.
+// KeepUndecided plans an attribute of an existing guest if its configured value is unknown, and reports whether it has
+// done so. forces specifies whether a change of the value would force replacement. Even then the plan keeps the guest,
+// because the CLI would destroy the guest even if the value turned out to be the same.
 func (d *Draft) KeepUndecided(name string, forces bool) bool {
 	if d.Creates() || !d.Config.Values[name].IsUnknown() {
 		return false
@@ -30,18 +30,21 @@ func (d *Draft) KeepUndecided(name string, forces bool) bool {
 	return true
 }
 
-// WarnUndecided warns that an unknown value, for which the plan has the prior one, may force a guest's replacement.
+// WarnUndecided warns that an unknown value may force the guest's replacement. It is for an attribute that keeps its
+// prior value in the plan.
 func (d *Draft) WarnUndecided(at path.Path) {
 	d.warnUndecided(at, "this apply does not change the guest, and the next plan replaces it. "+
 		`The apply fails only if this plan also updates the guest, which the CLI calls an "inconsistent final plan"`)
 }
 
-// WarnUndecidedUpdate is [Draft.WarnUndecided] for a value that the plan shows as unknown, and so as an update.
+// WarnUndecidedUpdate is like [Draft.WarnUndecided] for an attribute that the plan shows as unknown, and therefore as
+// an update.
 func (d *Draft) WarnUndecidedUpdate(at path.Path) {
 	d.warnUndecided(at, "this apply fails without changing the guest, and the next plan replaces it")
 }
 
-// warnUndecided cannot tell whether -replace or replace_triggered_by replaces the guest anyway.
+// warnUndecided adds the warning about an unknown value that may force replacement. It cannot know whether -replace or
+// replace_triggered_by replaces the guest anyway.
 func (d *Draft) warnUndecided(at path.Path, result string) {
 	d.Diags.AddAttributeWarning(at, "A value is unknown until apply, and may force replacement",
 		fmt.Sprintf("%s of %s is unknown, which alone replaces no guest: if the value turns out to differ, %s. "+

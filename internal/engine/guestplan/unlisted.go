@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// keepNullEntries keeps the devices that earlier releases created for null entries. Such a device
-// was applied without any setting, and without the mark that an empty entry now gets.
+// keepNullEntries keeps the devices that earlier releases created for null entries of a device map. Such a device is
+// recorded as applied without any setting, and without the mark that an empty entry gets now.
 func (d *Draft) keepNullEntries() {
 	d.Config.KeepNullEntries(func(at path.Path) bool {
 		if !d.Applied.IsUnmarkedEmptySlot(at) || !settings.IsKnown(d.State.At(at)) {
@@ -30,8 +30,8 @@ func (d *Draft) keepNullEntries() {
 
 // listedPlan returns the plan with the null entries that the CLI needs.
 //
-// Terraform needs those of the configuration. OpenTofu 1.11 and 1.12 crash on them, unless the map
-// is planned exactly as it is configured or stored. They do accept a plan that omits them.
+// Terraform needs the null entries of the configuration. OpenTofu 1.11 and 1.12 crash on null entries, unless the map
+// is planned exactly as it is configured or stored. They do accept a plan that omits the entries.
 func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 	switch cli := handover.PlanOf(ctx); {
 	case d.OnlyImported():
@@ -54,15 +54,17 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 	}
 }
 
-// allowPrior leaves unknown what the plan that the apply repeats may keep as it is in the state.
-func (d *Draft) allowPrior(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+// allowPriorValues marks a planned value as unknown if the second plan, which the CLI runs during the apply, may keep
+// the old value.
+func (d *Draft) allowPriorValues(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if d.State.Exists() && len(resp.RequiresReplace) == 0 && !d.Diags.HasError() {
 		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep)
 	}
 }
 
-// forgetImported removes from the Draft's state what the plan has to drop although the apply leaves
-// it as it is, so that no step mistakes it for a change.
+// forgetImported removes the groups of settings from State that were neither configured nor applied, such as imported
+// ones. The plan has to drop them although the apply does not touch them, and no step must mistake that for a change of
+// the guest.
 func (d *Draft) forgetImported() {
 	d.prior = d.State
 	if d.Creates() {
@@ -73,20 +75,22 @@ func (d *Draft) forgetImported() {
 		isOnlyInState := settings.IsNull(d.Config.Values[g.Name]) && !settings.IsNull(d.State.Values[g.Name])
 		if !g.IsComputed() && isOnlyInState && !d.Applied.HasBelow(settings.At(g.Name)) {
 			d.State.SetNullAt(g.Name)
-			d.forgets = true
+			d.forcesUpdate = true
 		}
 	}
 }
 
-// Stored returns a value of the state, also of a group that [Draft.forgetImported] has dropped from State.
+// Stored returns a value of the state as the CLI sent it. That includes the groups that [Draft.forgetImported] has
+// removed from State.
 func (d *Draft) Stored(at path.Path) attr.Value { return d.prior.At(at) }
 
-// announceForgotten warns about values that the plan shows as removed, but that only leave the state.
+// announceForgotten warns about values that the plan shows as removed, but that are only dropped from the state and
+// stay in the guest.
 func (d *Draft) announceForgotten() {
 	if d.Creates() || len(d.Replaces) > 0 {
 		return
 	}
-	if d.hasOnlyPlannedState() { // What the creation has not sent was never in the guest.
+	if d.hasOnlyPlannedState() { // A setting that the interrupted creation has not sent was never in the guest.
 		d.announceUnreadVolumes()
 		return
 	}

@@ -20,8 +20,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// WithPriorDrives returns a configuration in which each slot has the drive of the prior state. The plan
-// that the apply repeats then decides as the approved one did, and the apply reports the difference.
+// WithPriorDrives returns a copy of a PVE configuration in which each slot has the drive from the prior state. The plan
+// that the CLI repeats during the apply then decides as the approved plan did, and the apply reports any drive that has
+// changed since.
 func (c *Change) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config {
 	prior := c.Kind.Expect(c.State)
 	if prior.Devices == nil {
@@ -42,8 +43,8 @@ func (c *Change) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config
 	return &shown
 }
 
-// fillKeepingOutgrown fills the plan as if ignore_changes listed the sizes that volumes have outgrown. A
-// replacement and a reinstall create volumes, and so get the configured sizes.
+// fillKeepingOutgrown sets the planned values. If a volume has grown beyond its configured size, it plans as if
+// ignore_changes listed that size. A replacement and a reinstall create new volumes, which get the configured sizes.
 func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, private tfbase.PrivateReader) {
 	outgrown := tfbase.PrivateOutgrown.Get(ctx, private, d.Diags)
 	if len(outgrown) == 0 {
@@ -66,16 +67,15 @@ func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, privat
 		}
 		d.Config.KeepPrior(at, configured)
 		d.Plan.KeepPrior(at, configured)
-		if !configured.IsFullyKnown() { // The reinstall may turn out not to be due.
+		if !configured.IsFullyKnown() { // The reinstall may turn out to be unnecessary.
 			d.mayKeep = append(d.mayKeep, at)
 		}
 	}
 }
 
-// planMissingVolumes keeps an update from creating a volume next to one that the guest refers to and
-// that does not exist, as after a container's destroy that failed halfway. PVE chooses a name by the
-// storage's list alone, so two slots would share the new volume. The plan only warns, because it is
-// not told of -replace.
+// planMissingVolumes makes the apply fail if it would create a volume on a storage where another of the guest's volumes
+// is missing, as after a container's destroy that failed halfway. PVE chooses a free name from the storage's list
+// alone, so two slots would share the new volume. The plan only warns, because it does not know of -replace.
 func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	if d.Client == nil || !d.UpdatesInPlace() || d.Diags.HasError() {
 		return
@@ -86,10 +86,12 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	}
 	config, err := d.Client.View.GuestConfig(ctx, d.Kind.Kind, d.State.Node(), d.State.VMID())
 	if err != nil {
-		return // The refresh or the apply reports it.
+		return // The refresh or the apply reports the error.
 	}
 	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, storages)
-	if d.RunsReinstall { // A deleted volume leaves the guest, but an old disk that is kept would share its name with the new one.
+	// A missing volume is harmless if the reinstall deletes it. But an old disk that is kept would share its name with
+	// the new disk.
+	if d.RunsReinstall {
 		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, func(volid string) bool {
 			return d.Decided.Deletes.Has(volid) && !slices.Contains(d.KeptVolumes, volid)
 		})
@@ -100,7 +102,8 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	}
 }
 
-// storagesOfNewVolumes returns the storages on which an update may create a volume beside the guest's others.
+// storagesOfNewVolumes returns the storages on which an update may create a volume while the guest still has its other
+// volumes.
 func (d *Draft) storagesOfNewVolumes(planner Planner) []string {
 	_, configured := planner.Needs(d.Change)
 	storages := slices.Collect(maps.Keys(configured))
@@ -110,7 +113,8 @@ func (d *Draft) storagesOfNewVolumes(planner Planner) []string {
 	case !d.Decided.ReplacesVolumes, d.Decided.RestoresOldDisks, !d.State.Provisioned():
 		return nil
 	}
-	for _, slot := range d.Decided.Touches { // A new volume's storage defaults to that of the one that it replaces.
+	// A new volume's storage defaults to the storage of the volume that it replaces.
+	for _, slot := range d.Decided.Touches {
 		storages = append(storages, codec.Disk{Volume: d.OwnVolume(slot)}.Storage())
 	}
 	return storages
@@ -122,7 +126,8 @@ func (c *Change) ReplacesDisk(slot string) bool {
 	return replaced
 }
 
-// OwnVolume returns the volume in a slot if it is destroyed with the guest, or "".
+// OwnVolume returns the ID of the volume in a slot if PVE would delete the volume together with the guest. Otherwise it
+// returns "".
 func (c *Change) OwnVolume(slot string) string {
 	if !c.Kind.IsOwnVolume(c.State.VMID(), slot, c.Device(slot)) {
 		return ""
@@ -139,23 +144,23 @@ func (c *Change) ListedSize(ctx context.Context, f *Findings, volid string) *cod
 	return &listed.Size
 }
 
-// planVolumes decides which volumes an update deletes or detaches, and shows them. It follows the
-// steps of the guest's kind, which add those of a reinstall.
+// planVolumes decides which volumes an update deletes or detaches. It runs after the planner for the kind of guest,
+// which adds the volumes that a reinstall deletes.
 func (d *Draft) planVolumes() {
 	if !d.UpdatesInPlace() {
 		return
 	}
 	d.planBlockedDrives()
-	if d.Kind.OnlyTemplates { // Removing one of its volumes forces replacement.
+	if d.Kind.OnlyTemplates { // Removing a volume from a template forces replacement.
 		return
 	}
 	d.planRemovals()
 }
 
-// unrecordedVolumes returns the configured slots that an update has to record as known, although the state may
-// already have their settings. A destroy has no configuration, and needs that record of an adopted guest's data disk,
-// and of a volume that is created again. A refresh needs it to keep a volume with on_removal = "destroy" in the
-// state once it is moved or grown.
+// unrecordedVolumes returns the configured slots whose volumes an update has to record as known, even if the state
+// already has their settings. A destroy gets no configuration, so it needs this record for an adopted guest's data
+// disk, and for a volume that is created again. A refresh needs the record to keep a volume with on_removal = "destroy"
+// in the state after the volume was moved or grown.
 func (d *Draft) unrecordedVolumes() (slots []string) {
 	for _, g := range d.Kind.Table.Groups {
 		if g.Volume == nil {
@@ -174,8 +179,8 @@ func (d *Draft) unrecordedVolumes() (slots []string) {
 	return slots
 }
 
-// forgetVanishedVolumes plans an update if a volume has left both the guest and the configuration. The
-// state then stops claiming its slot, which someone else may fill or has filled.
+// forgetVanishedVolumes plans an update if a volume is gone from both the guest and the configuration. After that
+// update, the state no longer claims the volume's slot, which someone else may fill or may already have filled.
 func (d *Draft) forgetVanishedVolumes() {
 	if !d.State.Provisioned() || d.State.Devices() == nil {
 		return
@@ -189,15 +194,16 @@ func (d *Draft) forgetVanishedVolumes() {
 			switch {
 			case settings.Entries(configured)[slot] != nil:
 			case d.Device(slot) == "":
-				d.forgets, d.Decided.Touches = true, append(d.Decided.Touches, slot)
+				d.forcesUpdate, d.Decided.Touches = true, append(d.Decided.Touches, slot)
 			case settings.Entries(d.State.Values[g.Name])[slot] == nil: // A refresh has seen the slot empty.
-				d.forgets = true
+				d.forcesUpdate = true
 			}
 		}
 	}
 }
 
-// Outgoing returns the IDs of the outgoing volumes in the prior state, by slot.
+// Outgoing returns the IDs of the volumes that stay in their slots only until the guest's next start, by slot. They
+// come from the prior state.
 func (c *Change) Outgoing() map[string]string {
 	volumes := map[string]string{}
 	for key, device := range c.State.Devices() {
@@ -208,7 +214,8 @@ func (c *Change) Outgoing() map[string]string {
 	return volumes
 }
 
-// PlanOutgoingDeletions adds the outgoing volumes to those that the update deletes.
+// PlanOutgoingDeletions plans the deletion of the volumes that [Change.Outgoing] returns. when is as in
+// [Draft.PlanDeletion].
 func (d *Draft) PlanOutgoingDeletions(when string) {
 	d.PlanUnusedDeletion(when, slices.Sorted(maps.Values(d.Outgoing()))...)
 }
