@@ -31,10 +31,11 @@ import (
 type Apply struct {
 	Approved
 	Outcome
-	// Bookkeeping is that of the prior state. [Volumes] keeps its known volumes up to date.
+	// Bookkeeping is what the prior state has recorded about applied settings and known volumes. [Volumes] keeps the
+	// known volumes up to date.
 	settings.Bookkeeping
 
-	// Each part owns the fields and steps of one subject.
+	// Each of these parts has the fields and steps for one subject of the apply.
 	Turn         Turn
 	Replicas     Replicas
 	Services     Services
@@ -53,20 +54,21 @@ type Apply struct {
 	Diags    *diag.Diagnostics
 	// Private writes the private state.
 	Private tfbase.PrivateWriter
-	// result and identity point into the response.
+	// result and identity point to the state and the resource identity in the response to the CLI.
 	result   *tfsdk.State
 	identity *tfsdk.ResourceIdentity
-	// facts are those of the run.
+	// facts has what all resources of this run share in memory.
 	facts *runfacts.Store
 	// interrupted is closed if the user interrupts the run.
 	interrupted <-chan struct{}
 }
 
-// Approved is what an apply is to do. It has no configuration, because the one that the CLI sends
-// with an apply may differ from the plan's.
+// Approved is the plan that an apply carries out. It lacks the Terraform configuration, because the configuration that
+// the CLI sends with an apply may differ from the one that was planned.
 type Approved struct {
 	Plan, State settings.Document
-	// Managed contains the planned values that the configuration sets, and its write-only values.
+	// Managed contains the planned values of the attributes that the configuration sets, and the configuration's
+	// write-only values.
 	Managed settings.Document
 	Decided guests.Decision
 
@@ -80,36 +82,38 @@ type Approved struct {
 // Outcome is what has happened so far in an apply.
 type Outcome struct {
 	Guest proxmox.Guest
-	// Unprovisioned is set until the guest has been fully provisioned once, so its first start is still
-	// due.
+	// Unprovisioned is set until the guest has been fully provisioned once. While it is set, the guest's first start is
+	// still due.
 	Unprovisioned bool
 	// Latest is the most recently read configuration of the guest.
 	Latest *guestconfig.Config
 	// Configured is set once all planned settings have been written.
 	Configured bool
-	// FailsOnTimeout is set while a timeout of a new guest's apply is an error, whatever on_wait_timeout is.
+	// FailsOnTimeout is set during the steps in which a timeout fails the creation of a guest, regardless of
+	// on_wait_timeout.
 	FailsOnTimeout bool
 
 	// task is the creation task, which may still be running. created is set once the guest exists.
 	task    codec.UPID
 	created bool
-	// found caches the addresses if they were read before the apply ended.
+	// found caches the guest's addresses if they were read before the apply ended.
 	found *guestnet.FoundAddresses
-	// marked is set once the apply has written the marker to a guest that had none.
+	// marked is set once the apply has written the ownership marker to a guest that had none.
 	marked bool
 	// cloudInit contains the cloud-init changes that wait for the next boot.
 	cloudInit guests.PendingCloudInit
 	// lostNICs are the slots of the network devices that a rejected write has left disconnected.
 	lostNICs []string
-	// stoppedWaiting is set if the apply has ended before one of its tasks, which may yet take effect.
+	// stoppedWaiting is set if the apply has ended while one of its PVE tasks was still running. That task may still
+	// take effect.
 	stoppedWaiting bool
-	// journal has the calls with which the apply has changed the guest.
+	// journal records the API calls with which the apply has changed the guest.
 	journal proxmox.Journal
 	// readErr is the error for settings that could not be read into the state.
 	readErr error
 }
 
-// WithParts connects the parts of an apply to it, and returns it.
+// WithParts points each part of the apply, such as Power or Volumes, back to the apply, and returns the apply.
 func (a *Apply) WithParts() *Apply {
 	a.Turn.Apply, a.Replicas.Apply, a.Services.Apply, a.drift.Apply, a.Permission.Apply = a, a, a, a, a
 	a.Power.Apply, a.Volumes.Apply, a.Location.Apply, a.createdGuest.Apply, a.DiskSwap.Apply = a, a, a, a, a
@@ -162,15 +166,15 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	return a.withTimeout(a.Plan.Timeouts().Update(ctx, r.Data.Timeouts.Update))
 }
 
-// onlyAllowsNodes reports whether the update changes only allowed_nodes of a guest whose node is offline. It must not fail, because
-// the HA rule that lets the guest start elsewhere is updated after it.
+// onlyAllowsNodes reports whether the update changes nothing but allowed_nodes, while the guest's node is offline. Such
+// an update must not fail, because the HA rule that lets the guest start on another node is updated after the guest.
 func (a *Apply) onlyAllowsNodes(ctx context.Context) bool {
 	const name = "allowed_nodes"
 	rest := a.Plan.Clone()
 	if rest.Values[name] = a.State.Values[name]; a.Plan.Values[name] == nil || a.Plan.Values[name].Equal(a.State.Values[name]) || !rest.Object().Equal(a.State.Object()) {
 		return false
 	}
-	nodes, _ := a.Client.View.Nodes(ctx) // The update then reports the error.
+	nodes, _ := a.Client.View.Nodes(ctx) // After an error, the update goes on and reports the error itself.
 	return slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == a.State.Node() && !node.Online() })
 }
 
@@ -195,15 +199,15 @@ func (a *Apply) withTimeout(timeout time.Duration, problems diag.Diagnostics) *A
 	return a
 }
 
-// Extend adds to the timeout, for a step that has a limit of its own. It must be called before [Apply.Run].
+// Extend lengthens the apply's timeout, for a step that has a timeout of its own. It must be called before [Apply.Run].
 func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 
 // Run calls work within the resource's timeout, and reports whether the guest is finished.
 //
-// Terraform saves state only when Create returns, and taints the resource if it returns an error.
-// So a cancellation or timeout after creation has started, and a failed wait, produce a warning
-// instead: the guest is saved in the state, and the next apply finishes it. With on_wait_timeout =
-// "fail", each timeout is an error.
+// Terraform saves the state only when Create returns, and taints the resource if Create returns an error. So a failed
+// wait produces only a warning, and so does a cancellation or timeout after the creation has started. The guest is then
+// saved in the state, and the next apply finishes provisioning it. With on_wait_timeout = "fail", each timeout is an
+// error.
 func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool {
 	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
@@ -225,7 +229,8 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	var changed *guests.ChangedError
 	var unplanned *proxmox.UnplannedDeletionError
 	onlyWarns := a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail && !a.FailsOnTimeout
-	// After a warning the state is the plan, which lacks the lines that have yet to leave the guest.
+	// After a warning, the plan is saved as the state. That would lose track of removed settings that the guest still
+	// has.
 	hasNothingToRemove := a.Configured || len(a.Decided.Removed) == 0
 	begun := a.Unprovisioned && a.Guest.VMID != 0 && hasNothingToRemove
 	canResumeAfterTimeout := begun && onlyWarns && a.IsAsCopied()
@@ -288,10 +293,10 @@ func (a *Apply) untaintAdvice() []string {
 	return []string{advice}
 }
 
-// RecordCreated records a guest that was fully or partly created, and returns err.
+// RecordCreated records a guest that was fully or partly created, and returns err unchanged.
 func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	if created.Guest.VMID != 0 {
-		created.Guest.Jobs = a.Guest.Jobs // A reinstall restores them.
+		created.Guest.Jobs = a.Guest.Jobs // A reinstall restores the guest's replication jobs.
 		a.Guest = created.Guest
 	}
 	a.Permission.hold(created.Own)
@@ -303,7 +308,8 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	}
 	var interrupted *apierrors.InterruptedError
 	switch {
-	case errors.As(err, &interrupted) && created.Guest.VMID != 0: // Without a guest, the task deletes what a failed creation has left.
+	case errors.As(err, &interrupted) && created.Guest.VMID != 0:
+		// If there is no guest, the interrupted task is one that deletes what a failed creation has left.
 		a.task = interrupted.UPID
 	case err == nil:
 		a.task, a.created = codec.UPID{}, true
@@ -335,8 +341,8 @@ func (a *Apply) Resume(ctx context.Context) error {
 	return a.createdGuest.checkResumedCopy(ctx)
 }
 
-// Complete marks a new guest as finished in its marker. It must be the last call, so that a run
-// killed earlier leaves a guest that the next run finds.
+// Complete records in a new guest's ownership marker that the guest is fully provisioned. It must be the last API call,
+// so that a run that is killed earlier leaves a guest that the next run finds as unfinished.
 func (a *Apply) Complete(ctx context.Context) error {
 	if a.Latest != nil {
 		a.found = new(a.findAddresses(ctx))
@@ -350,7 +356,7 @@ func (a *Apply) Complete(ctx context.Context) error {
 	return nil
 }
 
-// mark writes the marker to an unmarked guest, if that is planned.
+// mark writes the ownership marker to a guest that lacks it, if the plan has decided so.
 func (a *Apply) mark(ctx context.Context) error {
 	restores := !settings.IsTrue(a.State.Values["marked"]) && settings.IsTrue(a.Plan.Values["marked"])
 	needsMarker := !a.marked && (restores || guests.IsAdopting(a.State))
@@ -364,22 +370,23 @@ func (a *Apply) mark(ctx context.Context) error {
 	return nil
 }
 
-// writes returns the calls with which the apply has changed the guest, or may have.
+// writes returns the API calls with which the apply has changed the guest, or may have changed it.
 func (a *Apply) writes() proxmox.Writes { return a.journal.WritesTo(a.Guest.VMID) }
 
-// lastRead returns the guest's configuration at the apply's latest permission, or nil if there was none.
+// lastRead returns the guest's configuration as read by the apply's latest ownership check, or nil if there was no such
+// check.
 func (a *Apply) lastRead() *guestconfig.Config { return a.journal.LastRead(a.Guest.VMID) }
 
-// recordIdentity records the guest's node and fallback identity.
+// recordIdentity records the guest's node, and the values that identify the guest if it loses its ownership marker.
 func (a *Apply) recordIdentity(config *guestconfig.Config) {
 	a.Guest.Node = config.Node
 	a.Guest.SMBIOSUUID, a.Guest.CTime, a.Guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
 }
 
-// read rereads the configuration for the state.
+// read reads the guest's configuration from PVE into Latest, from which the new state is built.
 func (a *Apply) read(ctx context.Context) error {
 	config, err := a.Client.Pending(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
-	if apierrors.IsNotFound(err) { // HA may have moved it.
+	if apierrors.IsNotFound(err) { // HA may have moved the guest to another node.
 		a.Permission.Take()
 		config, err = a.Permission.Obtain(ctx)
 		a.Permission.Take()
@@ -405,8 +412,8 @@ type DiscardedError struct{ Cause, Remedy string }
 
 func (e *DiscardedError) Error() string { return e.Cause + ". " + e.Remedy }
 
-// lastWriteError reports that the final write of a create failed: the guest is complete, but its
-// marker still shows it as unfinished.
+// lastWriteError reports that the final write of a create failed. The guest is complete, but its ownership marker still
+// shows it as unfinished.
 type lastWriteError struct {
 	kind guestconfig.Kind
 	err  error

@@ -13,12 +13,13 @@ import (
 
 // RecordCloudInit records the cloud-init changes that were written to a running VM.
 func (a *Apply) RecordCloudInit(ctx context.Context, changes guests.CloudInitChanges) {
-	if observeProcess(ctx, a, len(changes.Keys) > 0) {
+	if observeRunningGuest(ctx, a, len(changes.Keys) > 0) {
 		a.cloudInit.Add(changes)
 	}
 }
 
-// RecordStale records what a running container does not take of the changes from each of some configurations to the next.
+// RecordStale records the changes that PVE has stored, but that a running container does not use until its next start.
+// configs are the container's configurations, from the oldest to the newest.
 func RecordStale(ctx context.Context, a *Apply, configs ...map[string]string) {
 	follow := func(stale predict.Stale) predict.Stale {
 		for i, after := range configs[1:] {
@@ -26,12 +27,13 @@ func RecordStale(ctx context.Context, a *Apply, configs ...map[string]string) {
 		}
 		return stale
 	}
-	if observeProcess(ctx, a, len(follow(nil)) > 0) {
+	if observeRunningGuest(ctx, a, len(follow(nil)) > 0) {
 		a.cloudInit.Stale = follow(a.cloudInit.Stale)
 	}
 }
 
-// StaleSaver returns the [RecordStale] of a failed update, whose write may have taken effect despite its error.
+// StaleSaver returns a function that calls [RecordStale] for a failed update, whose write may have taken effect despite
+// the error.
 func StaleSaver(a *Apply) WriteSaver {
 	isRecorded := a.Configured
 	return func(ctx context.Context, _ settings.Document, after *guestconfig.Config) {
@@ -41,9 +43,10 @@ func StaleSaver(a *Apply) WriteSaver {
 	}
 }
 
-// observeProcess forgets the changes that the guest has read since, and reports whether there may be any to record.
-// It makes one API call if a change is pending.
-func observeProcess(ctx context.Context, a *Apply, hasChanges bool) bool {
+// observeRunningGuest forgets the pending cloud-init changes if the guest was stopped or restarted since they were
+// written. It reports whether the guest may be running, so that new changes have to be recorded. It makes one API call
+// if a change is pending.
+func observeRunningGuest(ctx context.Context, a *Apply, hasChanges bool) bool {
 	wasDown := a.Power.Status() == "" || a.Power.Status() == guests.PowerStopped
 	if wasDown {
 		a.cloudInit = guests.PendingCloudInit{}

@@ -16,37 +16,42 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// createdGuest is a new guest as a possible successor: see package successor.
+// createdGuest is the part of an apply that tracks a new guest, which may be the replacement of an old guest: see
+// package successor.
 type createdGuest struct {
 	*Apply
-	// hasNamesake is set if another managed guest had the name of a new one, which may be its successor.
+	// hasNamesake is set if another managed guest had the new guest's name. The new guest may replace that guest.
 	hasNamesake bool
-	// namesakes is their number, in the run that creates it.
+	// namesakes is the number of managed guests with the new guest's name. It is set only in the run that creates the
+	// guest.
 	namesakes int
-	// failedToStart is set if it is fully configured, and its first start has failed.
+	// failedToStart is set if the guest is fully configured, but its first start has failed.
 	failedToStart bool
-	// isNameReleased is set once [createdGuest.releaseName] has completed its marker.
+	// isNameReleased is set once [createdGuest.releaseName] has recorded in the ownership marker that the guest is
+	// finished.
 	isNameReleased bool
-	// damagedOn is the value of [privateDamaged].
+	// damagedOn is the storage that ran full while the guest was copied to it, or "": see [privateDamaged].
 	damagedOn string
-	// roomDone is the result of [proxmox.Client.AwaitRoom], or nil.
+	// roomDone releases the storage space that [proxmox.Client.AwaitRoom] has reserved for the clone. It may be nil.
 	roomDone func()
 }
 
-// AwaitRoom waits until a full clone fits on its source's node, beside the other clones of the run.
+// AwaitRoom waits until the node of the source has enough storage space for a full clone, in addition to the other
+// clones of the run.
 func (a *Apply) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string) (err error) {
 	a.createdGuest.roomDone, err = a.Client.AwaitRoom(ctx, source, storage, a.Plan.Node() != "" && a.Plan.Node() != source.Node)
 	return err
 }
 
-// releaseRoom lets the clones go on that wait for this one.
+// releaseRoom lets the other clones of the run proceed that wait for this clone's storage space.
 func (c *createdGuest) releaseRoom() {
 	if c.roomDone != nil {
 		c.roomDone()
 	}
 }
 
-// BeforeFirstBoot records that a new guest has all of its volumes, for a boot that precedes [Apply.StartConfigured].
+// BeforeFirstBoot records that a new guest has all of its volumes. Call it if the guest has to boot before
+// [Apply.StartConfigured].
 func (a *Apply) BeforeFirstBoot() {
 	a.createdGuest.releaseRoom()
 	a.Volumes.recordCreated()
@@ -60,13 +65,14 @@ func (a *Apply) StartConfigured(ctx context.Context) error {
 	return err
 }
 
-// privateNamesake marks an unfinished guest that was created beside a managed guest of the same name. The
-// apply that creates it writes the key for the one that finishes it.
+// privateNamesake is set for an unfinished guest that was created while another managed guest had the same name. The
+// apply that creates the guest writes this key for the apply that finishes the guest.
 const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 
-// releaseName completes the marker of a new guest that only failed its start or its wait. The state keeps it as not provisioned. With
-// create_before_destroy, its successor would otherwise mistake it for the leftover of a killed run. An interrupted run
-// may be just that.
+// releaseName records in the ownership marker that a new guest is finished, if only its start or the wait for it has
+// failed. The state still has provisioned = false. Otherwise, with create_before_destroy, the guest's replacement would
+// mistake the guest for one that a killed run has left. If the run was interrupted, the guest may never reach the
+// state, and may really be such a leftover.
 func (c *createdGuest) releaseName(expired context.Context, err error) {
 	reachesState := c.created && !c.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
 	releasesAfterWait := errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState)
@@ -79,7 +85,8 @@ func (c *createdGuest) releaseName(expired context.Context, err error) {
 	}
 }
 
-// recordCandidate tells the destroys of the run how the provisioning of a guest has ended, since it may replace theirs.
+// recordCandidate records how the guest's provisioning has ended. The destroys of the run need that, because this guest
+// may replace the guest that they destroy.
 func (c *createdGuest) recordCandidate(err error) {
 	if c.State.Provisioned() && (!c.Turn.hasRecovered() || c.Diags.HasError()) {
 		return
@@ -90,32 +97,32 @@ func (c *createdGuest) recordCandidate(err error) {
 		IsStopped: err == nil && c.Power.Status() != guests.PowerRunning && !c.Kind.IsTemplate(c.Plan), WasToRun: c.State.Exists() && guests.ShouldRun(c.State),
 	}
 	if err == nil {
-		candidate.Check = c.Turn.lateCheck()
+		candidate.Check = c.Turn.checkAfterApply()
 	}
 	successor.RecordCreated(c.facts, candidate)
 }
 
-// predecessorAdvice returns advice for the error of a new guest that may replace another.
+// predecessorAdvice returns advice for the error of a new guest that may replace an old guest.
 func (c *createdGuest) predecessorAdvice() []string {
 	switch {
 	case c.hasNamesake:
 		return []string{"If this guest replaces another with create_before_destroy, the old guest is kept. " + successor.DeposedRemedy("<old VMID>")}
-	case c.Turn.isLeftNotReady(): // A successor with another name looks like any member that was left not ready.
+	case c.Turn.isLeftNotReady(): // A replacement with another name looks like any group member that was left not ready.
 		return []string{"If the plan shows a deposed object of this resource, this guest replaces it. " + successor.KeepRemedy("<old VMID>")}
 	}
 	return nil
 }
 
-// recordNamesakes records the number of guests with the new one's name. With create_before_destroy, any of them may be
-// the guest that the new one replaces, so only the plan warns of them.
+// recordNamesakes records how many other guests have the new guest's name. The apply does not warn of them, because
+// with create_before_destroy any of them may be the guest that is being replaced. Only the plan warns.
 func (c *createdGuest) recordNamesakes(found []string) {
 	if len(found) > 0 {
 		c.hasNamesake, c.namesakes = !c.State.Exists(), len(found)
 	}
 }
 
-// DescriptionFrom returns the description of a guest that is cloned or restored from source: the
-// configured one, or else the source's without its marker.
+// DescriptionFrom returns the description for a guest that is cloned or restored from source. That is the configured
+// description, or else the source's description without its ownership marker.
 func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 	if settings.IsNull(a.Managed.Values["description"]) {
 		return records.SplitDescription(source.Description())
@@ -123,7 +130,7 @@ func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 	return a.Plan.Text("description")
 }
 
-// loadTask returns the creation task, or zero if none is known.
+// loadTask returns the PVE task that creates the guest from the private state, or the zero value if no task is known.
 func loadTask(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) codec.UPID {
 	text, ok := guests.PrivateTask.Lookup(ctx, from, diags)
 	if !ok {

@@ -11,12 +11,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateDamaged has the storage that has run full under a new guest which stays in the state. The apply that sees this
-// writes the key, so that no later one finishes the guest once the storage has room again.
+// privateDamaged names the storage that ran full while a new guest was copied to it, if that guest stays in the state.
+// The apply that notices this writes the key, so that no later apply finishes the damaged guest once the storage has
+// room again.
 const privateDamaged tfbase.PrivateKey[string] = "damaged"
 
-// checkResumedCopy fails if the copy that an earlier run has started may be damaged. It does not destroy the guest, because
-// the plan has not shown that, and somebody may have used the guest since.
+// checkResumedCopy fails if the clone or restore that an earlier run has started may have damaged volumes. It does not
+// destroy the guest, because the plan has not shown a destroy, and somebody may have used the guest since.
 func (c *createdGuest) checkResumedCopy(ctx context.Context) error {
 	if c.damagedOn != "" {
 		return c.recordDamage(ctx, &proxmox.DamagedCopyError{Node: c.Guest.Node, Storage: c.damagedOn})
@@ -32,7 +33,8 @@ func (c *createdGuest) checkResumedCopy(ctx context.Context) error {
 	return c.recordDamage(ctx, c.Client.CheckCopy(ctx, copied))
 }
 
-// recordDamage returns err. If that says that the volumes of a new guest may be damaged, only a replacement can go on.
+// recordDamage checks whether err reports that the volumes of a new guest may be damaged. If so, it records that the
+// guest has to be replaced, and returns err with that advice. Any other error is returned unchanged.
 func (c *createdGuest) recordDamage(ctx context.Context, err error) error {
 	damaged, isDamaged := errors.AsType[*proxmox.DamagedCopyError](err)
 	if !isDamaged {

@@ -27,12 +27,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// Deletion is the deletion of one guest.
+// Deletion is the apply that destroys one guest.
 type Deletion struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
 	State  settings.Document
-	// BeforeDelete is as in [lifecycle.DestroyOptions].
+	// BeforeDelete is a step that runs before the guest is deleted, or nil: see [lifecycle.DestroyOptions].
 	BeforeDelete lifecycle.Preparation
 
 	kind     *guests.Kind
@@ -43,13 +43,14 @@ type Deletion struct {
 	hidden diag.Diagnostics
 	// kept is the state that the CLI keeps if the destroy fails.
 	kept *tfsdk.State
-	// last is the configuration of the guest that was destroyed, or nil.
+	// last is the last PVE configuration of the guest that was destroyed, or nil.
 	last *guestconfig.Config
-	// isGone is set once no guest has the VMID, and no volume is known to have it.
+	// isGone is set once the VMID is free: no guest has it, and no known volume has it in its name.
 	isGone bool
 }
 
-// failedBackup keeps a guest whose backup action has failed. In `terraform destroy`, the CLI only warns of that, and goes on.
+// failedBackup rejects the destroy of a guest whose backup action has failed. In `terraform destroy`, the CLI only
+// warns of the failed action, and continues.
 var failedBackup = guests.Refusal{
 	Cause: "its backup has failed",
 	Remedy: "The action proxmox_backup has failed for this guest in this run, so the guest is kept. Correct the cause that the action reports, and run the command again. " +
@@ -90,7 +91,8 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	}
 }
 
-// restoreMarker writes the marker if the guest has lost it, because the gate lets only a marked guest be destroyed.
+// restoreMarker writes the ownership marker if the guest has lost it, because the client destroys only a guest that has
+// the marker.
 func (d *Deletion) restoreMarker(ctx context.Context) error {
 	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
 	if err != nil || inspection.Ownership != proxmox.Damaged {
@@ -99,8 +101,8 @@ func (d *Deletion) restoreMarker(ctx context.Context) error {
 	return d.Client.Mark(ctx, guest)
 }
 
-// PrepareTemplate reports whether a template may be destroyed. It also retires the VMID, because
-// clones follow a new template only if its VMID differs.
+// PrepareTemplate reports whether a template may be destroyed. It also prevents the reuse of the template's VMID,
+// because clones notice a new template only if its VMID differs.
 func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
 	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
 	explain.AddError(d.Diags, "destroy "+d.kind.Describe(d.State), err)
@@ -111,7 +113,8 @@ func (d *Deletion) PrepareTemplate(ctx context.Context) bool {
 	return !d.Diags.HasError()
 }
 
-// recordWorkingPorts tells the plan of the guest's successor with which bridges the guest ran.
+// recordWorkingPorts records the bridges with which the destroyed guest was running, for the plan of the guest that
+// replaces it.
 func (d *Deletion) recordWorkingPorts() {
 	if !guests.WasSeenUp(d.State) {
 		return
@@ -126,9 +129,9 @@ func (d *Deletion) recordWorkingPorts() {
 // Destroy destroys the guest and reports whether it is gone. It succeeds if the guest was already
 // deleted.
 func (d *Deletion) Destroy(ctx context.Context) bool {
-	defer leaving(d.groups, d.kind, d.State)()
+	defer leaveGroup(d.groups, d.kind, d.State)()
 	who, guest := d.kind.Describe(d.State), d.kind.Managed(ctx, d.State, d.private, d.Diags)
-	if err := d.admit(ctx, guest.Guest); err != nil {
+	if err := d.checkGuestState(ctx, guest.Guest); err != nil {
 		explain.AddError(d.Diags, "destroy "+who, err)
 		return false
 	}
@@ -136,7 +139,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	destroyed, err := lifecycle.Destroy(proxmox.WithJournal(ctx, journal), d.Client, guest.Guest, d.options(ctx, guest))
 	d.isGone = err == nil && destroyed.Unmanaged == nil
 	if left, ok := errors.AsType[*lifecycle.LeftoverError](err); ok && apierrors.IsVMIDForbidden(left) {
-		// No later apply could delete them either, so an error would block the replacement for good.
+		// No later apply could delete these volumes either, so an error would block the replacement permanently.
 		explain.WarnOfForbiddenHolder(d.Diags, who, left.Volumes)
 		err = nil
 	}
@@ -180,7 +183,8 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	return err == nil
 }
 
-// Afterwards returns the context for the steps after [Deletion.Destroy]. If one fails, the CLI creates no successor.
+// Afterwards returns the context for the steps after [Deletion.Destroy]. If one of those steps fails, the CLI does not
+// create the replacement guest, so they run with [proxmox.WhileDown].
 func (d *Deletion) Afterwards(ctx context.Context) context.Context {
 	if d.last == nil {
 		return ctx
@@ -188,8 +192,8 @@ func (d *Deletion) Afterwards(ctx context.Context) context.Context {
 	return proxmox.WhileDown(ctx, d.last.Node)
 }
 
-// saveNode records where a guest that has migrated since the plan was destroyed, because the next run looks for its
-// leftovers there.
+// saveNode saves the node on which the guest was destroyed, if the guest has migrated since the plan. The next run
+// searches that node for the volumes that the failed destroy has left.
 func (d *Deletion) saveNode(ctx context.Context, journal *proxmox.Journal) {
 	last := journal.LastRead(d.State.VMID())
 	if last != nil && last.Node != d.State.Node() && journal.WritesTo(last.VMID).Has(proxmox.OpDestroy) {
@@ -197,8 +201,8 @@ func (d *Deletion) saveNode(ctx context.Context, journal *proxmox.Journal) {
 	}
 }
 
-// asPlanned returns a journal with which the gate denies any change of a guest that owns a volume which
-// the plan did not show.
+// asPlanned returns a journal that makes the ownership check reject any change of the guest, if the guest owns a volume
+// that the plan did not show.
 func (d *Deletion) asPlanned() *proxmox.Journal {
 	shown := d.kind.Expect(d.State)
 	shown.Destroys = true
@@ -206,7 +210,7 @@ func (d *Deletion) asPlanned() *proxmox.Journal {
 	return &proxmox.Journal{Compare: compare}
 }
 
-// options returns how the guest is destroyed, and what is checked right before each step.
+// options returns the options for destroying the guest, with the checks that run right before each step.
 func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycle.DestroyOptions {
 	o := lifecycle.DestroyOptions{
 		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
@@ -214,7 +218,8 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 	}
 	stop := guests.StopOptions(d.State)
 	o.ShutdownTimeout, o.ForceStop = stop.ShutdownTimeout, stop.ForceStop
-	// These checks make calls that may outlast the permission, which the gate then renews, so a retry does not repeat them.
+	// The API calls of these checks may take so long that the ownership check expires and is repeated. These variables
+	// keep such a retry from repeating the calls.
 	checkedStorages, checkedRequest := false, false
 	var checkedVolumes *guestconfig.Config
 	o.Check = func(config *guestconfig.Config) error {
@@ -244,8 +249,9 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 	return o
 }
 
-// checkGone returns an error if the guest that seems unmanaged is the one in the state, without its
-// marker or with an earlier one. The CLI sends no private state, and so no fallback identity, for a tainted guest.
+// checkGone returns an error if the guest that seems to be unmanaged is really the guest in the state, without its
+// ownership marker or with an earlier marker. This check is needed for a tainted guest, for which the CLI sends no
+// private state, and therefore no fallback identity.
 func (d *Deletion) checkGone(ctx context.Context) error {
 	guest, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags)
 	if err == nil && guests.HasEarlierUID(d.State, inspection) {
@@ -257,7 +263,8 @@ func (d *Deletion) checkGone(ctx context.Context) error {
 	return inspection.Err(guest)
 }
 
-// recheckUses repeats [guests.Resource.ForeignUses] in the apply of a destroy, unless its plan is recent.
+// recheckUses checks again that no other guest uses a volume of the guest that is to be destroyed: see
+// [guests.Resource.ForeignUses]. It skips the check if the plan has made it recently.
 func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid := d.State.VMID()
 	r.Data.Run().RecordDestroyed(run.GuestID(vmid))

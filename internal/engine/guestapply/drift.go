@@ -18,11 +18,11 @@ import (
 // drift finds what has changed in a guest since its plan.
 type drift struct {
 	*Apply
-	// shown is the guest as the plan showed it. It is nil unless the gate compares the guest with it.
+	// shown is the guest as the plan showed it. It is nil unless each ownership check compares the guest with the plan.
 	shown *guests.Expected
 }
 
-// asPlanned returns work, preceded by the comparison with the prior state.
+// asPlanned wraps work, so that it runs only if the guest has not changed since the plan.
 func (d *drift) asPlanned(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if len(d.Decided.Missing) > 0 {
@@ -35,11 +35,12 @@ func (d *drift) asPlanned(work func(context.Context) error) func(context.Context
 	}
 }
 
-// compareWithPlan makes the gate compare the guest with the plan from now on, and has it do so once
-// before the first change. The permission that it obtains serves that change.
+// compareWithPlan makes every later ownership check compare the guest with the plan, and runs one such check before the
+// first change. The first change reuses the permission from that check.
 func (d *drift) compareWithPlan(ctx context.Context) error {
 	// The devices of a guest that is being created or recreated still change by themselves.
-	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil // One task has created all of them.
+	// A single task creates all devices of a container.
+	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil
 	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.Volumes.givesUp)
 	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
 	wasConfigured := hasItsDevices && !d.Decided.ReplacesVolumes
@@ -52,7 +53,7 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 	d.shown = d.Kind.Expect(d.State)
 	d.shown.Destroys = d.Decided.ReplacesVolumes && d.Kind.Kind == guestconfig.KindContainer
 	d.journal.Compare = d.shown.Comparing(func(config *guestconfig.Config, writes proxmox.Writes) []string {
-		d.shown.Deletes = d.Decided.Deletes // A migration renames them.
+		d.shown.Deletes = d.Decided.Deletes // A migration may have renamed the volumes that are to be deleted.
 		changes := d.shown.Differences(config, d.slotsToChange(config))
 		if d.Configured {
 			return changes
@@ -61,10 +62,14 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 	})
 	switch _, err := d.Permission.Obtain(ctx); {
 	case proxmox.HasOwnership(err, proxmox.Gone):
-		return nil // A reinstall goes on from its holder. Anything else fails at the gate.
+		// A reinstall continues with the volumes in its holder container. Any other update fails its next ownership
+		// check.
+		return nil
 	case proxmox.HasOwnership(err, proxmox.Stub) && !d.task.IsZero():
-		return nil // The update waits for the task that creates the guest, and the gate compares afterwards.
-	case err != nil && !proxmox.HasOwnership(err, proxmox.Damaged): // The write of a missing marker is compared too.
+		// The update first waits for the task that creates the guest. The next ownership check compares the guest.
+		return nil
+	case err != nil && !proxmox.HasOwnership(err, proxmox.Damaged):
+		// A guest without its ownership marker is compared when the marker is written.
 		return err
 	}
 	return d.checkPower(ctx)
@@ -73,13 +78,14 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 // slotsToChange returns the slots that the update has yet to change.
 func (d *drift) slotsToChange(config *guestconfig.Config) []string {
 	slots := slices.Clone(d.Decided.Touches)
-	if d.Configured { // Only the growth of pending volumes is left.
+	if d.Configured { // All settings are written, so only pending volumes may still have to grow.
 		return slices.DeleteFunc(slots, func(slot string) bool {
 			size := d.Volumes.plannedChange(slot, "size_gib")
 			return !guests.MustGrow(guestconfig.SizeIn(d.shown.Devices[slot]), size) && !guests.MustGrow(guestconfig.SizeIn(config.Wanted(slot)), size)
 		})
 	}
-	if d.shown.Taken > 0 { // PVE fills and empties these slots as a side effect. Their volumes are deleted by name.
+	// PVE fills and empties the unused slots as a side effect. Their volumes are deleted by name, not by slot.
+	if d.shown.Taken > 0 {
 		slots = slices.DeleteFunc(slots, guests.IsDetached)
 	}
 	for slot := range guests.AllValues(config) {
@@ -112,9 +118,9 @@ func (d *drift) checkPower(ctx context.Context) error {
 	return err
 }
 
-// neededPower returns the power state that the plan relies on, or "". A running container
-// would be restarted for a migration, and can neither move nor give up a volume. A stopped guest would be
-// started after the move of a volume.
+// neededPower returns the power state that the plan relies on, or "" if it relies on none. A container that the plan
+// found stopped has to stay so: a running container would be restarted for a migration, and can neither move nor remove
+// a volume. A guest that is stopped for the move of a volume has to be running, because it is started afterwards.
 func (d *drift) neededPower() string {
 	movesOrDeletes := d.Location.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
 	switch {
@@ -156,7 +162,7 @@ func (d *drift) changesTags() bool {
 	return !d.State.Values[guests.TagsName].Equal(d.Plan.Values[guests.TagsName])
 }
 
-// unshownTags returns those of a guest's tags that the update would remove although the plan did not show them.
+// unshownTags returns the tags of a guest that the update would remove although the plan did not show them.
 func (d *drift) unshownTags(tags string) []string {
 	if !d.changesTags() {
 		return nil
@@ -167,7 +173,7 @@ func (d *drift) unshownTags(tags string) []string {
 	return slices.DeleteFunc(codec.SplitList(tags), func(tag string) bool { return slices.Contains(shown, strings.ToLower(tag)) })
 }
 
-// keepLateTags leaves the tags that the guest has got since the update stopped it. The next plan shows them.
+// keepLateTags keeps the tags that somebody has added since the update stopped the guest. The next plan shows them.
 func (d *drift) keepLateTags(w *settings.Writer) {
 	if d.shown == nil || settings.IsNull(d.State.Values[guests.TagsName]) || !d.writes().Has(proxmox.OpStop) {
 		return
@@ -178,7 +184,8 @@ func (d *drift) keepLateTags(w *settings.Writer) {
 	}
 }
 
-// addedTags describes the [drift.unshownTags]. If the state has no tags because they were not managed, it only warns.
+// addedTags describes the tags that the update would remove although the plan did not show them, so that the apply
+// fails. If the state has no tags because they were not managed, it only warns.
 func (d *drift) addedTags(config *guestconfig.Config, writes proxmox.Writes) []string {
 	added := d.unshownTags(guests.EffectiveValues(config)[guests.TagsName])
 	switch {
@@ -189,7 +196,7 @@ func (d *drift) addedTags(config *guestconfig.Config, writes proxmox.Writes) []s
 			fmt.Sprintf("%s had the tags %s. To keep them, add them to tags.", d.Kind.Describe(d.State), strings.Join(added, ", ")))
 		return nil
 	case writes.Has(proxmox.OpStop):
-		return nil // A tag is no reason to leave a guest down: see [drift.keepLateTags].
+		return nil // An added tag is no reason to leave a stopped guest down: see [drift.keepLateTags].
 	}
 	return []string{"it has got the tags " + strings.Join(added, ", ") + ", which the update would remove"}
 }

@@ -19,25 +19,27 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// A refresh reads only the settings and slots that the state has. So the state of a failed update needs
-// those that it has written, or the plan of the earlier configuration would be empty, and they would
-// stay. The journal has all writes, whichever step has sent them.
+// A refresh reads only the settings and slots that the state has. So the state of a failed update must include the
+// settings and slots that the update has written. Otherwise a user who reverts the configuration would get an empty
+// plan, and the written values would stay in the guest. The client's journal has all writes, whichever step has sent
+// them.
 
-// readBackTimeout limits the reads after a failure, whose cause may be that the node is down.
+// readBackTimeout is the timeout for reading a guest after a failure. It is short, because the cause of the failure may
+// be that the node is down.
 const readBackTimeout = 5 * time.Second
 
 // failedState builds the state of a failed update.
 type failedState struct {
 	*Apply
-	// saved is the new state, and record is its bookkeeping.
+	// saved is the new state. record is the new state's record of applied settings and known volumes.
 	saved  settings.Document
 	record settings.Bookkeeping
-	// before and after are the guest's configuration without and with the update's writes.
+	// before and after are the guest's PVE configuration without and with the update's writes.
 	before, after *guestconfig.Config
 }
 
-// WriteSaver adds what only one kind of guest has to the state of a failed update. It gets the guest's
-// configuration with the update's writes.
+// WriteSaver adds the values that are specific to one kind of guest to the state of a failed update. It gets the
+// guest's PVE configuration after the update's writes.
 type WriteSaver func(context.Context, settings.Document, *guestconfig.Config)
 
 // SaveFailed keeps the prior state after a failed update, and adds what the update has changed.
@@ -52,7 +54,7 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 	if a.marked && !a.Kind.OnlyTemplates {
 		state.Values["marked"] = types.BoolValue(true)
 	}
-	// Only a guest that is being created gets all its settings, and has them applied from then on.
+	// Only a guest that is being created counts all of its settings as applied after a failure.
 	a.Configured = a.Configured && a.IsAsCopied()
 	a.saveApplied(state)
 	if len(a.writes()) > 0 {
@@ -97,9 +99,10 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 	}
 }
 
-// readBack reads the guest, and sets the configurations before and after the update. If the guest cannot
-// be read, the values whose result the gate has not seen count as written: a refresh drops what is not there.
-// So do those that a task may still write. isFinal is false in both cases.
+// readBack reads the guest, and sets its configurations before and after the update. If the guest cannot be read, a
+// value counts as written if no later read has shown the result of its write. That is safe, because a refresh drops a
+// value that is not there. A value that a running task may still write counts as written too. isFinal is false in both
+// cases.
 func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 	writes := f.writes()
 	latest, isRead := f.journal.LastRead(f.Guest.VMID), f.read(ctx) == nil
@@ -118,20 +121,22 @@ func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 		}
 	}
 	if f.stoppedWaiting {
-		maps.Copy(f.after.Current, outstanding(writes, latest))
+		maps.Copy(f.after.Current, outstandingValues(writes, latest))
 	}
 	f.after.HideSetup()
 	maps.DeleteFunc(f.before.Current, func(_, value string) bool { return value == "" })
 	return isRead && !f.stoppedWaiting
 }
 
-// outstanding returns the values whose last write has not changed a configuration yet.
-func outstanding(writes proxmox.Writes, config *guestconfig.Config) map[string]string {
+// outstandingValues returns the values that the writes have sent, but that have not arrived in the guest's
+// configuration yet.
+func outstandingValues(writes proxmox.Writes, config *guestconfig.Config) map[string]string {
 	values := map[string]string{}
 	for _, w := range writes {
 		maps.Copy(values, w.Update.Set)
 		maps.DeleteFunc(values, func(key, _ string) bool {
-			isStillMissing := w.Op == proxmox.OpCreate && config.Wanted(key) == "" // Before is the container that it replaces.
+			// For a create, w.Before is the old container that the reinstall replaces.
+			isStillMissing := w.Op == proxmox.OpCreate && config.Wanted(key) == ""
 			hasArrived := config.Wanted(key) != w.Before.Wanted(key) && !isStillMissing
 			return hasArrived || slices.Contains(w.Update.Delete, key) || slices.Contains(w.Update.Revert, key)
 		})
@@ -146,8 +151,9 @@ func withPendingApplied(config *guestconfig.Config) *guestconfig.Config {
 	return next
 }
 
-// ignoreHalfDeletions treats a container's key as unchanged if its deletion has ended after the revert of its pending
-// value. Its settings then stay applied, so that the next apply still removes them.
+// ignoreHalfDeletions treats a container's key as unchanged if the update has reverted the key's pending value, but has
+// failed before it deleted the key. The key's settings then still count as applied, so that the next apply removes
+// them.
 func (f *failedState) ignoreHalfDeletions() {
 	if f.Kind.Kind != guestconfig.KindContainer {
 		return
@@ -162,8 +168,9 @@ func (f *failedState) ignoreHalfDeletions() {
 	}
 }
 
-// leaveUnmanaged takes back the claim on the devices that the guest already had, and that the update is the
-// first to list. A revert would otherwise remove such a device. Its written options stay applied.
+// leaveUnmanaged keeps a device unmanaged if the guest already had it, and the failed update was the first to configure
+// it. Reverting the configuration would otherwise remove the device. The options that the update has written still
+// count as applied.
 func (f *failedState) leaveUnmanaged() {
 	for _, slot := range f.Decided.Touches {
 		was, is := f.before.Get(slot), f.after.Get(slot)
@@ -184,12 +191,13 @@ func (f *failedState) leaveUnmanaged() {
 	}
 }
 
-// savePower records a planned power state that the update has reached, since power acts only when it
-// changes. If the change has only begun, the value is dropped, so that either configuration acts: a task may
-// still finish it, it is part of a reinstall, or the guest already has the tag of a member that should run.
-// The marker has the power state of an unfinished create.
+// savePower saves the planned power in the state if the update has reached it, because power acts only when its value
+// changes. If the change has only begun, power is saved as null, so that both the old and the new configuration act on
+// it. A change has begun if a task may still finish it, if it is part of a reinstall, or if the guest already has the
+// tag of a group member that should run. The power state of an unfinished create is in the ownership marker instead.
 func (f *failedState) savePower() {
-	isLeftToHA := !settings.IsNull(f.State.Values[guestschema.HA.Name]) // HA follows a request after its task has ended.
+	// HA carries out a start or stop only after the request's task has ended.
+	isLeftToHA := !settings.IsNull(f.State.Values[guestschema.HA.Name])
 	mayBeIncomplete := f.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall
 	isOpen := mayBeIncomplete && (f.writes().Has(proxmox.OpStart) || f.writes().Has(proxmox.OpStop))
 	hasJoined := groupsOf(f.before).Group != groupsOf(f.after).Group
@@ -203,8 +211,8 @@ func (f *failedState) savePower() {
 	}
 }
 
-// saveSettings adds the configured settings and devices that differ between two configurations, and forgets
-// the removed ones.
+// saveSettings adds the configured settings and devices that differ between two PVE configurations to the state. It
+// also records the removed settings that differ as no longer applied.
 func (f *failedState) saveSettings(before, after map[string]string) {
 	table := f.Kind.Table
 	read := func(values map[string]string, shape attr.Value) attr.Value {
@@ -218,7 +226,8 @@ func (f *failedState) saveSettings(before, after map[string]string) {
 	}
 }
 
-// saveChanges records the configured settings that differ between two objects of a table as applied.
+// saveChanges adds the configured settings that differ between before and after to the state, and records them as
+// applied. Both values are objects with the settings of table.
 func (f *failedState) saveChanges(table *settings.Group, before, after attr.Value) {
 	maps.Copy(f.saved.Values, table.Additions(f.saved.Object(), before, after))
 	for at := range table.ChangedPaths(before, after) {
@@ -226,7 +235,8 @@ func (f *failedState) saveChanges(table *settings.Group, before, after attr.Valu
 	}
 }
 
-// forgetRemoved forgets the removed settings that differ between two objects of a table.
+// forgetRemoved records the removed settings that differ between before and after as no longer applied. Both values are
+// objects with the settings of table.
 func (f *failedState) forgetRemoved(table *settings.Group, before, after attr.Value) {
 	for at := range table.ChangedPaths(after, before) {
 		if f.Decided.Removed[at] {
@@ -235,14 +245,14 @@ func (f *failedState) forgetRemoved(table *settings.Group, before, after attr.Va
 	}
 }
 
-// saveVolumes records which volumes are destroyed with the guest, and completes the devices attribute for
-// a plan without a refresh.
+// saveVolumes records which volumes are destroyed with the guest. It also adds new devices to the devices attribute, in
+// case the next plan has no refresh.
 func (f *failedState) saveVolumes() {
 	devices := f.saved.Devices()
 	for _, slot := range f.Decided.Touches {
 		switch device := f.after.Get(slot); {
 		case device == f.before.Get(slot):
-		case device == "": // A later disk in this slot is not ours.
+		case device == "": // A disk that appears in this slot later is not the provider's.
 			f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, func(known string) bool { return known == slot })
 		case device != "" && f.Kind.DeviceIn(f.saved, slot) != nil:
 			if f.Kind.IsVolume(slot, device) {
@@ -258,8 +268,9 @@ func (f *failedState) saveVolumes() {
 	}
 }
 
-// disownDeleted gives up the slots of removed devices that a write may have emptied unseen. If it has not, a destroy
-// asks before it deletes their volumes, and the next removal only detaches them.
+// disownDeleted stops claiming the slots of removed devices, if the update has sent their deletion but could not read
+// the result. If such a device is still there, a destroy asks the user before it deletes the volume, and the next
+// removal only detaches the volume.
 func (f *failedState) disownDeleted() {
 	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) }
 	f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, isGivenUp)
@@ -284,9 +295,10 @@ func (f *failedState) hasDeleted(key string) bool {
 	return slices.ContainsFunc(f.writes(), func(w proxmox.Write) bool { return slices.Contains(w.Update.Delete, key) })
 }
 
-// savePassword records a written password of cloud-init. No refresh can, because PVE masks it. That also
-// hides whether a change has arrived, so it gets a version that neither configuration has, and either writes it again.
-// So does a removed password.
+// savePassword records that the update has written a cloud-init password. No refresh can find that out, because PVE
+// masks the password. The mask also hides whether the change of an existing password has arrived. So a changed or
+// removed password gets a password_wo_version that neither the old nor the new configuration has, and both write their
+// password again.
 func (f *failedState) savePassword() {
 	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
 	at := settings.At(object).AtName("password_wo")
@@ -310,7 +322,8 @@ func (f *failedState) savePassword() {
 	}
 }
 
-// otherVersion returns a negative number that is none of the versions. Null would pass for that of a password without a version.
+// otherVersion returns a negative password version that differs from all given versions. Null would not do, because it
+// is the version of a password that has none configured.
 func otherVersion(versions ...attr.Value) attr.Value {
 	other := types.Int64Value(-1)
 	for n := int64(-2); slices.ContainsFunc(versions, func(v attr.Value) bool { return settings.IsSame(v, other) }); n-- {
@@ -319,7 +332,8 @@ func otherVersion(versions ...attr.Value) attr.Value {
 	return other
 }
 
-// saveGroups adds the groups that the update has tagged the guest with.
+// saveGroups adds the rolling update group and the anti-affinity group to the state, if the update has tagged the guest
+// with them.
 func (f *failedState) saveGroups() {
 	had, has := groupsOf(f.before), groupsOf(f.after)
 	if has.AntiAffinity != had.AntiAffinity && has.AntiAffinity != "" {
@@ -336,7 +350,8 @@ func groupsOf(config *guestconfig.Config) records.GroupTags {
 	return groups
 }
 
-// saveServices adds the HA and replication settings that the update has sent, read back if possible.
+// saveServices adds the HA and replication settings that the update has sent to the state. It reads them back from PVE
+// if possible.
 func (f *failedState) saveServices(ctx context.Context) {
 	sent := f.State.Clone()
 	for op, g := range map[proxmox.WriteOp]*settings.Group{proxmox.OpHA: guestschema.HA, proxmox.OpReplication: guestschema.Replication} {
@@ -348,16 +363,17 @@ func (f *failedState) saveServices(ctx context.Context) {
 	if !hasSentServices {
 		return
 	}
-	_ = guests.ReadServices(ctx, f.Client, sent, f.Guest, false) // What cannot be read counts as written.
+	_ = guests.ReadServices(ctx, f.Client, sent, f.Guest, false) // A setting that cannot be read counts as written.
 	f.saveChanges(guestschema.Services, f.State.Object(), sent.Object())
-	if !f.Services.released { // Otherwise the next apply restores them from the state.
+	if !f.Services.released { // If a reinstall has removed HA and replication, the next apply restores them from the state.
 		_ = guests.ReadServices(ctx, f.Client, f.saved, f.Guest, false)
 		f.forgetRemoved(guestschema.Services, f.State.Object(), f.saved.Object())
 	}
 }
 
-// releaseUnseenDeletions drops the devices from the state of a failed update whose volumes it may have deleted
-// unseen. Nothing would tell such a volume from the next one in its slot, so no later apply deletes it.
+// releaseUnseenDeletions drops a device from the state if the failed update has sent the deletion of its volume, but
+// could not read the result. The volume could not be distinguished from a later volume in the same slot, so no later
+// apply deletes it.
 func (f *failedState) releaseUnseenDeletions() {
 	for _, g := range f.Kind.Table.Groups {
 		for _, slot := range f.Decided.DeletedSlots {

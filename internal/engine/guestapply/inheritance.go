@@ -12,16 +12,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Inheritance writes the guest's [settings.Inheritance].
+// Inheritance is the part of an apply that records which values the guest had before its settings were configured: see
+// [settings.Inheritance].
 type Inheritance struct {
 	*Apply
-	// record is the one from before an update, or nil.
+	// record is the guest's record of inherited values from before the update, or nil.
 	record *settings.Inheritance
 	// isImported is set if a guest without a record was imported.
 	isImported bool
-	// copied has the values of a new guest before it is configured. It is nil for one without a source.
+	// copied has the values of a new guest before it is configured. It is nil if the guest is neither cloned nor
+	// restored.
 	copied map[string]string
-	// renewed are the keys that a reinstall takes from another image.
+	// renewed are the PVE keys whose values a reinstall takes from another image.
 	renewed []string
 }
 
@@ -31,8 +33,9 @@ func (h *Inheritance) CopyFrom(source *guestconfig.Config) {
 	h.copied = guests.ValuesOfCopy(source)
 }
 
-// recordCopy takes the values from the new guest itself, because its source may have changed since it was read. The
-// name and the description remain the source's, since the call that copies a guest sets them.
+// recordCopy takes the inherited values from the new guest itself, because its source may have changed since the source
+// was read. The name and the description still come from the source, because the API call that copies a guest
+// overwrites them.
 func (h *Inheritance) recordCopy(config *guestconfig.Config) {
 	h.Volumes.expectFrom(config)
 	source := h.copied
@@ -45,22 +48,23 @@ func (h *Inheritance) recordCopy(config *guestconfig.Config) {
 	}
 }
 
-// Renew makes the guest's record forget keys that a reinstall takes from another image.
+// Renew drops keys from the record of inherited values, because a reinstall takes their values from another image.
 func (h *Inheritance) Renew(keys []string) { h.renewed = keys }
 
-// save records what the lines of the plan replace.
+// save stores the record of the values that the configured settings replace in the private state.
 func (h *Inheritance) save(ctx context.Context) {
 	record := h.next(ctx)
 	if record == nil {
 		return
 	}
-	if guests.IsFromOwnBackup(h.Plan, h.Guest.VMID) { // The backup has the former values of the guest's own lines.
+	// The guest's own backup has the values of its earlier configuration, which are not inherited.
+	if guests.IsFromOwnBackup(h.Plan, h.Guest.VMID) {
 		record.ForgetMasked(h.Kind.Table)
 	}
 	guests.PrivateInheritance.Set(ctx, h.Private, record, h.Diags)
 }
 
-// next returns the record after the apply, or nil if it stays as it is.
+// next returns the record of inherited values after the apply, or nil if the record does not change.
 func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 	table := h.Kind.Table
 	lines := table.Lines(h.Decided.Applied, h.Plan)
@@ -76,17 +80,17 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 		before = writes[0].Before
 	}
 	if before == nil || len(before.Current) == 0 {
-		return nil // The update has not come to read the guest.
+		return nil // The update has ended before it read the guest.
 	}
 	edit := settings.Edit{Applied: h.Applied, State: h.State, Lines: lines, Guest: guests.EffectiveValues(before)}
-	if h.IsAsCopied() { // The creation may have written any line, and has recorded what it could.
+	if h.IsAsCopied() { // The unfinished creation may have written any configured setting, and has recorded what it could.
 		edit.Applied, edit.State = h.Decided.Applied, h.Plan
 	}
 	var record settings.Inheritance
 	if h.record != nil {
 		record = h.record.Clone()
 	} else {
-		record = h.startLate(ctx, edit, before)
+		record = h.startRecordLate(ctx, edit, before)
 	}
 	record.Add(edit)
 	record.ForgetKeys(lines, h.renewed)
@@ -96,9 +100,10 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 	return &record
 }
 
-// startLate starts the record of a guest that has lines already. What they have replaced is not known. The same
-// goes for an added line that the guest already follows, unless its source does too: a killed update may have written it.
-func (h *Inheritance) startLate(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
+// startRecordLate starts the record of inherited values for a guest that already has configured settings. The values
+// that those settings have replaced are unknown. The same is true for a newly configured setting whose value the guest
+// already has, because a killed update may have written it, unless the guest's source has that value too.
+func (h *Inheritance) startRecordLate(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
 	start := settings.AtUpdate
 	if h.isImported && !h.IsAsCopied() {
 		start = settings.AtImport
@@ -109,7 +114,8 @@ func (h *Inheritance) startLate(ctx context.Context, edit settings.Edit, before 
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 		defer cancel()
 		name, guest := h.Kind.SourceName(h.Managed, h.State), h.Kind.Resembling(before, h.Plan, h.Decided.Applied)
-		source, _ := h.Kind.ReadSource(ctx, h.Client, h.State, name, h.Guest.Node, guest) // Without it, the lines stay unrecorded.
+		// If the source cannot be read, these settings stay unrecorded.
+		source, _ := h.Kind.ReadSource(ctx, h.Client, h.State, name, h.Guest.Node, guest)
 		unrecorded = append(unrecorded, slices.DeleteFunc(doubtful, func(line settings.Omission) bool { return edit.IsInherited(line, source.Values) })...)
 	}
 	for _, line := range unrecorded {
@@ -118,10 +124,10 @@ func (h *Inheritance) startLate(ctx context.Context, edit settings.Edit, before 
 	return record
 }
 
-// forgetIgnored keeps the values that only ignore_changes has put into the plan's configuration from counting as
-// applied, so that deleting ignore_changes reverts none of them. written has the paths that the user has configured.
+// forgetIgnored keeps a value from counting as applied if only ignore_changes has put it into the plan's configuration.
+// Deleting ignore_changes then reverts no such value. written returns the paths that the user has really configured.
 func (h *Inheritance) forgetIgnored(written func() settings.Applied) {
-	added := h.Kind.ConfiguredPaths(h.State) // The CLI takes such values from the state.
+	added := h.Kind.ConfiguredPaths(h.State) // The CLI takes the values of ignored attributes from the state.
 	maps.DeleteFunc(added, func(at string, _ bool) bool { return h.Applied[at] || !h.Decided.Applied[at] })
 	isBeingCreated := h.Unprovisioned && !h.isImported
 	if len(added) == 0 || isBeingCreated {
@@ -134,7 +140,7 @@ func (h *Inheritance) forgetIgnored(written func() settings.Applied) {
 	})
 }
 
-// load reads the record of an update.
+// load reads the guest's record of inherited values from the private state, at the start of an update.
 func (h *Inheritance) load(ctx context.Context, private tfbase.PrivateReader) {
 	h.record = guests.PrivateInheritance.Get(ctx, private, h.Diags)
 	h.isImported = guests.PrivateImported.Get(ctx, private, h.Diags) || h.Kind.WasImported(h.State)

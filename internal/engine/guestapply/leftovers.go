@@ -11,17 +11,20 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// withLeftovers returns work, preceded by the deletion of an earlier apply's leftovers, whose names
-// it may need. It records those that work leaves.
+// withLeftovers wraps work, so that it first deletes the volumes that an earlier apply has failed to delete, because
+// work may need their names. It also records the volumes that work fails to delete.
 func (v *Volumes) withLeftovers(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		failed := v.freeLeftovers(ctx)
-		mayDeleteUnproven := v.Decided.RunsReinstall && !errors.Is(failed, lifecycle.ErrProtected) // A container's reinstall destroys it.
+		// A container's reinstall destroys the container with all of its volumes.
+		mayDeleteUnproven := v.Decided.RunsReinstall && !errors.Is(failed, lifecycle.ErrProtected)
 		if failed != nil && (ctx.Err() != nil || mayDeleteUnproven) {
 			return failed
 		}
 		err := work(ctx)
-		if failed != nil && (err == nil || v.Guest.Node != v.State.Node()) { // The update may have turned off protection, or left them on a node.
+		// Try again: the update may have turned off protection, or a migration may have left the volumes on the old
+		// node.
+		if failed != nil && (err == nil || v.Guest.Node != v.State.Node()) {
 			err = errors.Join(err, v.freeLeftovers(ctx), v.read(ctx))
 		}
 		var left *lifecycle.LeftoverError
@@ -32,7 +35,8 @@ func (v *Volumes) withLeftovers(work func(context.Context) error) func(context.C
 	}
 }
 
-// freeLeftovers deletes the leftovers that are proven to be the recorded volumes, and forgets the others.
+// freeLeftovers deletes the leftover volumes of earlier applies that are proven to be the recorded volumes. It forgets
+// the other leftover volumes.
 func (v *Volumes) freeLeftovers(ctx context.Context) error {
 	if len(v.Known.Leftovers) == 0 {
 		return nil
@@ -41,21 +45,24 @@ func (v *Volumes) freeLeftovers(ctx context.Context) error {
 	if left := guests.DeletableLeftovers(v.Known); err == nil && len(left) > 0 {
 		err = v.Permission.Wait(func() error { return lifecycle.FreeLeftovers(ctx, v.Client, v.Guest, left) })
 	}
-	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) { // A reinstall has destroyed them with the guest.
+	// If the guest is gone, a reinstall has destroyed the volumes with it.
+	if err == nil || proxmox.HasOwnership(err, proxmox.Gone) {
 		v.Known = v.Known.WithoutLeftovers(v.Known.Leftovers...)
 		return nil
 	}
 	return err
 }
 
-// saveLeftovers updates the leftovers in the state of an apply that did not write the configuration.
+// saveLeftovers updates the list of leftover volumes in the state, for an apply that did not write the guest's
+// settings.
 func (v *Volumes) saveLeftovers(state settings.Document) {
 	if len(guests.LeftoversOf(v.State))+len(v.Known.Leftovers) > 0 {
 		state.Values[settings.AppliedName] = v.Bookkeeping.Value()
 	}
 }
 
-// recheckLeftovers drops the leftovers that a refresh would drop once the earlier apply's tasks have ended.
+// recheckLeftovers waits for the tasks of the earlier apply, and then forgets the leftover volumes that a refresh would
+// forget.
 func (v *Volumes) recheckLeftovers(ctx context.Context) error {
 	planned := guests.DeletableLeftovers(v.Known)
 	config, err := lifecycle.AwaitVolumeTasks(ctx, v.Client, v.Guest)
@@ -71,8 +78,9 @@ func (v *Volumes) recheckLeftovers(ctx context.Context) error {
 	return nil
 }
 
-// recordLeftovers adds the volumes that this apply has left to the known ones, the idle ones with their
-// fingerprints. One that is still attached may be the only copy of its data, so it gets none.
+// recordLeftovers records the volumes that this apply has failed to delete. A detached volume is recorded with its
+// fingerprint, which lets a later apply delete it. A volume that is still attached may be the only copy of its data, so
+// it gets no fingerprint.
 func (v *Volumes) recordLeftovers(ctx context.Context, volids []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 	defer cancel()
@@ -84,7 +92,8 @@ func (v *Volumes) recordLeftovers(ctx context.Context, volids []string) {
 		if v.read(ctx) != nil || guests.SlotWith(v.Latest, volid) != "" {
 			continue
 		}
-		if record, _ := guests.FingerprintRecord(ctx, v.Client, v.Latest, volid); record.Value != "" { // Without it, the next run only names the volume.
+		// Without a fingerprint, the next run only reports the volume, and does not delete it.
+		if record, _ := guests.FingerprintRecord(ctx, v.Client, v.Latest, volid); record.Value != "" {
 			v.Known.Fingerprints = append(v.Known.Fingerprints, record)
 		}
 	}

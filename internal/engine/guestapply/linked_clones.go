@@ -8,16 +8,19 @@ import (
 	"terraform-provider-proxmox/internal/engine/losses"
 )
 
-// linkedCloneAdvice names the linked clones for which PVE has kept a template, and the ways out. The plan
-// cannot tell whether the run destroys the managed ones first.
+// linkedCloneAdvice returns advice for a template that PVE has not deleted because it has linked clones, with the names
+// of the clones. The plan cannot report this, because it does not know whether the run destroys the managed clones
+// first.
 func (d *Deletion) linkedCloneAdvice(ctx context.Context, err error) (advice []string) {
 	if !strings.Contains(err.Error(), "in use by linked clone") {
 		return nil
 	}
-	clones, _ := guests.LinkedClonesOf(ctx, d.kind, d.Client, d.State.VMID(), func(string) bool { return true }) // The remedy holds without their names.
+	// After an error, the advice only lacks the names of the clones.
+	clones, _ := guests.LinkedClonesOf(ctx, d.kind, d.Client, d.State.VMID(), func(string) bool { return true })
 	var names []string
 	for _, clone := range clones {
-		clone.Type = string(d.kind.Kind) // The list lacks a guest that the token cannot see.
+		// A clone that the API token cannot see is not in the cluster's list, and so has no type.
+		clone.Type = string(d.kind.Kind)
 		names = append(names, clone.Describe())
 	}
 	if len(names) > 0 {

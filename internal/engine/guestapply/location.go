@@ -19,14 +19,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// Location chooses a guest's node, and moves the guest to its node and pool.
+// Location is the part of an apply that chooses a guest's node, and moves the guest to its node and pool.
 type Location struct {
 	*Apply
 	// hadMoved is set if the guest was found on another node than planned, and left there.
 	hadMoved bool
 }
 
-// withPlacement calls work, after choosing the node if the plan has left that to the apply.
+// withPlacement calls work. If the plan has left the choice of the node to the apply, it chooses the node first.
 func (l *Location) withPlacement(ctx context.Context, work func(context.Context) error) error {
 	switch _, isGuest := l.Managed.Values[guestschema.PlacementName]; {
 	case isGuest && l.State.Exists() && len(l.Decided.Nodes) > 0:
@@ -49,7 +49,8 @@ func (l *Location) withPlacement(ctx context.Context, work func(context.Context)
 	return err
 }
 
-// afterDestroy returns the context of a creation, which waits for its nodes if the guest's predecessor is gone.
+// afterDestroy returns the context for creating the guest. If the guest that it replaces is already destroyed, calls
+// with this context are retried while a node does not respond: see [proxmox.WhileDown].
 func (l *Location) afterDestroy(ctx context.Context) context.Context {
 	if l.Decided.FollowsDestroy {
 		return l.Kind.AfterDestroy(ctx, l.Client, l.Plan)
@@ -57,7 +58,7 @@ func (l *Location) afterDestroy(ctx context.Context) context.Context {
 	return ctx
 }
 
-// chooseTarget chooses the node that a guest migrates to, and counts it there from now on.
+// chooseTarget chooses the node that a guest migrates to. Later placements in the run count the guest on that node.
 func (l *Location) chooseTarget(ctx context.Context) error {
 	guest := &placement.Guest{Name: l.State.Text(l.Kind.NameAttribute), Group: l.Plan.Text(guestschema.AntiAffinityName), Memory: l.Decided.Memory}
 	placements := runfacts.Of[placement.Run](l.Client.Facts)
@@ -69,8 +70,8 @@ func (l *Location) chooseTarget(ctx context.Context) error {
 	return nil
 }
 
-// place chooses the node of a new guest if the plan has not. Any new guest whose node and memory are
-// known is counted in later choices.
+// place chooses the node of a new guest if the plan has not. Later placements in the run count every new guest whose
+// node and memory are known.
 func (l *Location) place(ctx context.Context) (*placement.Guest, error) {
 	guest := &placement.Guest{Name: l.Plan.Text(l.Kind.NameAttribute), Node: l.Plan.Node(), Group: l.Plan.Text(guestschema.AntiAffinityName), Memory: guests.MemoryOf(l.Plan.Values)}
 	if !guests.Spreads(l.Managed) && len(l.Decided.Nodes) == 0 {
@@ -103,7 +104,8 @@ func (l *Location) movePool(ctx context.Context) error {
 // Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
 // or was planned to move. A guest that has moved since the plan stays where it is.
 func (l *Location) Moves() bool {
-	isNew := l.Unprovisioned && l.IsAsCopied() && l.State.Devices() == nil // Its state, if any, has the planned node.
+	// If a new guest has a state, that state has the planned node.
+	isNew := l.Unprovisioned && l.IsAsCopied() && l.State.Devices() == nil
 	return l.isElsewhere() && (isNew || l.Plan.Node() != l.State.Node())
 }
 
@@ -113,10 +115,10 @@ func (l *Location) isElsewhere() bool {
 	return target != "" && l.Guest.Node != "" && target != l.Guest.Node
 }
 
-// Relocate moves the guest to the planned pool and node, a new one without the devices that it drops.
-// It then ends a replication that the plan removes.
-// It obtains a permission for the next change, and returns the configuration that the gate read.
-// storage is the target for volumes that must be copied; "" means the storage of the same name.
+// Relocate moves the guest to its planned pool and node. From a new guest, it first removes the devices in
+// drop_inherited. After the move, it ends replication if the plan removes all jobs. It obtains a permission for the
+// next change, and returns the configuration that the ownership check has read. storage is the target for volumes that
+// must be copied; "" means the storage of the same name.
 func (l *Location) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
 	l.Turn.join(ctx)
 	if err := l.dropInherited(ctx); err != nil {
@@ -133,7 +135,7 @@ func (l *Location) Relocate(ctx context.Context, storage string) (*guestconfig.C
 	if err := l.awaitMoveByHA(ctx); err != nil {
 		return nil, err
 	}
-	if err := l.Replicas.end(ctx); err != nil {
+	if err := l.Replicas.removeAllJobs(ctx); err != nil {
 		return nil, err
 	}
 	config, err := l.Permission.Obtain(ctx)
@@ -147,8 +149,8 @@ func (l *Location) Relocate(ctx context.Context, storage string) (*guestconfig.C
 	return config, l.Volumes.checkRestored(ctx, config)
 }
 
-// awaitMoveByHA waits for a container's start on its new node. HA begins the planned move by itself if the same apply
-// has changed the container's group or rule.
+// awaitMoveByHA waits until a container has started on its new node. HA begins the planned migration by itself if the
+// same apply has changed the container's HA group or rule.
 func (l *Location) awaitMoveByHA(ctx context.Context) error {
 	if l.Kind.Kind != guestconfig.KindContainer || !l.State.Exists() || l.Plan.Node() == l.State.Node() {
 		return nil
@@ -188,15 +190,17 @@ func (l *Location) migrate(ctx context.Context, storage string) error {
 	if l.Guest.Jobs == "" {
 		return err
 	}
-	return errors.Join(err, l.Replicas.recordJobs(ctx, guests.ReplicaTargets(l.State))) // PVE may have reversed one.
+	// PVE may have reversed the direction of a replication job.
+	return errors.Join(err, l.Replicas.recordJobs(ctx, guests.ReplicaTargets(l.State)))
 }
 
 func (l *Location) restartsToMigrate() bool {
 	return l.Kind.Kind == guestconfig.KindContainer && l.Moves()
 }
 
-// returnToNode migrates a guest that HA has started elsewhere in this apply, as ha-rebalance-on-start does, unless
-// its configuration allows that node or an HA rule keeps it there.
+// returnToNode migrates a guest back to its planned node if HA has started it on another node during this apply, as
+// ha-rebalance-on-start does. The guest stays if its configuration allows the other node, or if an HA rule keeps it
+// there.
 func (l *Location) returnToNode(ctx context.Context) error {
 	allowed, target := l.Plan.AllowedNodes(), l.Plan.Node()
 	involvedHA := l.Power.Started || l.writes().Has(proxmox.OpHA)
@@ -218,5 +222,5 @@ func (l *Location) returnToNode(ctx context.Context) error {
 	return nil
 }
 
-// placements has the new guests of the whole run.
+// placements returns the record of where all new guests of the run are placed.
 func (l *Location) placements() *placement.Run { return runfacts.Of[placement.Run](l.facts) }

@@ -20,16 +20,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// Power starts, stops and reboots a guest.
+// Power is the part of an apply that starts, stops and reboots a guest.
 type Power struct {
 	*Apply
 	// Started is set once the apply has started or restarted the guest.
 	Started bool
 
-	// reached is the power state that the apply brought the guest to, or "" if it did not change
-	// it.
+	// reached is the power state that the apply has brought the guest to, or "" if the apply has not changed the power
+	// state.
 	reached string
-	// staysStopped is set if a recreated guest stays stopped because, according to its marker, it was not
+	// staysStopped is set if a recreated guest stays stopped, because its ownership marker records that it was not
 	// running before.
 	staysStopped bool
 }
@@ -46,7 +46,8 @@ func (p *Power) StartNew(ctx context.Context) error {
 	if mayReboot := !p.State.Provisioned() && p.Decided.Restarts; !mayReboot && len(p.Volumes.remainingSizes()) == 0 {
 		return nil
 	}
-	p.Permission.Forget() // An earlier run has started the guest, and a reboot outdates what was read.
+	// An earlier run has started the guest. After a reboot, the configuration that was read is outdated.
+	p.Permission.Forget()
 	if _, err := p.rebootIfPending(ctx); err != nil {
 		return err
 	}
@@ -63,8 +64,8 @@ func (p *Power) startWithServices(ctx context.Context) error {
 	return p.Location.returnToNode(ctx)
 }
 
-// start sets a new guest's initial power state. A newly created guest is stopped; one left by an
-// earlier run may be in any state.
+// start sets a new guest's initial power state. A newly created guest is stopped, but a guest that an earlier run has
+// left unfinished may be in any state.
 func (p *Power) start(ctx context.Context) error {
 	want := lifecycle.PowerState(p.Plan.Power())
 	wasStopped := p.staysStopped && (want == "" || !guests.ChangesPower(p.Plan, p.State))
@@ -72,7 +73,8 @@ func (p *Power) start(ctx context.Context) error {
 	case wasStopped, want == "" && guests.HAPower(p.Plan) == guests.PowerStopped, want == lifecycle.PowerStopped && !p.State.Exists():
 		p.reached = guests.PowerStopped
 		return nil
-	case want == "", p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State): // It was running.
+	case want == "", p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State):
+		// In the second case, the guest was running before its reinstall.
 		want = lifecycle.PowerRunning
 	}
 	if want != lifecycle.PowerRunning {
@@ -81,7 +83,7 @@ func (p *Power) start(ctx context.Context) error {
 	return p.boot(ctx)
 }
 
-// boot starts a guest that is marked as unfinished.
+// boot starts a guest whose ownership marker shows it as unfinished.
 func (p *Power) boot(ctx context.Context) error { return p.bootWith(ctx, nil) }
 
 func (p *Power) bootWith(ctx context.Context, own *proxmox.Owned) error {
@@ -94,8 +96,8 @@ func (p *Power) bootWith(ctx context.Context, own *proxmox.Owned) error {
 	return nil
 }
 
-// RunsAfterReinstall reports whether a container is to run again, even if the reinstall finds it
-// stopped: because the plan starts it, or because HA or an earlier run may have stopped it.
+// RunsAfterReinstall reports whether a container is to be started after its reinstall, even if the reinstall finds it
+// stopped. That is the case if the plan starts the container, or if HA or an earlier run may have stopped it.
 func (p *Power) RunsAfterReinstall() bool {
 	starts := guests.ChangesPower(p.Plan, p.State) && p.Plan.Power() == guests.PowerRunning
 	othersMayStop := p.Unprovisioned || !settings.IsNull(p.State.Values[guestschema.HA.Name])
@@ -103,9 +105,9 @@ func (p *Power) RunsAfterReinstall() bool {
 	return starts || mayBeInterrupted
 }
 
-// ChangeStopped stops a running guest, calls change, and starts the guest again even if change fails
-// or times out. The guest is marked as unfinished in the meantime, so that the next run starts it if this
-// one is killed.
+// ChangeStopped stops a running guest, calls change, and starts the guest again even if change fails or times out. In
+// the meantime the ownership marker shows the guest as unfinished, so that the next run starts the guest if this run is
+// killed.
 func (p *Power) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
 	err := p.whileStopped(ctx, change, p.startWithServices)
 	if guests.Waits(p.Plan) {
@@ -118,10 +120,10 @@ func (p *Power) whileStopped(ctx context.Context, change, start func(context.Con
 	if err := p.Turn.Take(ctx); err != nil {
 		return err
 	}
-	if err := p.Replicas.end(ctx); err != nil { // That takes up to a minute.
+	if err := p.Replicas.removeAllJobs(ctx); err != nil { // Removing the jobs takes up to a minute, so it comes before the shutdown.
 		return err
 	}
-	if err := p.admit(ctx, guests.StopOptions(p.Plan).Steps(gueststate.Restart)); err != nil {
+	if err := p.checkGuestState(ctx, guests.StopOptions(p.Plan).Steps(gueststate.Restart)); err != nil {
 		return err
 	}
 	err := p.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -134,7 +136,7 @@ func (p *Power) whileStopped(ctx context.Context, change, start func(context.Con
 		p.cloudInit = guests.PendingCloudInit{}
 		err = change(ctx)
 	} else if ctx.Err() != nil {
-		return err // The shutdown may still succeed, so the marker has to stay.
+		return err // The shutdown may still succeed, so the guest has to stay marked as unfinished.
 	}
 	if err != nil {
 		var cancel context.CancelFunc
@@ -147,8 +149,8 @@ func (p *Power) whileStopped(ctx context.Context, change, start func(context.Con
 	return cmp.Or(err, p.Complete(ctx))
 }
 
-// warnIfLeftDown warns if a failed update has stopped a guest that should run, and has not started it again, or if
-// the guest no longer exists.
+// warnIfLeftDown warns if a failed update has stopped a guest that should run, and has not started it again. It also
+// warns if the guest no longer exists.
 func (p *Power) warnIfLeftDown(expired context.Context) {
 	writes := slices.DeleteFunc(p.writes(), func(w proxmox.Write) bool { return w.Op != proxmox.OpStop && w.Op != proxmox.OpStart })
 	wasShutDown := writes.Has(proxmox.OpStop) && guests.WasSeenUp(p.State) && guests.ShouldRun(p.Plan)
@@ -177,7 +179,7 @@ func (p *Power) warnIfLeftDown(expired context.Context) {
 	}
 }
 
-// warnIfGone warns if a guest does not exist, or may not, and reports whether it has warned.
+// warnIfGone warns if the guest no longer exists, or may no longer exist. It reports whether it has warned.
 func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
 	switch isFree, _ := p.Client.Cluster.VMIDFree(ctx, p.Guest.VMID); {
 	case isFree:
@@ -192,10 +194,10 @@ func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
 	return true
 }
 
-// BringUp applies any planned power state other than stopped to an updated guest, then configures
-// HA and replication. If changes are pending, it reboots the guest if the plan allows that, and
-// otherwise warns about them. Volumes that were pending get their sizes. PVE does not reboot a paused VM, so a
-// running one is paused last.
+// BringUp applies the planned power state to an updated guest, unless that state is stopped, and then configures HA and
+// replication. If changes are pending, it reboots the guest if the plan allows that, and otherwise warns about them. It
+// then grows the volumes that were pending. A VM that is to be paused is paused last, because PVE does not reboot a
+// paused VM.
 func (p *Power) BringUp(ctx context.Context) (restarted bool, err error) {
 	want, changesPower := p.Plan.Power(), guests.ChangesPower(p.Plan, p.State)
 	pausesLast := changesPower && want == guests.PowerPaused && p.Decided.Restarts
@@ -241,7 +243,7 @@ func (p *Power) rebootIfPending(ctx context.Context) (restarted bool, err error)
 	return true, stillPending(waiting, p.Latest)
 }
 
-// restartsFor reports whether the plan has announced a reboot for a pending key.
+// restartsFor reports whether the plan has announced a reboot for the pending change of a PVE key.
 func (p *Power) restartsFor(key string) bool {
 	if !p.Decided.Restarts {
 		return false
@@ -249,7 +251,7 @@ func (p *Power) restartsFor(key string) bool {
 	return p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(p.Decided.RestartsFor, key)
 }
 
-// warnOfPending warns of the pending keys of which neither the plan nor the prior state has told.
+// warnOfPending warns of pending changes that neither the plan nor the prior state has shown.
 func (p *Power) warnOfPending(waiting []string) {
 	if status := p.Status(); !p.Decided.WarnsOfPending && (status == guests.PowerRunning || status == guests.PowerPaused) {
 		added := slices.DeleteFunc(slices.Clone(waiting), func(key string) bool { return slices.Contains(p.State.RebootRequired(), key) })
@@ -257,8 +259,9 @@ func (p *Power) warnOfPending(waiting []string) {
 	}
 }
 
-// restart reboots the guest. Incoming volumes grow while it is down, so that it boots with their full size,
-// unless its marker has to keep the record of an unfinished create or reinstall.
+// restart reboots the guest. Pending volumes that have to grow are grown while the guest is down, so that it boots with
+// their full size. That is skipped during an unfinished create or a reinstall, whose record in the ownership marker
+// must not be overwritten.
 func (p *Power) restart(ctx context.Context) error {
 	if len(p.Volumes.remainingSizes()) == 0 || !p.State.Provisioned() || p.Decided.RunsReinstall {
 		return lifecycle.Restart(ctx, p.Client, p.Guest, p.Options(ctx))
@@ -266,12 +269,14 @@ func (p *Power) restart(ctx context.Context) error {
 	err := p.whileStopped(ctx, p.Volumes.growRemaining, p.boot)
 	p.found = nil // The guest has no addresses yet.
 	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
-		return errors.New(err.Error()) // No mere warning, because the plan has provisioned = true.
+		// Unwrap the error so that it does not become a warning, because the plan has provisioned = true.
+		return errors.New(err.Error())
 	}
 	return err
 }
 
-// stillPending returns an error if a reboot has left changes pending. PVE only logs those that fail.
+// stillPending returns an error if changes are still pending after a reboot. PVE only logs the pending changes that it
+// fails to apply.
 func stillPending(before []string, after *guestconfig.Config) error {
 	left := slices.DeleteFunc(after.PendingKeys(), func(key string) bool { return !slices.Contains(before, key) })
 	if len(left) == 0 {
@@ -285,15 +290,16 @@ func (p *Power) Set(ctx context.Context, want lifecycle.PowerState) error {
 	return p.setWith(ctx, nil, want)
 }
 
-// setWith is [Power.Set] with a permission for its first request, which may be nil.
+// setWith is like [Power.Set], but takes a permission for its first request. The permission may be nil.
 func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
-	p.Permission.Take() // Stopping applies pending changes.
+	p.Permission.Take() // Drop the unused permission: a stop applies pending changes, and so changes the configuration.
 	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, p.Options(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
 	if p.Decided.Resumes || p.State.Status() == guests.PowerPaused {
-		guests.PrivateStates.Drop(ctx, p.Private, p.Diags) // The next plan may have no refresh.
+		// The recorded condition of the guest is outdated, and the next plan may have no refresh.
+		guests.PrivateStates.Drop(ctx, p.Private, p.Diags)
 	}
 	p.Latest, p.reached = before, string(want)
 	p.Started = want == lifecycle.PowerRunning && p.State.Status() != guests.PowerPaused
@@ -312,7 +318,7 @@ func (p *Power) Status() string {
 	return cmp.Or(p.reached, p.State.Status())
 }
 
-// warn reports the warnings of a task, if it has any. heading names the guest.
+// warn reports the warnings of a PVE task, if it has any. heading names the guest.
 func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
 	if len(warnings) > 0 {
 		diags.AddWarning(summary, heading+":\n"+strings.Join(warnings, "\n"))
@@ -326,7 +332,8 @@ func (p *Power) Record(power lifecycle.PowerState) {
 	}
 }
 
-// entrypointAdvice names the configured entrypoint of a container that did not start. Its value may contain secrets.
+// entrypointAdvice returns advice for a container that did not start and has a configured entrypoint. The advice omits
+// the entrypoint's value, which may contain secrets.
 func (a *Apply) entrypointAdvice(err error) []string {
 	if !apierrors.IsFailedContainerStart(err) || a.Plan.Text("entrypoint") == "" {
 		return nil

@@ -47,7 +47,8 @@ func (a *Apply) RemoveInherited(ctx context.Context, config *guestconfig.Config,
 	})
 }
 
-// WithoutInheritedProtection turns off the protection that a new guest has from its source while its drives change.
+// WithoutInheritedProtection calls change, which changes a new guest's drives. If the guest has inherited protection
+// from its source, protection is turned off during the call.
 func (a *Apply) WithoutInheritedProtection(ctx context.Context, config *guestconfig.Config, change func() error) error {
 	protected := config.Get("protection") == "1"
 	if protected {
@@ -63,7 +64,7 @@ func (a *Apply) WithoutInheritedProtection(ctx context.Context, config *guestcon
 	})
 }
 
-// removeDevices removes slots, and deletes the volumes among them.
+// removeDevices removes the devices in some slots from the guest, and deletes the given volumes.
 func (a *Apply) removeDevices(ctx context.Context, slots []string, volumes proxmox.Deletions) error {
 	if len(volumes) > 0 {
 		if err := lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Permission.Take(), volumes); err != nil {
@@ -104,8 +105,8 @@ func (a *Apply) turnsProtectionOff() bool {
 	return revertsToFalse || writesFalse
 }
 
-// RemoveVolumes readies the guest for the main write: it turns protection off if the plan does and
-// a drive needs that, and removes the devices whose volumes the plan deletes.
+// RemoveVolumes prepares the guest for the write of its settings. It turns protection off if the plan does so and the
+// change of a drive requires it. It then removes the devices whose volumes the plan deletes.
 func (a *Apply) RemoveVolumes(ctx context.Context) error {
 	// The plan reads a backup too late to know which drives of the restored guest change.
 	isBeingRestored := a.AwaitsSettings() && guests.IsRestored(a.Plan)

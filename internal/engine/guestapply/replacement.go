@@ -15,7 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// checkSuccessor returns an error if a guest's replacement can no longer be created as planned. The CLI destroys the guest first.
+// checkSuccessor returns an error if a guest's replacement can no longer be created as planned. The check belongs to
+// the destroy, because the CLI destroys the old guest first.
 func checkSuccessor(ctx context.Context, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) error {
 	if err := checkSuccessorNeeds(ctx, client, private, diags); err != nil {
 		return err
@@ -23,8 +24,9 @@ func checkSuccessor(ctx context.Context, client *proxmox.Client, state settings.
 	return checkSuccessorBackup(ctx, client, state, private, diags)
 }
 
-// checkSuccessorNeeds checks the replacement's node, storages and template. The create cannot use another allowed node than
-// the plan showed, and the plan shows it because configurations depend on it, for example in the keys of for_each.
+// checkSuccessorNeeds checks that the node, storages and template of the replacement guest are still available. The
+// create cannot switch to another allowed node than the plan showed. The plan shows the node because configurations
+// depend on it, for example in the keys of for_each.
 func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private guests.PrivateState, diags *diag.Diagnostics) error {
 	needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, private, diags)
 	if !isReplaced {
@@ -44,14 +46,15 @@ func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private gu
 	return nil
 }
 
-// successorNeeds compares what a replacement needs with the cluster. Its methods return an obstacle with its remedy, or "".
+// successorNeeds checks that the cluster has what a replacement guest needs. Its methods return the text of an obstacle
+// with its remedy, or "" if there is none.
 type successorNeeds struct {
 	guests.Needs
 	client    *proxmox.Client
 	inventory proxmox.Inventory
 }
 
-// onNodes returns the obstacles on the planned nodes, if each of them has one.
+// onNodes returns the obstacles on all planned nodes, or "" if at least one node has none.
 func (s successorNeeds) onNodes(ctx context.Context) string {
 	var obstacles []string
 	for _, node := range s.Nodes {
@@ -70,7 +73,7 @@ func (s successorNeeds) onNode(ctx context.Context, node string) string {
 	}
 	storages, err := s.client.View.Storages(ctx, node)
 	if err != nil {
-		return "" // That is no proof of an obstacle.
+		return "" // A failed read does not prove that a storage is missing.
 	}
 	for _, need := range s.Storages {
 		if !storages.Usable(need.Name).Allows(need.Content) {

@@ -16,10 +16,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Replicas writes a guest's replication jobs, and runs them when an update changes its volumes.
+// Replicas is the part of an apply that writes a guest's replication jobs, and runs them when an update changes the
+// guest's volumes.
 type Replicas struct{ *Apply }
 
-// requireOriginals precedes the removal of jobs from a guest that stays: see [lifecycle.RequireOriginals].
+// requireOriginals returns an error if the guest's replicas may be the last copy of a volume. Call it before removing
+// jobs from a guest that stays, which deletes the replicas: see [lifecycle.RequireOriginals].
 func (r *Replicas) requireOriginals(ctx context.Context) error {
 	_, err := lifecycle.Perform(ctx, r.Client, r.Guest, nil, func(own *proxmox.Owned) error {
 		return lifecycle.RequireOriginals(ctx, r.Client, own.Config(), r.Client.Storage.Content)
@@ -27,7 +29,8 @@ func (r *Replicas) requireOriginals(ctx context.Context) error {
 	return err
 }
 
-// removeJobs removes the jobs of the keys that the plan removes, except the [guests.RenamedJobs], which it returns.
+// removeJobs removes the replication jobs whose entries the plan removes. A job that only moves to another key of the
+// replication attribute stays, and is returned: see [guests.RenamedJobs].
 func (r *Replicas) removeJobs(ctx context.Context, wanted []string) (renamed map[string]string, _ error) {
 	removed := slices.Clone(r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name)))
 	if len(removed) == 0 {
@@ -58,7 +61,7 @@ func (r *Replicas) removeJobs(ctx context.Context, wanted []string) (renamed map
 	return renamed, lifecycle.StopReplicating(ctx, r.Client, r.Guest, removed, all)
 }
 
-// recordJobs saves the jobs that stand for the targets now.
+// recordJobs saves in the private state which replication jobs now belong to the given target nodes.
 func (r *Replicas) recordJobs(ctx context.Context, targets []string) error {
 	var jobs []proxmox.ReplicationJob
 	if len(targets) > 0 {
@@ -72,8 +75,8 @@ func (r *Replicas) recordJobs(ctx context.Context, targets []string) error {
 	return nil
 }
 
-// Sync runs the guest's replication jobs after an update that has added, grown or deleted a volume.
-// Until a run, a failover lacks the new volume, and the replica of the deleted one keeps its name.
+// Sync runs the guest's replication jobs after an update that has added, grown or deleted a volume. Until the jobs run,
+// a failover would lack a new volume, and the replica of a deleted volume still occupies its name.
 func (r *Replicas) Sync(ctx context.Context) {
 	if len(guests.ReplicaTargets(r.State)) == 0 || ctx.Err() != nil {
 		return
@@ -109,18 +112,18 @@ func (r *Replicas) areOutdated(ctx context.Context) bool {
 	return r.mayReuseName()
 }
 
-// priorDevices returns the devices of the prior state as a configuration.
+// priorDevices returns a PVE configuration that has the devices of the prior state.
 func (r *Replicas) priorDevices() *guestconfig.Config {
 	return &guestconfig.Config{Kind: r.Kind.Kind, Node: r.Guest.Node, VMID: r.Guest.VMID, Current: guests.DevicesIn(r.State)}
 }
 
-// hasDeletedVolume reports whether the update may have deleted a volume under a running job.
+// hasDeletedVolume reports whether the update may have deleted a volume while the guest had replication jobs.
 func (r *Replicas) hasDeletedVolume() bool {
 	switch {
-	case r.Services.released: // The jobs are new.
+	case r.Services.released: // A reinstall has removed the jobs and created them again.
 		return false
 	case r.Kind.Kind == guestconfig.KindVM && r.Decided.RunsReinstall && r.Power.reached != "":
-		return true // Also after a rollback, which deletes disks that no state has.
+		return true // This is also true after a rollback, which deletes disks that no state has.
 	case r.Latest == nil:
 		return false
 	}
@@ -135,19 +138,20 @@ func (r *Replicas) hasDeletedVolume() bool {
 	return false
 }
 
-// addsVolume reports whether the update puts a volume into an empty slot of a guest that keeps its jobs.
+// addsVolume reports whether the update puts a volume into an empty slot of a guest that keeps its replication jobs.
 func (r *Replicas) addsVolume() bool {
 	keepsItsJobs := r.State.Provisioned() && !r.Services.released && len(guests.ReplicaTargets(r.State)) > 0
 	return keepsItsJobs && r.Kind.FillsVolumeSlot(r.Plan, r.State)
 }
 
-// mayReuseName reports whether the update adds a volume after it has deleted or moved one.
+// mayReuseName reports whether the update adds a volume after it has deleted or moved another volume, whose name the
+// new volume may get.
 func (r *Replicas) mayReuseName() bool {
 	return r.addsVolume() && (len(r.Decided.DeletedSlots) > 0 || r.writes().Has(proxmox.OpMove))
 }
 
-// freeDeletedNames runs the jobs between the deletion of a volume and the allocation of another. The plan has
-// checked those that cannot run.
+// freeDeletedNames runs the replication jobs between the deletion of a volume and the allocation of a new volume, so
+// that the old replica is deleted first. The plan has already checked the jobs that cannot run.
 func (r *Replicas) freeDeletedNames(ctx context.Context) error {
 	if !r.mayReuseName() {
 		return nil
@@ -155,8 +159,8 @@ func (r *Replicas) freeDeletedNames(ctx context.Context) error {
 	return r.freeNames(ctx, func(job proxmox.ReplicationJob) bool { return !bool(job.Disabled) })
 }
 
-// freeStaleNames runs the jobs whose target still has the replica of a volume that was deleted earlier, before
-// the update allocates one.
+// freeStaleNames runs the replication jobs whose target still has the replica of a volume that was deleted earlier. It
+// does so before the update allocates a volume, which could get the same name.
 func (r *Replicas) freeStaleNames(ctx context.Context) error {
 	if !r.addsVolume() {
 		return nil
@@ -167,7 +171,8 @@ func (r *Replicas) freeStaleNames(ctx context.Context) error {
 	})
 }
 
-// freeNames runs the selected jobs, except those that the update removes or whose target is down.
+// freeNames runs the selected replication jobs, which deletes the replicas of deleted volumes. It skips the jobs that
+// the update removes, and those whose target is down.
 func (r *Replicas) freeNames(ctx context.Context, selects func(proxmox.ReplicationJob) bool) error {
 	nodes, nodesErr := r.Client.View.Nodes(ctx)
 	jobs, jobsErr := r.Client.View.ReplicationJobs(ctx)
@@ -188,7 +193,7 @@ func (r *Replicas) freeNames(ctx context.Context, selects func(proxmox.Replicati
 	return nil
 }
 
-// occupiedTargets returns the new targets that already have volumes with the guest's VMID.
+// occupiedTargets returns the new replication targets that already have volumes with the guest's VMID.
 func (r *Replicas) occupiedTargets(ctx context.Context, targets []string) []string {
 	config := r.lastRead()
 	return slices.DeleteFunc(slices.Clone(targets), func(target string) bool {
@@ -197,8 +202,9 @@ func (r *Replicas) occupiedTargets(ctx context.Context, targets []string) []stri
 	})
 }
 
-// tryOccupiedTargets runs the new jobs to such targets, because only that shows whether the volumes are in
-// the way. They may be the last copy of another guest's data, so they are not deleted.
+// tryOccupiedTargets runs the new jobs whose targets already have volumes with the guest's VMID, because only a run
+// shows whether those volumes are in the way. The volumes may be the last copy of another guest's data, so they are not
+// deleted.
 func (r *Replicas) tryOccupiedTargets(ctx context.Context, targets []string) {
 	for _, target := range targets {
 		err := r.run(ctx, func(job proxmox.ReplicationJob) bool { return job.Target == target && !bool(job.Disabled) })
@@ -210,21 +216,22 @@ func (r *Replicas) tryOccupiedTargets(ctx context.Context, targets []string) {
 	}
 }
 
-// end removes the jobs of a guest that keeps none. It precedes the write, because PVE refuses a
-// volume that it cannot replicate until the last job is gone. It follows a migration, which may need the replicas.
-func (r *Replicas) end(ctx context.Context) error {
+// removeAllJobs removes the guest's replication jobs if the plan keeps none of them. It runs before the settings are
+// written, because PVE rejects a volume that it cannot replicate until the last job is gone. It runs after a migration,
+// which may need the replicas.
+func (r *Replicas) removeAllJobs(ctx context.Context) error {
 	removed := r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name))
 	removesAllJobs := len(removed) > 0 && len(guests.ReplicaTargets(r.Plan)) == 0
 	if !removesAllJobs || r.Services.released {
 		return nil
 	}
-	if r.Location.Moves() || r.hasEnded() {
+	if r.Location.Moves() || r.hasRemovedAllJobs() {
 		return nil
 	}
 	return r.Permission.Wait(func() error { return r.apply(ctx) })
 }
 
-func (r *Replicas) hasEnded() bool {
+func (r *Replicas) hasRemovedAllJobs() bool {
 	return !r.Services.released && r.writes().Has(proxmox.OpReplication) && len(guests.ReplicaTargets(r.Plan)) == 0
 }
 
@@ -238,7 +245,7 @@ func (r *Replicas) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.Guest.Jobs != "" { // A new job may get the ID of one that is gone.
+	if r.Guest.Jobs != "" { // A new job may get the ID of a job that is gone.
 		if err := r.recordJobs(ctx, wanted); err != nil {
 			return err
 		}
@@ -257,7 +264,7 @@ func (r *Replicas) apply(ctx context.Context) error {
 	return r.recordJobs(ctx, wanted)
 }
 
-// run runs the selected jobs, and waits for them.
+// run runs the selected replication jobs, and waits until they have ended.
 func (r *Replicas) run(ctx context.Context, selects func(proxmox.ReplicationJob) bool) error {
 	return r.Permission.Wait(func() error { return lifecycle.RunReplication(ctx, r.Client, r.Guest, selects) })
 }

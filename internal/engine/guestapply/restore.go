@@ -22,8 +22,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// checkRestored stops a restored guest before its first start if it refers to a volume of another
-// guest. Proxmox VE leaves the original's volume in a drive whose options contain a space.
+// checkRestored returns an error before the first start of a restored guest, if the guest refers to a volume of another
+// guest. In a drive whose options contain a space, Proxmox VE leaves the volume of the original guest.
 func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config) error {
 	if !v.Unprovisioned || !guests.IsRestored(v.Plan) || v.State.Status() == guests.PowerRunning {
 		return nil
@@ -31,7 +31,7 @@ func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config)
 	volumes := config.Volumes()
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		volid := volumes[slot]
-		if codec.HidesOwner(volid) { // The cached list may be older than the restore.
+		if codec.HidesOwner(volid) { // The cached list of the storage's volumes may be older than the restore.
 			v.Client.View.DropDisks(codec.Disk{Volume: volid}.Storage())
 		}
 		owner := v.Client.View.VolumeOwner(ctx, config.Node, volid)
@@ -46,7 +46,8 @@ func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config)
 	return v.recordBackupCopies(ctx, config)
 }
 
-// recordBackupCopies records the restored volumes that the configuration replaces with existing ones.
+// recordBackupCopies records the fingerprints of the restored volumes whose slots are configured with an existing
+// volume instead.
 func (v *Volumes) recordBackupCopies(ctx context.Context, config *guestconfig.Config) error {
 	if !v.AwaitsSettings() {
 		return nil
@@ -75,9 +76,10 @@ func isCopy(state settings.Document) bool {
 	return guests.IsRestored(state) && proxmox.BackupVMID(state.Text(guestschema.RestoreFromName)) != strconv.Itoa(state.VMID())
 }
 
-// checkSuccessorBackup returns an error if the backup from which a guest's replacement is to be restored
-// is unknown, can no longer be read, or not without the guest. With create_before_destroy the restore is done by now, and
-// the CLI does not pass the backup to the destroy.
+// checkSuccessorBackup checks the backup from which a guest's replacement is to be restored. It returns an error if the
+// backup is unknown, can no longer be read, or could not be read once the old guest is destroyed. With
+// create_before_destroy it checks nothing: the restore is done by now, and the CLI does not pass the backup to the
+// destroy.
 func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) error {
 	place, restores := guests.PlannedBackup.Lookup(ctx, private, diags)
 	if !restores {

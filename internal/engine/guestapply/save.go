@@ -49,7 +49,7 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	return state
 }
 
-// Save writes a result to the response. It leaves no unknown values, whatever the outcome of the
+// Save writes the state from [Apply.Result] to the response. It leaves no unknown values, whatever the outcome of the
 // apply.
 func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	SetIfUnknown(state, "status", a.Power.Status())
@@ -93,8 +93,8 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	a.Kind.ReportAddresses(state, a.Latest, a.cloudInit.Withhold(*found), a.State.Values["addresses"], true)
 }
 
-// findAddresses queries a running guest for its addresses. It skips the query if the guest was just
-// started without a wait, since it has none yet.
+// findAddresses queries a running guest for its addresses. It skips the query if the guest was just started without
+// wait_for, because the guest has no addresses yet.
 func (a *Apply) findAddresses(ctx context.Context) guestnet.FoundAddresses {
 	asks := a.Power.Status() == guests.PowerRunning && (guests.Waits(a.Plan) || !a.Power.Started)
 	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
@@ -107,7 +107,7 @@ func SetIfUnknown(d settings.Document, name, value string) {
 	}
 }
 
-// SavePrivate writes the private state that goes with a state.
+// SavePrivate writes the private state that belongs to the given new state.
 func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	if a.marked {
 		guests.PrivateAdopting.Drop(ctx, a.Private, a.Diags)
@@ -155,10 +155,12 @@ func (a *Apply) saveApplied(state settings.Document) {
 	}
 }
 
-// sentPaths returns the paths that an unfinished creation may have written. A setting that has not arrived returns to
-// the value that it still has. A device counts only if it was sent, because its slot may have the source's or an operator's.
+// sentPaths returns the attribute paths that an unfinished creation may have written. Including a setting that has not
+// arrived is harmless: if it is removed later, it returns to the value that it still has. A device is included only if
+// it was sent, because its slot may have a device of the source or of an operator.
 func (a *Apply) sentPaths() settings.Applied {
-	sent, services := settings.Applied{}, guestschema.Services.ConfiguredPaths(a.Managed) // They are written last.
+	// HA and replication are written last.
+	sent, services := settings.Applied{}, guestschema.Services.ConfiguredPaths(a.Managed)
 	for at := range a.Decided.Applied {
 		if !services[strings.TrimSuffix(at, settings.EmptyMark)] {
 			sent[at] = true
@@ -173,8 +175,9 @@ func (a *Apply) sentPaths() settings.Applied {
 	return sent
 }
 
-// AppliedWith returns the bookkeeping of a configured guest with volumes in the slots. Its paths are those of the
-// plan, and secrets that it did not see because of ignore_changes.
+// AppliedWith returns the value of the attribute applied for a fully configured guest that has its own volumes in the
+// given slots. It lists the configured paths of the plan, and the secrets that the plan did not see because of
+// ignore_changes.
 func (a *Apply) AppliedWith(slots []string) attr.Value {
 	applied := a.Kind.ConfiguredPaths(a.Managed)
 	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })

@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Services puts a guest under HA and replication, and releases it from both.
+// Services is the part of an apply that adds a guest to HA and replication, and removes it from both.
 type Services struct {
 	*Apply
 	// released is set if the guest was removed from HA and replication in order to be recreated.
@@ -27,7 +27,7 @@ type Services struct {
 // apply applies the planned replication and HA settings. It runs once the guest has its volumes
 // and power state, because HA takes over the guest as it is.
 func (s *Services) apply(ctx context.Context) error {
-	if s.isChanged(guestschema.Replication) && !s.Replicas.hasEnded() {
+	if s.isChanged(guestschema.Replication) && !s.Replicas.hasRemovedAllJobs() {
 		if err := s.Replicas.apply(ctx); err != nil {
 			return err
 		}
@@ -42,8 +42,8 @@ func (s *Services) apply(ctx context.Context) error {
 	return s.setHA(ctx)
 }
 
-// isChanged reports whether g must be written. For a guest that is being created it is always
-// written, although an earlier run may already have done so.
+// isChanged reports whether the settings of g, which is the HA or the replication group, must be written. For a guest
+// that is being created they are always written, although an earlier run may already have done so.
 func (s *Services) isChanged(g *settings.Group) bool {
 	config, prior := s.Managed.Values[g.Name], s.State.Values[g.Name]
 	if s.Unprovisioned || s.released {
@@ -52,8 +52,8 @@ func (s *Services) isChanged(g *settings.Group) bool {
 	return !settings.IsSame(s.Plan.Values[g.Name], prior)
 }
 
-// setHA puts the guest under HA and waits until it reaches the requested power state. If no state
-// is configured, it requests the current one, because PVE's default would start a stopped guest.
+// setHA adds the guest to HA, and waits until the guest reaches the requested power state. If ha.state is not
+// configured, it requests the guest's current power state, because PVE's default would start a stopped guest.
 func (s *Services) setHA(ctx context.Context) error {
 	if !s.Unprovisioned {
 		// The plan may have run during a backup, and HA must not act on a guest that a backup has
@@ -95,11 +95,12 @@ func (s *Services) diff(g *settings.Group, at path.Path, has map[string]string, 
 	return w.Update(), errors.Join(w.Problems...)
 }
 
-// Release removes a guest from HA and replication before it is recreated. Both are restored with
-// its first start. If an earlier run already destroyed the guest, that run had released it.
+// Release removes a guest from HA and replication before it is recreated. Both are restored at the guest's first start.
+// If an earlier run has already destroyed the guest, that run has also removed it from both.
 //
-// A job whose configured target is the guest's own node stays, for the holder to record: PVE has reversed
-// it, or will in the migration that follows, and the configuration could not create it again.
+// A replication job stays if its configured target is the guest's own node, so that the reinstall's holder container
+// can record the job. PVE has reversed such a job, or will reverse it in the migration that follows, and the
+// configuration could not create it again.
 func (s *Services) Release(ctx context.Context) error {
 	s.released = true
 	targets := guests.ReplicaTargets(s.State)

@@ -14,7 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// inAllowedState returns work, preceded by the verdict on all steps of the plan, and by the resume of a hibernated VM.
+// inAllowedState wraps work, so that it runs only if the guest's condition, such as a lock, allows all planned steps.
+// If the plan resumes a hibernated VM, that happens before work too.
 func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if a.Decided.Resumes {
@@ -22,7 +23,7 @@ func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Co
 				return err
 			}
 		}
-		if err := a.admit(ctx, a.Decided.Steps); err != nil {
+		if err := a.checkGuestState(ctx, a.Decided.Steps); err != nil {
 			return err
 		}
 		if a.Decided.Resumes {
@@ -35,16 +36,19 @@ func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Co
 	}
 }
 
-// admit returns an error if the guest's state rules out one of the steps. It waits for HA and QEMU, but leaves a lock to
-// the first call that meets it, unless that is a request to HA. The permission that it obtains serves the next change,
-// and it reads the status only if that can matter.
-func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
+// checkGuestState returns an error if the guest's condition does not allow one of the steps. It waits for temporary
+// conditions of HA and QEMU. It leaves a lock to the first API call that runs into it, unless that call is a request to
+// HA. It reads the guest's status only if the status can matter, and the next change reuses the permission that it
+// obtains.
+func (a *Apply) checkGuestState(ctx context.Context, steps gueststate.Steps) error {
 	if len(steps.Operations) == 0 {
 		return nil
 	}
 	config, err := a.Permission.Obtain(ctx)
 	if proxmox.HasOwnership(err, proxmox.Damaged) || proxmox.HasOwnership(err, proxmox.Gone) {
-		return nil // A guest without its marker gets that first, and a reinstall goes on from its holder.
+		// A guest without its ownership marker gets the marker first, and a reinstall continues with its holder
+		// container.
+		return nil
 	}
 	if err != nil {
 		return err
@@ -55,17 +59,19 @@ func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
 	needsHA, asksHA := hasHA && steps.DependOnHA(a.Kind.Kind), slices.ContainsFunc(steps.Operations, gueststate.Operation.AsksHA)
 	if needsHA || steps.DependOnQEMU(a.Kind.Kind) {
 		switch found, err = lifecycle.ReadState(ctx, a.Client, config); {
-		case apierrors.IsNotFound(err): // It has just moved.
+		case apierrors.IsNotFound(err): // The guest has just moved to another node.
 			return a.awaitState(ctx, steps)
 		case err != nil:
 			return err
 		}
 	}
 	if asksHA {
-		found.Disarm = a.Client.View.DisarmMode(ctx) // The status shows no HA for a new resource, or an ignored one.
+		// The guest's status does not show HA for an HA resource that is new or ignored.
+		found.Disarm = a.Client.View.DisarmMode(ctx)
 	}
 	judged := found.Judge(steps)
-	// PVE accepts a request to HA despite a lock, and HA's task then fails. A change of power waits for a backup by itself.
+	// PVE accepts a request to HA despite a lock, and HA's task then fails. A change of power waits for a backup by
+	// itself.
 	failsInHA := asksHA || (needsHA && !proxmox.IsOperationLock(found.Lock))
 	isLockLeftToCall := judged.Source == gueststate.Lock && !failsInHA
 	if !judged.MayEnd() || isLockLeftToCall {
@@ -74,7 +80,7 @@ func (a *Apply) admit(ctx context.Context, steps gueststate.Steps) error {
 	return a.awaitState(ctx, steps)
 }
 
-// awaitState waits until the guest's state allows the steps, on whichever node that is.
+// awaitState waits until the guest's condition allows the steps, and records the node that the guest is on by then.
 func (a *Apply) awaitState(ctx context.Context, steps gueststate.Steps) error {
 	return a.Permission.Wait(func() error {
 		own, _, err := lifecycle.AwaitState(ctx, a.Client, a.Guest, nil, steps)
@@ -85,9 +91,9 @@ func (a *Apply) awaitState(ctx context.Context, steps gueststate.Steps) error {
 	})
 }
 
-// admit returns an error if the guest could not be shut down for its destroy. That takes calls only if a forced stop is
-// not allowed. The destroy itself checks the lock, and reports a guest that cannot be read.
-func (d *Deletion) admit(ctx context.Context, guest proxmox.Guest) error {
+// checkGuestState returns an error if the guest could not be shut down for its destroy. It makes API calls only if a
+// forced stop is not allowed. The destroy itself checks the lock, and reports a guest that cannot be read.
+func (d *Deletion) checkGuestState(ctx context.Context, guest proxmox.Guest) error {
 	steps := guests.StopOptions(d.State).Steps(gueststate.Destroy)
 	if !steps.DependOnQEMU(d.kind.Kind) {
 		return nil

@@ -19,22 +19,23 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// DiskSwap has the steps of a VM's reinstall that stop and start it.
+// DiskSwap is the part of an apply that stops a VM during its reinstall, replaces its disks, and starts it again.
 type DiskSwap struct {
 	*Apply
-	// staged are the new disks of the reinstall, which it may delete again.
+	// staged are the new disks that the reinstall has prepared. The reinstall may delete them again.
 	staged []string
 	// IgnoresRoom is set if ignore_checks overrules the checks of storages.
 	IgnoresRoom bool
-	// HasProvisionalFingerprints is [vmreinstall.Outgoing.IsProvisional] of the swap.
+	// HasProvisionalFingerprints is set if better fingerprints of the old disks may be available once the VM runs
+	// again: see [vmreinstall.Outgoing.IsProvisional].
 	HasProvisionalFingerprints bool
-	// Room is nil unless the swap has reserved room.
+	// Room is the storage space that is reserved for growing the new disks, or nil.
 	Room *vmreinstall.Reservation
 }
 
-// SwapIn stops a VM that has new disks staged and swaps them in. It returns the swap recorded in
-// the marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
-// VM. The other arguments are those of [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
+// SwapIn stops a VM whose new disks are prepared, and attaches them in place of the old disks. It returns the swap as
+// recorded in the ownership marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
+// VM. The other arguments are passed to [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
 func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) (vmreinstall.Swap, error) {
 	config, err := s.ReadStaged(ctx)
 	if err != nil {
@@ -54,8 +55,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	if err := s.Turn.takeIf(ctx, func() error { return s.reserveRoom(ctx, config) }); err != nil {
 		return swap, err
 	}
-	// The copy may have taken a long time. A VM that was stopped or fenced in the meantime is not
-	// started.
+	// Copying the new disks may have taken a long time. A VM that was stopped or fenced in the meantime is not started.
 	wasUp, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, s.Permission.Take(), s.Power.Options(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
@@ -86,7 +86,8 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	return swap, nil
 }
 
-// readOutgoing precedes the shutdown. It drops the permission, because it may list a storage.
+// readOutgoing reads the disks that the swap will detach, and runs before the shutdown. It drops the unused permission,
+// because it may have to list a storage, which can be slow.
 func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config, back bool) *vmreinstall.Outgoing {
 	slots := vmreinstall.OutgoingSlots(config, back)
 	if s.Decided.CopiesEFIDisk && !back {
@@ -96,7 +97,8 @@ func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config,
 	return vmreinstall.ReadOutgoing(ctx, s.Client, config, slots)
 }
 
-// reserveRoom fails if the new disks could not grow to their sizes after the swap.
+// reserveRoom reserves the storage space that the new disks need to grow to their configured sizes after the swap. It
+// fails if there is not enough.
 func (s *DiskSwap) reserveRoom(ctx context.Context, config *guestconfig.Config) (err error) {
 	growth := vmreinstall.GrowthOf(ctx, s.Client, config, func(slot string) codec.Size {
 		return settings.BytesOf(settings.Fields(s.Managed.Disks()[slot])["size_gib"])
@@ -108,13 +110,14 @@ func (s *DiskSwap) reserveRoom(ctx context.Context, config *guestconfig.Config) 
 	return err
 }
 
-// mustStayStopped reports whether the plan found the VM stopped, as enforce_power or ha.state requires.
+// mustStayStopped reports whether the plan found the VM stopped, and enforce_power or ha.state requires it to stay
+// stopped.
 func (s *DiskSwap) mustStayStopped() bool {
 	isEnforced := s.Plan.Power() == guests.PowerStopped && settings.IsTrue(s.Plan.Values["enforce_power"])
 	return s.State.Status() == guests.PowerStopped && (isEnforced || guests.HAPower(s.Plan) == guests.PowerStopped)
 }
 
-// Start brings a reinstalled VM to the planned power state, or else to its previous one.
+// Start brings a reinstalled VM to the planned power state, or else to its power state from before the reinstall.
 func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
 	want := s.Plan.Power()
 	switch {
@@ -137,7 +140,8 @@ func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
 	return s.Services.apply(ctx)
 }
 
-// RollBack gives a VM its disks from before the reinstall back, and starts it. It returns the configuration before that.
+// RollBack attaches the disks that a VM had before its reinstall again, and starts the VM. It returns the VM's
+// configuration from before the rollback.
 func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig.Config, error) {
 	before, options := s.lastRead(), s.Power.Options(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
@@ -156,7 +160,7 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig
 	return before, s.Power.Set(ctx, lifecycle.PowerRunning)
 }
 
-// Finish deletes the disks that a reinstall has replaced, except the spared ones. It is the last call of the apply.
+// Finish deletes the disks that a reinstall has replaced, except those in spared. It is the last API call of the apply.
 func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
 	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Decided.Deletes...), spared)
 	if err != nil {
@@ -168,15 +172,16 @@ func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
 
 // RolledBackError reports that a VM did not become ready after its reinstall.
 type RolledBackError struct {
-	// Cause is why, and Err what went wrong in the rollback, or nil.
+	// Cause is why the VM did not become ready. Err is the error of the rollback, or nil.
 	Cause, Err error
-	// NotBack is why the old system's turn has not ended, although the VM runs with its old disks.
+	// NotBack is why the VM's turn in the rolling update has not ended, although the VM runs with its old disks again.
+	// It may be nil.
 	NotBack error
 }
 
 func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.NotBack, e.Err).Error() }
 
-// report adds the error of an apply.
+// report adds the failed reinstall, and the result of its rollback, to the apply's diagnostics.
 func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagnostics) {
 	cause := describeFailure(e.Cause) + "." + explain.TaskLog(e.Cause)
 	if e.Err == nil {
@@ -200,7 +205,8 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 	}
 }
 
-// ReadStaged reads the VM, and permits [DiskSwap.Finish] to delete the new disks that it has staged.
+// ReadStaged reads the VM, and records the new disks that are prepared for it, so that [DiskSwap.Finish] may delete
+// them.
 func (s *DiskSwap) ReadStaged(ctx context.Context) (*guestconfig.Config, error) {
 	config, err := s.Permission.Obtain(ctx)
 	if err == nil {

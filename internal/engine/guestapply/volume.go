@@ -19,7 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Volumes grows and moves a guest's volumes, and knows which of them are the provider's own.
+// Volumes is the part of an apply that grows and moves a guest's volumes, and tracks which of them the provider has
+// created.
 type Volumes struct {
 	*Apply
 	// Grown contains the sizes that volumes were grown to, by slot.
@@ -27,18 +28,19 @@ type Volumes struct {
 
 	// areKnown is set once Known has the volumes that an unfinished guest was created with.
 	areKnown bool
-	// sourceSlots are the slots in which an unfinished guest's source has volumes.
+	// sourceSlots are the slots in which the template or backup of an unfinished guest has volumes.
 	sourceSlots guests.CreationSlots
-	// renamed maps the IDs of the guest's volumes before its migration to those after it.
+	// renamed maps the ID that each volume had before the guest's migration to its ID afterwards.
 	renamed map[string]string
 }
 
-// Grow grows volumes to their configured sizes, in order of their slots, and checks the result.
-// A size that is null and a volume that is not in its slot yet are skipped: see [Volumes.growRemaining].
+// Grow grows volumes to their configured sizes, in order of their slots, and checks the result. It skips a null size,
+// and a pending volume that is not in its slot yet: see [Volumes.growRemaining].
 func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
 	v.Grown = map[string]codec.Size{}
 	slots, err := tooSmall(config, sizes)
-	if err != nil && !v.Decided.FollowsDestroy { // That guest keeps the larger volume, as its plan has warned.
+	// A guest whose predecessor is already destroyed keeps a volume that is too large, as its plan has warned.
+	if err != nil && !v.Decided.FollowsDestroy {
 		return err
 	}
 	for _, slot := range slots {
@@ -55,11 +57,12 @@ func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes ma
 	return nil
 }
 
-// resizeAttempts is how often a resize is tried while the node does not see the volume. The pauses add up to ten seconds.
+// resizeAttempts is how often a resize is tried while the node does not see the volume. The pauses add up to ten
+// seconds.
 const resizeAttempts = 5
 
-// resize grows one volume, and returns the configuration from before. On NFS, a node may not see a volume right after it
-// was cloned or moved there, so that error is retried.
+// resize grows one volume, and returns the guest's configuration from before the resize. On NFS, a node may not see a
+// volume right after it was cloned or moved there, so that error is retried.
 func (v *Volumes) resize(ctx context.Context, slot string, size codec.Size) (*guestconfig.Config, error) {
 	for attempt := 1; ; attempt++ {
 		before, err := lifecycle.Grow(ctx, v.Client, v.Guest, v.Permission.Take(), slot, size, progress(ctx))
@@ -75,13 +78,14 @@ func (v *Volumes) resize(ctx context.Context, slot string, size codec.Size) (*gu
 	}
 }
 
-// explainIfMissing wraps the error of a resize or a move if the storage does not list the slot's volume. The error's
-// text cannot decide that, because it differs for each type of storage.
+// explainIfMissing wraps the error of a resize or a move in a [lifecycle.MissingVolumeError] if the storage does not
+// list the slot's volume. The error's text cannot show that, because it differs for each type of storage.
 func (v *Volumes) explainIfMissing(ctx context.Context, slot string, failure error) error {
 	if ctx.Err() != nil || apierrors.IsUnavailable(failure) {
 		return failure
 	}
-	config, err := v.Client.Pending(ctx, v.Kind.Kind, v.Guest.Node, v.Guest.VMID) // A move that failed late has changed the slot.
+	// Read the guest again, because a move that failed late has changed the slot.
+	config, err := v.Client.Pending(ctx, v.Kind.Kind, v.Guest.Node, v.Guest.VMID)
 	if err != nil {
 		return failure
 	}
@@ -92,7 +96,8 @@ func (v *Volumes) explainIfMissing(ctx context.Context, slot string, failure err
 	return &lifecycle.MissingVolumeError{Slot: slot, Volume: disk.Volume, Err: failure}
 }
 
-// tooSmall returns the sorted slots whose volumes are smaller than configured, along with an error if one is larger.
+// tooSmall returns the sorted slots whose volumes are smaller than configured. It also returns an error if a volume is
+// larger than configured.
 func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) (slots []string, err error) {
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
 		actual, exists := config.SizeOf(slot)
@@ -121,7 +126,8 @@ func (v *Volumes) plannedChange(slot, name string) attr.Value {
 	return value
 }
 
-// remainingSizes returns the planned sizes that volumes still lack in the latest configuration, by slot.
+// remainingSizes returns the planned sizes of the volumes that are still too small in the guest's latest configuration,
+// by slot.
 func (v *Volumes) remainingSizes() map[string]attr.Value {
 	sizes := map[string]attr.Value{}
 	for _, slot := range v.Decided.Touches {
@@ -133,8 +139,8 @@ func (v *Volumes) remainingSizes() map[string]attr.Value {
 	return sizes
 }
 
-// growRemaining grows the volumes that have entered their slots during the update, and fails for one
-// that is still incoming.
+// growRemaining grows the volumes that have entered their slots during the update. It fails for a volume that is still
+// pending.
 func (v *Volumes) growRemaining(ctx context.Context) error {
 	sizes := v.remainingSizes()
 	if len(sizes) == 0 {
@@ -157,8 +163,8 @@ func (v *Volumes) growRemaining(ctx context.Context) error {
 	return v.read(ctx)
 }
 
-// attachIncoming puts the incoming volumes of a stopped guest into their slots, if the plan grows or moves
-// one. A VM that has shut itself down keeps its pending changes until the next write.
+// attachIncoming puts the pending volumes of a stopped guest into their slots, if the plan grows or moves them. A VM
+// that has shut itself down keeps its pending changes until the next write.
 func (v *Volumes) attachIncoming(ctx context.Context) error {
 	for _, slot := range v.State.RebootRequired() {
 		changes := func(name string) bool { return v.plannedChange(slot, name) != nil }
@@ -220,7 +226,7 @@ func (v *Volumes) Move(ctx context.Context, slot, storage, format string) error 
 // CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.
 func (v *Volumes) CheckDeletions(config *guestconfig.Config) error {
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
-		// A pending volume gets its name only when the guest stops, so the plan has named its request.
+		// A pending volume gets its name only when the guest stops, so the plan has named it by its allocation request.
 		wasRequested := slices.ContainsFunc(v.Decided.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
 		if device := config.Get(slot); v.Kind.IsOwnVolume(config.VMID, slot, device) && !v.Decided.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
 			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
@@ -234,17 +240,19 @@ func (v *Volumes) expectFrom(source *guestconfig.Config) {
 	v.sourceSlots = v.sourceSlots.With(v.Kind.Attached(guests.AllValues(source)))
 }
 
-// creationSlots omits a slot that only an earlier configuration had. The guest's destroy must not delete that volume.
+// creationSlots returns the slots whose volumes come from the guest's source or its current configuration. It omits a
+// slot that only an earlier configuration had, because the guest's destroy must not delete that volume.
 func (v *Volumes) creationSlots() guests.CreationSlots {
 	return v.sourceSlots.With(v.Kind.ConfiguredVolumes(v.Managed))
 }
 
-// fromCreation returns the slots of those volumes of an unfinished guest that come from its creation.
+// fromCreation returns the slots of an unfinished guest whose volumes come from the guest's creation.
 func (v *Volumes) fromCreation(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(v.Kind.VolumeSlots(guests.AllValues(config)), v.creationSlots().Excludes)
 }
 
-// recordCreated makes the volumes of a new guest known before its first start. Later ones may be an operator's.
+// recordCreated records the volumes of a new guest as the provider's own, before the guest's first start. A volume that
+// appears later may be an operator's.
 func (v *Volumes) recordCreated() {
 	isDue := v.Unprovisioned && v.Configured && !v.areKnown
 	if isDue && v.lastRead() != nil {
@@ -260,10 +268,11 @@ func (v *Volumes) written() (slots []string) {
 	return slices.DeleteFunc(slots, func(slot string) bool { return v.Kind.DeviceIn(v.Managed, slot) == nil })
 }
 
-// knownDisks returns the slots of the volumes that are destroyed with the guest. Until
-// [Volumes.recordCreated], that includes all from the creation of a new guest.
+// knownDisks returns the slots of the volumes that are destroyed with the guest. Until [Volumes.recordCreated] has run,
+// that includes all volumes from the creation of a new guest.
 func (v *Volumes) knownDisks() []string {
-	// A later disk in the slot of a removed one is not ours, even if the removal is still pending.
+	// A disk that later appears in the slot of a removed disk is not the provider's, even if the removal is still
+	// pending.
 	known := slices.DeleteFunc(slices.Concat(v.Known.Slots, v.written()), func(slot string) bool {
 		isEmptied := v.Latest != nil && slices.Contains(v.Decided.Touches, slot) && v.Latest.Wanted(slot) == ""
 		return v.givesUp(slot) || isEmptied
@@ -279,7 +288,7 @@ func (v *Volumes) knownDisks() []string {
 	return known
 }
 
-// givesUp reports whether the device in a slot was applied, and is no longer configured.
+// givesUp reports whether the update removes the volume in a slot: the device was applied, and is no longer configured.
 func (v *Volumes) givesUp(slot string) bool {
 	return !slices.Contains(v.Decided.Baseline.Staying, slot) && slices.ContainsFunc(v.Kind.Table.Groups, func(g *settings.Group) bool {
 		isVolumeSlot := g.Volume != nil && g.Has(slot)
@@ -287,10 +296,11 @@ func (v *Volumes) givesUp(slot string) bool {
 	})
 }
 
-// CurrentID returns the ID of a volume of the plan after the apply's migration.
+// CurrentID returns the ID that a volume from the plan has now. The apply's migration may have renamed the volume.
 func (v *Volumes) CurrentID(volid string) string { return cmp.Or(v.renamed[volid], volid) }
 
-// savePrivate writes what only an unfinished guest needs.
+// savePrivate writes the private state about volumes that only an unfinished guest needs, and drops it once the guest
+// is provisioned.
 func (v *Volumes) savePrivate(ctx context.Context, state settings.Document) {
 	if state.Provisioned() {
 		v.areKnown, v.sourceSlots = false, nil

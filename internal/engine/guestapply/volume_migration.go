@@ -11,9 +11,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// followMigration renames the volumes of the plan. PVE gives a copied volume the lowest free name on the target, which may be
-// what the plan called another one. So the plan's names follow their slots. It returns a [*guests.ChangedError] if a slot that
-// the update touches has got another volume, which is possible while the migration waits for the HA manager.
+// followMigration updates the volume IDs from the plan after a migration. PVE gives a copied volume the lowest free
+// name on the target, which may be the name of another volume in the plan. So volumes are matched by their slots. It
+// returns a [*guests.ChangedError] if a slot that the update changes now has another volume, which is possible while
+// the migration waits for the HA manager.
 func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfig.Config) error {
 	v.renamed = map[string]string{}
 	for _, values := range [][2]map[string]string{{before.Current, after.Current}, {before.Pending, after.Pending}} {
@@ -24,7 +25,8 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 		}
 	}
 	newNames := slices.Collect(maps.Values(v.renamed))
-	// A leftover that the guest does not refer to stays behind, and its name may now be another volume's.
+	// A leftover volume that the guest does not refer to stays on the old node, and another volume may now have its
+	// name.
 	v.Known.Leftovers = slices.DeleteFunc(slices.Clone(v.Known.Leftovers), func(known string) bool { return v.renamed[known] == "" && slices.Contains(newNames, known) })
 	for i, known := range v.Known.Leftovers {
 		v.Known.Leftovers[i] = v.CurrentID(known)
@@ -37,14 +39,16 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 		}
 	}
 	if err := v.checkMigrated(ctx, before, after); err != nil {
-		v.Decided.Deletes = nil // Their new names are not proven. A leftover is deleted only if its fingerprint matches.
+		// The new names of these volumes are not proven. A leftover volume is deleted only if its fingerprint matches.
+		v.Decided.Deletes = nil
 		return err
 	}
 	return nil
 }
 
-// checkMigrated fails for each touched slot whose change the migration does not explain. A migration renames no
-// volume on a shared storage. It rounds a size, or corrects an outdated one, which cannot be told from another volume.
+// checkMigrated fails if a slot that the update changes has changed in a way that the migration does not explain. A
+// migration renames no volume on a shared storage. It may round a size. It may also correct an outdated size, but that
+// cannot be distinguished from another volume.
 func (v *Volumes) checkMigrated(ctx context.Context, before, after *guestconfig.Config) error {
 	var changes []string
 	for _, slot := range v.Decided.Touches {

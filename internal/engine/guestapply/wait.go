@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Wait waits for the condition in wait_for, if the apply has started the guest. what names it.
+// Wait waits for the condition in wait_for, if the apply has started the guest. what names the condition in messages.
 func (a *Apply) Wait(ctx context.Context, what string) error {
 	if !guests.Waits(a.Plan) || !a.Power.Started || a.Power.Status() != guests.PowerRunning {
 		return nil
@@ -35,9 +35,8 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 // pollInterval is the polling interval while waiting for a guest.
 const pollInterval = time.Second
 
-// poll calls ask until nothing is unmet, and keeps waiting while the guest or its agent is
-// unavailable. A permission error or a command that the agent rejects ends the wait with a
-// [WaitError], which keeps the guest.
+// poll calls ask until it returns no unmet condition, and keeps waiting while the guest or its agent is unavailable. A
+// permission error, or a command that the agent rejects, ends the wait with a [WaitError], for which the guest is kept.
 func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error)) error {
 	waited := &WaitError{What: what, IsSilent: true}
 	var lastErr error
@@ -47,7 +46,7 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error
 		case err == nil && unmet == "":
 			return nil
 		case ctx.Err() != nil:
-			waited.Err = ctx.Err() // The request that it ended is not the cause.
+			waited.Err = ctx.Err() // Report the timeout or cancellation, and not the request that it has interrupted.
 			continue
 		case apierrors.IsPermission(err), apierrors.IsAgentRefusal(err):
 			return &WaitError{What: what, Err: err}
@@ -62,7 +61,8 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error
 		}
 		waited.Err = a.Client.Clock.Sleep(ctx, pollInterval)
 	}
-	// An unknown error that lasts fails an update. It would taint a new guest, which stays unprovisioned instead.
+	// An unexplained error that persists fails an update. For a new guest, an error would taint it, so the guest stays
+	// unprovisioned instead.
 	if isUnexplained(lastErr) && !a.Unprovisioned {
 		return lastErr
 	}
@@ -70,18 +70,18 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error
 	return waited
 }
 
-// isUnexplained reports whether a check has failed, and not for an unavailable agent or node.
+// isUnexplained reports whether a check has failed for another reason than an unavailable agent or node.
 func isUnexplained(err error) bool {
 	return err != nil && !apierrors.IsAgentUnavailable(err) && !apierrors.IsUnavailable(err)
 }
 
-// mayBeSilentAgent reports whether an unexplained error may say in other words that the agent does not respond yet.
+// mayBeSilentAgent reports whether an unexplained error may only mean that the guest agent does not respond yet.
 func mayBeSilentAgent(err error) bool {
 	return apierrors.CanKeepPolling(err) && !apierrors.IsNotFound(err)
 }
 
-// Afterwards returns a context with a new timeout, to clean up after ctx has timed out. It still
-// ends if the run is interrupted, or a member's node dies during its turn.
+// Afterwards returns a context with a new timeout, to clean up after ctx has timed out. The new context still ends if
+// the run is interrupted, or if a group member's node goes down during the member's turn.
 func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	const least = 5 * time.Minute
 	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(a.Turn.RollbackTimeout(), least))
@@ -103,7 +103,8 @@ type WaitError struct {
 	Err  error
 	// IsSilent is set if the guest has responded to no check of wait_for.
 	IsSilent bool
-	// last is the result of the last check, or "". limit names the timeout, unless it is the operation's.
+	// last is the result of the last check, or "". limit names the attribute of the timeout, or is "" for the
+	// operation's timeout.
 	last, limit string
 }
 
@@ -128,7 +129,8 @@ func (e *WaitError) cause() string {
 	return e.Err.Error()
 }
 
-// describeFailure returns an error's text, with the last result of a wait, or "" for nil.
+// describeFailure returns an error's text, or "" for nil. For a failed wait, the text includes the result of the last
+// check.
 func describeFailure(err error) string {
 	if err == nil {
 		return ""

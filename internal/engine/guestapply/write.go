@@ -22,8 +22,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Configure writes the configuration. The caller interprets the error if PVE rejects a value or the
-// node does not know a key. If the plan allows a restart, a refused hotplug stays pending for it.
+// Configure writes the update that build returns to the guest's PVE configuration. The caller interprets the error if
+// PVE rejects a value, or if the node does not know a key. If the plan allows a restart, a change that cannot be
+// hotplugged stays pending until that restart.
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
 	own, configure := a.Permission.Take(), lifecycle.Configure
 	if a.Decided.Restarts {
@@ -38,8 +39,8 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 	return err
 }
 
-// Writer compares the managed values with the guest's. It calls create for the initial value of a
-// slot that the guest lacks.
+// Writer returns a writer that has compared the configured values with the guest's current values. It calls create for
+// the initial value of a slot that the guest lacks.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	actual := guests.EffectiveValues(config)
 	w := &settings.Writer{Applied: a.Decided.Removed, Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
@@ -56,18 +57,18 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 	return w, errors.Join(w.Problems...)
 }
 
-// changesOnly reports whether the apply leaves alone what the plan does not change. A guest that is
-// created gets all managed values.
+// changesOnly reports whether the apply writes only the values that the plan changes. A guest that is being created
+// gets all configured values.
 func (a *Apply) changesOnly() bool { return a.State.Provisioned() }
 
-// Leaves reports whether the apply leaves a configured value alone, even if someone has changed it
+// Leaves reports whether the apply does not write a configured value, even if someone has changed the value in PVE
 // since the plan.
 func (a *Apply) Leaves(at path.Path) bool {
 	return a.changesOnly() && a.unchanged.Has(at) && !a.isReinstalled(at.String())
 }
 
-// isReinstalled reports whether a path belongs to the volumes of a guest that is reinstalled. New volumes
-// get all their managed values.
+// isReinstalled reports whether an attribute path belongs to the volumes of a guest that is reinstalled. The new
+// volumes get all of their configured values.
 func (a *Apply) isReinstalled(at string) bool {
 	return a.Decided.RunsReinstall && slices.ContainsFunc(a.Kind.Table.Groups, func(g *settings.Group) bool {
 		isInGroup := at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"[")
@@ -75,7 +76,7 @@ func (a *Apply) isReinstalled(at string) bool {
 	})
 }
 
-// LeavesAttribute is [Apply.Leaves] for everything in a top-level attribute.
+// LeavesAttribute is like [Apply.Leaves] for all values in a top-level attribute.
 func (a *Apply) LeavesAttribute(name string) bool {
 	return a.changesOnly() && a.Plan.Values[name].Equal(a.State.Values[name])
 }
@@ -83,24 +84,24 @@ func (a *Apply) LeavesAttribute(name string) bool {
 // Rewrite lets the apply write a configured value that PVE has changed as a side effect.
 func (a *Apply) Rewrite(at path.Path) { delete(a.unchanged, at.String()) }
 
-// ConfigUpdate turns the result of a comparison into one update, and keeps the marker in the
-// description.
+// ConfigUpdate turns the differences that w has found into one update for PVE. It keeps the ownership marker in the
+// description, and the group tags in the tags.
 func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, marker records.Marker) (proxmox.ConfigUpdate, error) {
 	description, err := records.JoinDescription(w.Desired["description"], marker.Succeeding(config.Description()))
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
 	if a.State.Exists() && !a.Unprovisioned && a.State.Values[guests.TagsName].Equal(a.Plan.Values[guests.TagsName]) {
-		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have lowercased them.
+		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have converted the tags to lower case.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
 	a.Turn.writeGroupTags(w, config)
 	return w.Update(), nil
 }
 
-// BeforeWrite takes a member's turn if the configuration that is about to be written disconnects it,
-// or needs a reboot, so that no change is pending on a member that never gets its turn.
-// It first frees the names of deleted volumes on the replication targets.
+// BeforeWrite runs before the guest's settings are written. It first frees the names of deleted volumes on the
+// replication targets. If the write disconnects a group member or needs a reboot, it then takes the member's turn, so
+// that no change is left pending on a member that never gets its turn.
 func (a *Apply) BeforeWrite(ctx context.Context) error {
 	if err := a.Replicas.freeDeletedNames(ctx); err != nil {
 		return err
@@ -122,8 +123,8 @@ func (a *Apply) recoverNICs(ctx context.Context, before *guestconfig.Config, err
 		a.restoreNICs(ctx, before, slots)
 		return
 	}
-	// A VM's configuration still has the old device, so writing it changes nothing. QEMU may also keep the
-	// host's side of the rejected device, which blocks the slot until the process ends.
+	// A VM's configuration still has the old device, so writing the device again changes nothing. QEMU may also keep
+	// the host's side of the rejected device, which blocks the slot until the QEMU process ends.
 	lost := guests.CloudInitChanges{Keys: map[string]guests.CloudInitChange{}}
 	for _, slot := range slots {
 		lost.Keys[slot] = guests.CloudInitChange{Before: before.Get(slot)}
@@ -132,7 +133,8 @@ func (a *Apply) recoverNICs(ctx context.Context, before *guestconfig.Config, err
 	a.lostNICs = slots
 }
 
-// restoreNICs gives a container its old interfaces back, which PVE has also taken out of its configuration.
+// restoreNICs gives a container its old network interfaces back. PVE has not only disconnected them, but also removed
+// them from the configuration.
 func (a *Apply) restoreNICs(ctx context.Context, before *guestconfig.Config, slots []string) {
 	_, err := lifecycle.Configure(proxmox.Recovering(ctx), a.Client, a.Guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
@@ -148,7 +150,7 @@ func (a *Apply) restoreNICs(ctx context.Context, before *guestconfig.Config, slo
 	}
 }
 
-// lostNICAdvice returns what an error has to add about devices that stay disconnected.
+// lostNICAdvice returns the advice to add to an error if network devices stay disconnected.
 func (a *Apply) lostNICAdvice() []string {
 	if len(a.lostNICs) == 0 {
 		return nil
@@ -161,9 +163,8 @@ func (a *Apply) lostNICAdvice() []string {
 		"Reboot the VM from Proxmox VE, or revert the change and apply with reboot = %q.", guestschema.RebootAuto)}
 }
 
-// Prepare readies an existing guest for an update. It writes a missing marker. If the plan stops
-// the guest, it does so first, so that no change stays pending and a container's volumes can be
-// moved.
+// Prepare prepares an existing guest for an update. It writes a missing ownership marker. If the plan stops the guest,
+// Prepare stops it now, so that no change stays pending and a container's volumes can be moved.
 func (a *Apply) Prepare(ctx context.Context) error {
 	if err := a.mark(ctx); err != nil {
 		return err

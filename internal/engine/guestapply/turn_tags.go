@@ -1,0 +1,126 @@
+package guestapply
+
+import (
+	"context"
+	"fmt"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// tagTurn tags a member that is about to go down, and returns the tags that it had.
+func (t *Turn) tagTurn(ctx context.Context) (before records.GroupTags, _ error) {
+	t.notReady, t.tagsTurn = true, true
+	isRead := false
+	tag := func(tags *records.GroupTags) {
+		if !isRead { // A retry may read the tags that the first attempt has written.
+			before, isRead = *tags, true
+		}
+		tags.NotReady, tags.InTurn = true, tags.InTurn || t.tagsTurn
+	}
+	err := t.retag(ctx, tag)
+	if !apierrors.IsPermission(err) {
+		return before, err
+	}
+	// The cluster's user-tag-access list may have been written before the provider used the tag tf-rolling-in-turn.
+	t.tagsTurn = false
+	if err = t.retag(ctx, tag); err == nil {
+		t.Diags.AddWarning("A second apply may not notice a member's turn",
+			"The API token may not set the tag tf-rolling-in-turn. Add it to user-tag-access, in Proxmox VE under Datacenter, Options.")
+	}
+	return before, err
+}
+
+// TagReady removes a member's not-ready tag once the member is ready. rolledBack identifies the template or image of a
+// reinstall that was rolled back, or is "".
+func (t *Turn) TagReady(ctx context.Context, rolledBack string) error {
+	if t.member == nil {
+		return nil
+	}
+	err := t.retag(ctx, func(tags *records.GroupTags) {
+		isHookDue := !t.isSeenReady && t.member.Hooks.Exist()
+		tags.NotReady, tags.InTurn, tags.RolledBack = tags.NotReady && !t.isSeenReady, tags.InTurn && isHookDue, rolledBack
+	})
+	if err != nil {
+		return fmt.Errorf("remove its tag for not being ready: %w", err)
+	}
+	t.notReady = !t.isSeenReady
+	return nil
+}
+
+// retag writes the tags for the guest's planned groups, after change has edited them.
+func (t *Turn) retag(ctx context.Context, change func(*records.GroupTags)) error {
+	return t.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return t.retagging(config, change), nil
+	})
+}
+
+func (t *Turn) retagging(config *guestconfig.Config, change func(*records.GroupTags)) proxmox.ConfigUpdate {
+	user, current := records.SplitTags(config.Wanted(guests.TagsName))
+	tags := t.groupTags(current)
+	change(&tags)
+	if tags == current {
+		return proxmox.ConfigUpdate{}
+	}
+	return proxmox.ConfigUpdate{Set: map[string]string{guests.TagsName: tags.Join(user)}}
+}
+
+// TagSubstitute writes the group's tags to the holder container of a member that is being reinstalled, or to its new
+// container. The group then knows of the member while the member itself does not exist.
+func (t *Turn) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
+	if !t.IsMember() {
+		return nil
+	}
+	_, err := lifecycle.Configure(ctx, t.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return t.retagging(config, func(tags *records.GroupTags) {
+			tags.NotReady, tags.InTurn = t.notReady, tags.InTurn || t.tagsTurn
+			if guest.VMID != t.Guest.VMID {
+				tags.StandsFor, tags.AntiAffinity = t.Guest.VMID, ""
+			}
+		}), nil
+	})
+	return err
+}
+
+// groupTags returns the tags for the guest's planned groups. current are the group tags that the guest has now.
+func (t *Turn) groupTags(current records.GroupTags) records.GroupTags {
+	policy := guests.PolicyOf(t.Plan)
+	tags := records.GroupTags{AntiAffinity: t.Plan.Text(guestschema.AntiAffinityName)}
+	if policy.Group == "" {
+		return tags
+	}
+	tags.Group, tags.Checks = policy.Group, policy.Checks.Digest(t.Kind.Kind)
+	if t.State.Exists() || t.notReady { // The current tags of a new guest come from its source, and are not kept.
+		tags.NotReady, tags.InTurn, tags.RolledBack = current.NotReady, current.InTurn, current.RolledBack
+	}
+	return tags
+}
+
+// writeGroupTags adds the guest's group tags to the desired and the actual tags that w compares.
+func (t *Turn) writeGroupTags(w *settings.Writer, config *guestconfig.Config) {
+	_, current := records.SplitTags(config.Wanted(guests.TagsName))
+	tags := t.groupTags(current)
+	wouldKeepThem := current == records.GroupTags{} || w.Desired[guests.TagsName] == w.Actual[guests.TagsName]
+	if tags == current && wouldKeepThem {
+		return
+	}
+	w.Desired[guests.TagsName], w.Actual[guests.TagsName] = tags.Join(w.Desired[guests.TagsName]), config.Wanted(guests.TagsName)
+}
+
+// tagNotReady tags a running member as not ready, because it has to pass its readiness checks without having had a
+// turn.
+func (t *Turn) tagNotReady(ctx context.Context) error {
+	if t.member != nil && !t.notReady && t.Power.Status() == guests.PowerRunning {
+		t.notReady = true
+		if err := t.retag(ctx, func(tags *records.GroupTags) { tags.NotReady = true }); err != nil {
+			return fmt.Errorf("tag it as not ready: %w", err)
+		}
+	}
+	return nil
+}
