@@ -16,26 +16,30 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// oldGuest is a guest that is to be destroyed, and may have a successor.
+// oldGuest is a guest that is to be destroyed, and that a new guest, its successor, may replace.
 type oldGuest struct {
 	kind   *guests.Kind
 	client *proxmox.Client
 	groups *rolling.Run
 	state  settings.Document
-	// policy has the guest's name and group, and checks that can run on another member.
+	// policy has the old guest's name and rolling update group, and its readiness checks, which can also run on another
+	// member.
 	policy rolling.Policy
-	// isDeposed is false for a guest that is removed from the configuration.
+	// isDeposed is set if create_before_destroy has replaced the guest. It is false for a guest that is removed from
+	// the configuration.
 	isDeposed bool
-	// recorded are the successors of earlier runs. toCreate has the names of those that this run creates.
+	// recorded are the successors that earlier runs have recorded. toCreate has the names of the recorded successors
+	// that this run creates.
 	recorded []Guest
 	toCreate []string
 }
 
-// Check rejects the destroy of a guest whose successor is not ready.
+// Check rejects the destroy of a guest if the new guest that replaces it is not ready.
 func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) {
 	vmid, who := strconv.Itoa(state.VMID()), r.Kind.Describe(state)
 	isDeposed := r.Data.Run().Guest(state.VMID()).IsDestroyed
-	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, private, diags) // No successor stays.
+	// A destroy command keeps no successor either.
+	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, private, diags)
 	toCreate, isRemoved := guests.PlannedRemoval.Lookup(ctx, private, diags)
 	mayHaveSuccessorElsewhere := isRemoved && !isInDestroy && state.Provisioned()
 	if !isDeposed && !mayHaveSuccessorElsewhere {
@@ -51,7 +55,7 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 	}
 	remedy := removedRemedy
 	if isDeposed {
-		// A successor without a VMID is that of a new key which was reverted.
+		// A recorded successor without a VMID belongs to a new for_each key that the user has reverted since.
 		o.recorded, remedy = slices.DeleteFunc(o.recorded, func(guest Guest) bool { return guest.VMID == 0 }), DeposedRemedy(vmid)
 		o.groups.Depose(o.policy.Group, state.VMID())
 	}
@@ -70,7 +74,8 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 		if isDeposed {
 			doubt += " If it is none of these, apply this resource alone, with -target."
 		}
-	case isDeposed && !isInDestroy: // A finished member of a rolling update group may date from an earlier run.
+	case isDeposed && !isInDestroy:
+		// The successor may be a member of a rolling update group that an earlier run has finished.
 		var err error
 		unready, err = o.unreadyMembers(ctx, created, hasClaimed)
 		explain.AddError(diags, "check the successor of "+who, err)
@@ -84,13 +89,13 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 	guests.Refusal{Cause: "its successor is not ready", Remedy: detail + doubt}.Report(who, "\n\n"+remedy, diags)
 }
 
-// DeposedRemedy tells how to go on while a deposed guest is kept.
+// DeposedRemedy returns advice on how to proceed while a deposed guest is kept because its replacement is not ready.
 func DeposedRemedy(oldVMID string) string {
 	return "To go on, repair or destroy the new guest, or correct its source or its checks, and apply again. The old guest is destroyed once a new one is ready.\n\n" +
 		KeepRemedy(oldVMID)
 }
 
-// KeepRemedy tells how to keep a deposed guest for good.
+// KeepRemedy returns advice on how to keep a deposed guest permanently, in place of its replacement.
 func KeepRemedy(oldVMID string) string {
 	return "To keep the old guest and its data instead, revert the configuration, run `terraform state rm <address>` and " +
 		"`terraform import <address> " + oldVMID + "`, and destroy the new guest in Proxmox VE. A revert alone would replace both guests."

@@ -12,16 +12,17 @@ import (
 	"terraform-provider-proxmox/internal/rolling"
 )
 
-// memberLimit is the number of members that are checked at once.
+// memberLimit is the number of group members whose readiness is checked at the same time.
 const memberLimit = 16
 
-// unreadyMembers returns the members that may have replaced a deposed guest in an earlier run, and are not ready.
-// ready are its successors in this run. Each of them in its group stands in for one deposed member, which then waits only for
-// members that are tagged as not ready: the others may be broken ones that this run has yet to replace.
+// unreadyMembers returns the group members that may have replaced a deposed guest in an earlier run, and are not ready.
+// ready are the deposed guest's successors from this run. If they are in its group, each of them counts as the
+// replacement of one deposed member. A deposed member with such a replacement waits only for members that are tagged as
+// not ready, because the other members may be broken guests that this run has yet to replace.
 func (o *oldGuest) unreadyMembers(ctx context.Context, ready []*Candidate, hasClaimed bool) ([]rolling.Obstacle, error) {
 	if len(ready) > 0 && ready[0].Group == o.policy.Group {
 		if hasFailed := !o.state.Provisioned() || settings.IsFalse(guests.RollingFields(o.state)["ready"]); hasFailed {
-			return nil, nil // It does not serve, so the group loses nothing with it.
+			return nil, nil // The old guest does not serve, so the group loses nothing if it is destroyed.
 		}
 		hasClaimed = claimOne(ready)
 	}
@@ -45,15 +46,16 @@ func (o *oldGuest) unreadyMembers(ctx context.Context, ready []*Candidate, hasCl
 	return unready, err
 }
 
-// search is a group that may have the successor. namesakes are the VMIDs of the members that have or may have the old
-// guest's name, if the group was found by them.
+// search is a rolling update group that may contain the successor. If the group was found by the old guest's name,
+// namesakes are the VMIDs of the members that have that name, or may have it.
 type search struct {
 	group     string
 	namesakes []int
 }
 
-// successorsAmong pairs the guest with the members of its kind that stay. Only a name counts if the group was found by it, or
-// the run removes the member with that name.
+// successorsAmong returns the old guest's successors among the group members that are of the same kind and are not
+// leaving. It matches only by name if the group was found by the old guest's name, or if the run removes the member
+// with that name.
 func (o *oldGuest) successorsAmong(peers []rolling.Peer, s search) []*Candidate {
 	if s.group == o.policy.Group && !slices.ContainsFunc(peers, func(p rolling.Peer) bool { return p.Guest.VMID == o.state.VMID() }) {
 		return nil // The old guest is gone.
@@ -73,11 +75,11 @@ func (o *oldGuest) successorsAmong(peers []rolling.Peer, s search) []*Candidate 
 	return successors
 }
 
-// otherGroups returns the groups of the guests with the same name. Without such a guest, it returns those with a
-// member that is tagged as not ready, or whose name is unknown. There are none if the guest is gone, or has a
-// namesake in its own group. It uses cached lists.
+// otherGroups returns the rolling update groups of the guests that have the old guest's name. If there is no such
+// guest, it returns the groups with a member that is tagged as not ready, or whose name is unknown. It returns none if
+// the old guest is gone, or if a guest in its own group has its name. It uses cached lists.
 func (o *oldGuest) otherGroups(ctx context.Context) ([]search, error) {
-	alike, err := o.guestsAlike(ctx)
+	alike, err := o.guestsOfSameKind(ctx)
 	if err != nil || !slices.ContainsFunc(alike, o.isInOtherGroup) {
 		return nil, err
 	}
@@ -111,9 +113,10 @@ func sortedByGroup(namesakes map[string][]int) (searches []search) {
 	return searches
 }
 
-// guestsAlike returns the other guests of the same kind in the VMID range, or none if this one is gone. An unknown
-// guest matters only as a member of a group, which a template never is.
-func (o *oldGuest) guestsAlike(ctx context.Context) ([]proxmox.Resource, error) {
+// guestsOfSameKind returns the other guests of the old guest's kind in the provider's VMID range, or none if the old
+// guest is gone. A guest whose details are unknown counts as no template: it matters only as a member of a group, and a
+// template is never a member.
+func (o *oldGuest) guestsOfSameKind(ctx context.Context) ([]proxmox.Resource, error) {
 	inventory, err := o.client.View.Inventory(ctx)
 	self, isListed := inventory.Guest(o.state.VMID())
 	if err != nil || !isListed {

@@ -13,39 +13,44 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// Candidate is a guest that may be an old guest's successor. The exported fields describe one that this run has
-// provisioned or tried to, or a member that it has seen ready after an earlier run did not.
+// Candidate is a guest that may be an old guest's successor. The exported fields describe a guest that this run has
+// provisioned or tried to provision, or a group member that this run has seen ready after an earlier run did not.
 type Candidate struct {
 	Guest
 
 	Kind  *guests.Kind
 	Group string
-	// Unfinished is why it is not fully provisioned, or "". HasFailed is set if its apply ends with an error.
+	// Unfinished is the reason why the guest is not fully provisioned, or "". HasFailed is set if the guest's apply
+	// ends with an error.
 	Unfinished string
 	HasFailed  bool
-	// IsStopped is set if it is finished without having run. WasToRun is set if an earlier apply tried to run it.
+	// IsStopped is set if the guest is fully provisioned without having run. WasToRun is set if an earlier apply tried
+	// to start the guest.
 	IsStopped, WasToRun bool
-	// Namesakes is the number of managed guests that had its name when this run created it.
+	// Namesakes is the number of managed guests that had this guest's name when this run created it.
 	Namesakes int
-	// Check is nil unless it is a member whose checks have not run yet. It waits for them, and returns why they fail, or "".
+	// Check waits for the guest's readiness checks, and returns why they fail, or "". It is nil unless the guest is a
+	// group member whose checks have not run yet.
 	Check func(context.Context) string
 
-	// isClaimed is set once a deposed guest counts it as its successor.
+	// isClaimed is set once a deposed guest counts this candidate as its successor.
 	isClaimed atomic.Bool
-	// isRecorded is set if it comes from the old guest's private state.
+	// isRecorded is set if the candidate comes from the old guest's private state.
 	isRecorded bool
-	// member is set if it comes from the list of a group, and isNamesake if it has or may have the old guest's name.
+	// member is set if the candidate comes from the member list of a group. isNamesake is set if that member has the
+	// old guest's name, or may have it.
 	member     *rolling.Peer
 	isNamesake bool
 }
 
-// createdGuests has the candidates of a run, by VMID. One that was never created has a negative key.
+// createdGuests has the candidates that a run has provisioned, by VMID. A guest whose creation failed before it got a
+// VMID has a negative key.
 type createdGuests struct {
 	mu     sync.Mutex
 	byVMID map[int]*Candidate
 }
 
-// RecordCreated tells the destroys of a run how the provisioning of a guest has ended.
+// RecordCreated records how the provisioning of a guest has ended, for the destroys of the same run.
 func RecordCreated(facts *runfacts.Store, c *Candidate) {
 	all := runfacts.Of[createdGuests](facts)
 	all.mu.Lock()
@@ -56,7 +61,8 @@ func RecordCreated(facts *runfacts.Store, c *Candidate) {
 	all.byVMID[cmp.Or(c.VMID, -1-len(all.byVMID))] = c
 }
 
-// candidatesFor returns the guests of an old guest's kind, sorted by VMID. The old guest is no candidate from then on.
+// candidatesFor returns the run's candidates of the same kind as an old guest, sorted by VMID. It also removes the old
+// guest itself from the candidates.
 func (all *createdGuests) candidatesFor(o *oldGuest) (found []*Candidate) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -69,9 +75,11 @@ func (all *createdGuests) candidatesFor(o *oldGuest) (found []*Candidate) {
 	return found
 }
 
-// pair returns the candidates that count as the guest's successors: those with its name or that of a recorded successor,
-// or else those in the group. Failing that, a deposed guest waits for all that may not be ready. But if it has no group, and
-// can claim a finished guest without one, it does not wait for unchecked members, whose service may be installed later.
+// pair returns the candidates that count as the old guest's successors. These are the candidates with the name of the
+// old guest or of a recorded successor, or else the candidates in the group. If there are none, a deposed guest waits
+// for all candidates that may not be ready. There is one exception: a deposed guest without a group may claim a
+// finished guest without a group. It then does not wait for unchecked group members, whose service may be installed
+// later.
 func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Candidate, hasClaimed bool) {
 	var byName, byGroup, unfinished, unchecked, ungrouped []*Candidate
 	for _, c := range candidates {
@@ -79,10 +87,12 @@ func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Ca
 		switch {
 		case !o.isDeposed && slices.ContainsFunc(o.recorded, func(recorded Guest) bool { return recorded.Name == c.Name }):
 			byName = append(byName, c)
-		case c.HasFailed: // The CLI skips a deposed guest's destroy if its successor fails. A removed guest may be in its way.
+		case c.HasFailed:
+			// The CLI skips a deposed guest's destroy if its successor fails, so this candidate is not its successor. A
+			// removed guest may be the cause of the failure, by being in the candidate's way.
 		case c.isNamesake, c.member == nil && c.Name == o.policy.Name:
 			byName = append(byName, c)
-		case isInGroup && (o.isDeposed || c.Namesakes == 0): // One with a namesake replaces that.
+		case isInGroup && (o.isDeposed || c.Namesakes == 0): // A candidate that has a namesake replaces that namesake.
 			byGroup = append(byGroup, c)
 		case !o.isDeposed:
 		case c.Unfinished != "", o.evadesChecks(c):
@@ -104,7 +114,8 @@ func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Ca
 	return slices.Concat(unfinished, unchecked), false
 }
 
-// claimOne claims a guest that no other deposed guest counts as its successor, and reports whether there was one.
+// claimOne claims a candidate that no other deposed guest counts as its successor, and reports whether it has found
+// one.
 func claimOne(ready []*Candidate) bool {
 	return slices.ContainsFunc(ready, func(c *Candidate) bool { return !c.isClaimed.Swap(true) })
 }

@@ -15,26 +15,29 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// givenUp maps a deleted successor to its kept guest, if no plan had created it again when that guest's destroy was planned.
-var givenUp runfacts.Map[run.Name, string]
+// deletedSuccessors maps the name of a deleted successor to the description of the old guest that was kept for it. It
+// has an entry only if the old guest's destroy was planned before any plan that creates the successor again.
+var deletedSuccessors runfacts.Map[run.Name, string]
 
 func nameOf(k *guests.Kind, name string) run.Name {
 	return run.Name{Kind: k.Kind, OnlyTemplates: k.OnlyTemplates, Name: name}
 }
 
-// RecordPlan tells [PlanRemoval] what the run does with a guest, and rejects a plan in which that comes too late.
+// RecordPlan records what the run does with a guest, for [PlanRemoval]. It fails the plan of a deleted successor that
+// is created again, if the old guest's destroy was already planned without waiting for it.
 func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.Document, isReplaced bool, diags *diag.Diagnostics) {
 	guest := nameOf(kind, plan.Text(kind.NameAttribute))
-	// This comes before the look at givenUp, so that one of two simultaneous plans notices the other.
+	// Record the guest before reading deletedSuccessors, so that one of two simultaneous plans notices the other.
 	run.Of(facts).RecordNamed(guest, run.Named{VMID: state.VMID(), UID: state.UID(), WaitFor: plan.WaitFor(), IsCreated: !state.Exists() || isReplaced})
-	if kept, isLate := givenUp.Get(facts, guest); isLate && !state.Exists() {
+	if kept, isLate := deletedSuccessors.Get(facts, guest); isLate && !state.Exists() {
 		diags.AddError("Cannot destroy "+kept+": its successor has to be created first",
 			fmt.Sprintf("The old guest is kept until the new %s %q is ready. The new guest was deleted, and Terraform planned the old guest's destroy before it planned to create the new guest again, so the destroy would not wait for it. "+
 				"Create the new guest with `terraform apply -target=<address of the new guest>`, and then apply again.", kind, guest.Name))
 	}
 }
 
-// asPlanned returns a recorded successor with what the plan of a guest with its name shows, and whether there is such a plan.
+// asPlanned updates a recorded successor from this run's plan for a guest of the same name. isPlanned reports whether
+// there is such a plan.
 func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest, isPlanned bool) {
 	var planned run.Named
 	r.Data.Run().Await(ctx, func() bool {
@@ -48,7 +51,7 @@ func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest
 	return recorded, isPlanned
 }
 
-// isDeleted reports whether a successor has been created, and is certainly gone.
+// isDeleted reports whether a successor was created once, and is now certainly gone.
 func isDeleted(ctx context.Context, r *guests.Resource, successor Guest) bool {
 	if successor.VMID == 0 {
 		return false
@@ -57,8 +60,9 @@ func isDeleted(ctx context.Context, r *guests.Resource, successor Guest) bool {
 	return err == nil && found.Ownership.Lost()
 }
 
-// PlanRemoval tells the destroy of a guest that has left the configuration what becomes of the successors that an earlier
-// apply has recorded, and warns of those that stay.
+// PlanRemoval plans the destroy of a guest that was removed from the configuration. It passes to the destroy what this
+// run does with the successors that an earlier apply has recorded. For each successor that exists or will be created,
+// it warns that the destroy depends on it.
 func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Document, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, req.Private, diags) {
@@ -73,7 +77,7 @@ func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Documen
 		}
 		name, isGone := nameOf(r.Kind, successor.Name), isDeleted(ctx, r, successor)
 		if isGone && !isPlanned {
-			givenUp.Put(r.Data.Facts, name, r.Kind.Describe(state))
+			deletedSuccessors.Put(r.Data.Facts, name, r.Kind.Describe(state))
 		}
 		planned, _ := r.Data.Run().Named(name)
 		if planned.IsCreated {

@@ -25,8 +25,9 @@ const (
 	reasonOwnChecks    = "only its own update can run its checks. Give it the tag tf-rolling-not-ready in Proxmox VE, and the next apply runs them"
 )
 
-// unready tests up to limit successors at once, and returns those that are not ready. toRecord are those of them that a later run
-// would not find: it updates an unfinished successor before a deposed guest's destroy, but has no reason to update a stopped one.
+// unready checks the successors, up to limit at the same time, and returns those that are not ready. toRecord are the
+// unready successors that a later run would not find by itself. For example, a later run updates an unfinished
+// successor before a deposed guest's destroy, but has no reason to update a stopped successor.
 func (o *oldGuest) unready(ctx context.Context, successors []*Candidate, limit int) (unready []rolling.Obstacle, toRecord []Guest) {
 	reasons := make([]string, len(successors))
 	var tests errgroup.Group
@@ -54,8 +55,8 @@ func (o *oldGuest) unready(ctx context.Context, successors []*Candidate, limit i
 	return unready, toRecord
 }
 
-// whyNotReady returns "" if a successor is ready to replace the guest. One of this run is judged by how its apply has ended,
-// and by the checks that are still due. Any other is read from PVE.
+// whyNotReady returns why a successor is not ready to replace the old guest, or "" if it is ready. For a successor from
+// this run, the result of its apply and its remaining readiness checks decide. Any other successor is read from PVE.
 func (o *oldGuest) whyNotReady(ctx context.Context, c *Candidate) string {
 	switch {
 	case c.member != nil:
@@ -70,8 +71,8 @@ func (o *oldGuest) whyNotReady(ctx context.Context, c *Candidate) string {
 	return c.Unfinished
 }
 
-// evadesChecks reports whether a candidate is stopped after a failed attempt to replace a guest that works. A first
-// attempt that is configured as stopped has nothing to prove.
+// evadesChecks reports whether a candidate avoids its readiness checks by being stopped, after an earlier attempt to
+// replace a working guest has failed. If the first attempt is configured as stopped, it needs no checks.
 func (o *oldGuest) evadesChecks(c *Candidate) bool {
 	attempts := c.Namesakes
 	if c.Name == o.policy.Name {
@@ -81,7 +82,7 @@ func (o *oldGuest) evadesChecks(c *Candidate) bool {
 	return isStoppedRetry && o.state.Provisioned() && guests.ShouldRun(o.state)
 }
 
-// whyMemberIsNotReady returns "" for a member that is ready or unmanaged.
+// whyMemberIsNotReady returns why a group member is not ready, or "" if the member is ready or unmanaged.
 func (o *oldGuest) whyMemberIsNotReady(ctx context.Context, c *Candidate) string {
 	if c.member.Tags.NotReady && !rolling.IsCopy(ctx, o.client, c.member.Guest) {
 		return reasonNotSeenReady
@@ -96,8 +97,9 @@ func (o *oldGuest) whyMemberIsNotReady(ctx context.Context, c *Candidate) string
 	return ""
 }
 
-// whyStillNotReady tests a recorded successor once, and returns "" if it is ready, or gone without a replacement.
-// The CLI itself orders a deposed guest after that replacement.
+// whyStillNotReady checks a recorded successor once, and returns why it is not ready. It returns "" if the successor is
+// ready, or is gone and no other guest has replaced it. For a deposed guest, a successor that is gone is always
+// accepted, because the CLI itself orders the destroy after the next replacement.
 func (o *oldGuest) whyStillNotReady(ctx context.Context, guest Guest) string {
 	if guest.VMID == 0 {
 		reason, isAbsent := o.whyNamesakesAreNotReady(ctx, guest)
@@ -123,8 +125,9 @@ func (o *oldGuest) whyStillNotReady(ctx context.Context, guest Guest) string {
 	return o.whyNotServing(ctx, found.Config, guest)
 }
 
-// whyNamesakesAreNotReady tests a successor whose present VMID is neither recorded nor known from the plan.
-// Any managed guest with its name may be the one, so all have to be ready. isAbsent reports that there is none.
+// whyNamesakesAreNotReady checks a successor whose current VMID is neither recorded nor known from the plan. Any
+// managed guest with the successor's name may be the successor, so all of them have to be ready. isAbsent reports that
+// no managed guest has the name.
 func (o *oldGuest) whyNamesakesAreNotReady(ctx context.Context, guest Guest) (reason string, isAbsent bool) {
 	if guest.Name == "" {
 		return "Its name was not known in the plan, so check it yourself", false
@@ -142,7 +145,8 @@ func (o *oldGuest) whyNamesakesAreNotReady(ctx context.Context, guest Guest) (re
 	return "", len(namesakes) == 0
 }
 
-// managedGuestsNamed returns the other guests of the VMID range that have a marker and the name.
+// managedGuestsNamed returns the guests in the provider's VMID range that have an ownership marker and the given name,
+// except the old guest.
 func (o *oldGuest) managedGuestsNamed(ctx context.Context, name string) (found []*guestconfig.Config, _ error) {
 	all, err := o.client.View.Guests(ctx)
 	if err != nil {
@@ -169,7 +173,8 @@ func (o *oldGuest) managedGuestsNamed(ctx context.Context, name string) (found [
 	return found, nil
 }
 
-// whyNotServing returns "" if a successor runs, and passes wait_for and the checks of its rolling update group.
+// whyNotServing returns why a successor does not serve. It returns "" if the successor runs, and passes wait_for and
+// the readiness checks of its rolling update group.
 func (o *oldGuest) whyNotServing(ctx context.Context, config *guestconfig.Config, guest Guest) string {
 	status, err := o.client.Status(ctx, o.kind.Kind, config.Node, config.VMID)
 	if err != nil {

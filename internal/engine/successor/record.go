@@ -13,13 +13,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Guest identifies a guest that may replace another. It has no VMID before it is created.
+// Guest identifies a new guest that may replace an old guest. Its VMID is 0 until it is created.
 type Guest struct {
 	VMID    int    `json:"vmid"`
 	UID     string `json:"uid"`
 	Name    string `json:"name"`
 	WaitFor string `json:"wait_for,omitempty"`
-	// IsUnchecked is set if it was recorded before its creation, so that no destroy has run the checks of its group.
+	// IsUnchecked is set if the guest was recorded before its creation, so that no destroy has run the readiness checks
+	// of its group.
 	IsUnchecked bool `json:"unchecked,omitempty"`
 }
 
@@ -31,16 +32,18 @@ func (s Guest) describe(k *guests.Kind) string {
 	return proxmox.NameGuest(k.Kind, s.VMID, s.Name, "")
 }
 
-// privateSuccessors has the successors that were not ready when a guest was to be destroyed. The refused destroy records them
-// for the next one, whose plan takes out those that are destroyed too. Released states contain this key.
+// privateSuccessors has the successors that were not ready when a guest was to be destroyed. The rejected destroy
+// records them for the next destroy, whose plan removes the successors that are destroyed too. States of released
+// versions contain this key.
 const privateSuccessors tfbase.PrivateKey[[]Guest] = "kept_for"
 
-// Forget drops what a refused destroy has recorded, from the private state of a guest that stays after all.
+// Forget removes the successors that a rejected destroy has recorded from a guest's private state, because the guest
+// stays after all.
 func Forget(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	privateSuccessors.Drop(ctx, private, diags)
 }
 
-// recordedBesides returns the recorded successors that are not among those of this run.
+// recordedBesides returns the successors that earlier runs have recorded, except those that this run has created.
 func (o *oldGuest) recordedBesides(created []*Candidate) (others []*Candidate) {
 	for _, guest := range o.recorded {
 		isToBeCreated := slices.Contains(o.toCreate, guest.Name)
