@@ -109,7 +109,8 @@ func spaceForExistingVolumes(c *guestplan.Change) []privileges.Need {
 	var needs []privileges.Need
 	for slot, given := range configuredVolumes(c) {
 		disk, want := codec.ParseMount(c.Device(slot)), given["size_gib"]
-		grows := settings.IsKnown(want) && disk.Size != nil && settings.BytesOf(want) > *disk.Size && !disk.Size.Satisfies(settings.BytesOf(want))
+		areSizesKnown := settings.IsKnown(want) && disk.Size != nil
+		grows := areSizesKnown && settings.BytesOf(want) > *disk.Size && !disk.Size.Satisfies(settings.BytesOf(want))
 		if grows && !c.RunsReinstall {
 			needs = append(needs, needSpace(disk.Storage(), "grow "+slot))
 		}

@@ -43,7 +43,7 @@ func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *di
 	}
 	uses := addressesAfter(c)
 	for i := range uses {
-		uses[i].isNew = uses[i].isNew || c.Before().Up == predict.No && c.After().Up == predict.Yes
+		uses[i].isNew = uses[i].isNew || startsStoppedGuest(c)
 	}
 	if slices.ContainsFunc(uses, func(use addressUse) bool { return use.isNew }) {
 		claimForOriginal(ctx, c)
@@ -51,10 +51,19 @@ func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *di
 	claimAddresses(c, uses, diags)
 }
 
+// startsStoppedGuest reports whether the guest is known to be stopped before the apply, and to run after it.
+func startsStoppedGuest(c *guestplan.Change) bool {
+	return c.Before().Up == predict.No && c.After().Up == predict.Yes
+}
+
 // claimForOriginal claims the addresses of the guest whose backup is restored, if it stays and has no plan that does so.
 func claimForOriginal(ctx context.Context, c *guestplan.Change) {
 	vmid, _ := strconv.Atoi(proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName)))
-	if original := c.Data.Run().Guest(vmid); vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() || original.IsDestroyed || original.IsKept {
+	original := c.Data.Run().Guest(vmid)
+	if vmid == 0 || vmid == c.Plan.VMID() || c.RestoresPredecessor() {
+		return
+	}
+	if original.IsDestroyed || original.IsKept {
 		return
 	}
 	listed, exists, _ := c.Client.View.Guest(ctx, vmid)
@@ -91,7 +100,8 @@ func claimAddresses(c *guestplan.Change, uses []addressUse, diags *diag.Diagnost
 		}
 		other, isShared := runfacts.Of[guestnet.Users](c.Data.Facts).Claim(use.NetworkAddress, user)
 		isOwnClaim := user.IsRestored && other == user // A backup is checked once for each possible node.
-		if !isShared || isOwnClaim || !user.IsNew && !other.IsNew {
+		isNewToEither := user.IsNew || other.IsNew
+		if !isShared || isOwnClaim || !isNewToEither {
 			continue
 		}
 		network := use.Bridge
@@ -134,7 +144,7 @@ func staticAddresses(g predict.Guest, d settings.Document, slot string) []netip.
 	if g.Kind == guestconfig.KindVM {
 		value = g.Wanted.Get("ipconfig" + strings.TrimPrefix(slot, "net"))
 		snippet, _ := g.Wanted.Get("cicustom").Property("network") // It replaces the generated network configuration.
-		if value.Text == "" || snippet != "" || g.CloudInitDrive() == "" && g.Wanted.KnowsSlots(guestconfig.DiskSlots) {
+		if value.Text == "" || snippet != "" || lacksCloudInitDrive(g) {
 			return nil
 		}
 	}
@@ -143,9 +153,15 @@ func staticAddresses(g predict.Guest, d settings.Document, slot string) []netip.
 	return guestnet.ParseAddressing(ipv4, ipv6).Static
 }
 
+// lacksCloudInitDrive reports whether a VM is known to have no cloud-init drive.
+func lacksCloudInitDrive(g predict.Guest) bool {
+	return g.CloudInitDrive() == "" && g.Wanted.KnowsSlots(guestconfig.DiskSlots)
+}
+
 // portOf returns the port of a guest's network device, and whether it is known.
 func portOf(g predict.Guest, slot string) (guestnet.Port, bool) {
 	device := g.Wanted.Get(slot)
 	port := guestnet.PortOf(device.Text)
-	return port, port.Bridge != "" && device.Knows("bridge") && device.Knows("tag") && device.Knows("trunks")
+	knowsBridge := port.Bridge != "" && device.Knows("bridge")
+	return port, knowsBridge && device.Knows("tag") && device.Knows("trunks")
 }

@@ -31,8 +31,10 @@ func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		return
 	}
 	fits := func(node string) bool {
-		isARM := c.Client.View.IsARMNode(ctx, node)
-		return isARM && system.Architecture == proxmox.ARM || !isARM && system.Architecture == proxmox.X86
+		if c.Client.View.IsARMNode(ctx, node) {
+			return system.Architecture == proxmox.ARM
+		}
+		return system.Architecture == proxmox.X86
 	}
 	if fits(c.Node) {
 		return
@@ -100,5 +102,6 @@ func awaitsSystem(c *guestplan.Change) bool {
 	if !c.Creates() || !c.IsForCandidate() {
 		return false
 	}
-	return !c.After().Wanted.Get("arch").IsKnown() && c.Source == nil || c.HasUnknown("template") || !settings.IsFullyKnown(c.Config.Values["disks"])
+	mayInheritArchitecture := !c.After().Wanted.Get("arch").IsKnown() && c.Source == nil
+	return mayInheritArchitecture || c.HasUnknown("template") || !settings.IsFullyKnown(c.Config.Values["disks"])
 }

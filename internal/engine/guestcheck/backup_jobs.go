@@ -16,7 +16,7 @@ import (
 // Backups warns of the backups that a plan with changes ends, and of a restore that it cannot check.
 func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid, isNew := cmp.Or(c.State.VMID(), c.OldVMID()), c.Creates()
-	if !isNew && !c.Differs("pool", "ha") && (!c.Differs("power") || !startsUnderHA(c)) {
+	if !isNew && !mayAffectBackups(c) {
 		return
 	}
 	var old proxmox.Resource
@@ -48,9 +48,15 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
+// mayAffectBackups reports whether an update changes the guest's pool or HA settings, or has HA start the guest.
+func mayAffectBackups(c *guestplan.Change) bool {
+	return c.Differs("pool", "ha") || (c.Differs("power") && startsUnderHA(c))
+}
+
 // startsUnderHA reports whether the guest's requested HA state will be started.
 func startsUnderHA(c *guestplan.Change) bool {
 	ha := c.Config.Values[guestschema.HA.Name]
 	state := settings.TextOf(settings.Fields(ha)["state"])
-	return settings.IsKnown(ha) && (state == proxmox.HAStarted || state == "" && c.Plan.Power() != guests.PowerStopped)
+	defaultsToStarted := state == "" && c.Plan.Power() != guests.PowerStopped
+	return settings.IsKnown(ha) && (state == proxmox.HAStarted || defaultsToStarted)
 }

@@ -43,8 +43,9 @@ func newBridges(c *guestplan.Change, f *guestplan.Findings) map[string]path.Path
 	for slot, device := range c.Elements("network") {
 		bridge, here := device["bridge"], settings.At("network").AtMapKey(slot).AtName("bridge")
 		_, given := inherited[slot]
-		exists := c.Device(slot) != "" || c.Kind.OnlyTemplates && !settings.IsNull(prior[slot]) // A template has no devices attribute.
-		isNew := seen && !given && !exists && !c.Unfinished()
+		isInTemplate := c.Kind.OnlyTemplates && !settings.IsNull(prior[slot]) // A template has no devices attribute.
+		exists := given || c.Device(slot) != "" || isInTemplate
+		isNew := seen && !exists && !c.Unfinished()
 		switch {
 		case settings.IsKnown(bridge) && !bridge.Equal(settings.Fields(prior[slot])["bridge"]):
 			wanted[settings.TextOf(bridge)] = here
@@ -214,7 +215,8 @@ func runningPredecessor(ctx context.Context, c *guestplan.Change) *guestconfig.C
 	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx)) // Without the list, the finding stands.
 	for other := range listed.MayBeNamed(name) {
 		reported, _ := other.Reported()
-		if other.Type == string(c.Kind.Kind) && other.Node == c.Node && reported.Name == name && reported.Status == guests.PowerRunning {
+		isNamesake := other.Type == string(c.Kind.Kind) && reported.Name == name
+		if isNamesake && other.Node == c.Node && reported.Status == guests.PowerRunning {
 			config, _ := c.Client.View.GuestConfig(ctx, c.Kind.Kind, other.Node, other.VMID)
 			return config
 		}

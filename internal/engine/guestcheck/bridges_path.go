@@ -53,7 +53,11 @@ func checkPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, 
 func plannedNetwork(ctx context.Context, c *guestplan.Change, bridge string) netmodel.Network {
 	config, err := c.Client.View.NetworkConfig(ctx, c.Node)
 	planned := c.Client.View.PlannedInterfaces(c.Node)
-	if err != nil || planned[bridge] == nil && c.Client.View.ChangesInterface(c.Node, bridge) {
+	if err != nil {
+		return nil
+	}
+	hasUnknownSettings := planned[bridge] == nil && c.Client.View.ChangesInterface(c.Node, bridge)
+	if hasUnknownSettings {
 		return nil
 	}
 	network := netmodel.Of(config)

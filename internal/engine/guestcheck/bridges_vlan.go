@@ -21,7 +21,7 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	for _, slot := range after.Wanted.Keys(guestconfig.NetworkSlots) {
 		port := pluggedPort(c, after.Wanted.Get(slot))
 		isUnchanged := !c.Creates() && !c.Moves() && port == pluggedPort(c, c.Before().Wanted.Get(slot))
-		if port.Need() == guestnet.NeedsBridge || isUnchanged && !startsFromScratch(c) {
+		if port.Need() == guestnet.NeedsBridge || (isUnchanged && !startsFromScratch(c)) {
 			continue
 		}
 		bridges, _ := c.Client.View.Bridges(ctx, c.Node) // What cannot be listed is left to the start.

@@ -66,7 +66,9 @@ func checkSourceVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.F
 		}
 		_, isTarget := c.Storages[name]
 		isOffered := c.Client.View.Offers(ctx, node, name, c.Kind.Content)
-		isCovered := isOffered && !asksNode || !isOffered && isTarget && node == c.Node
+		isTrustedFromList := isOffered && !asksNode
+		isCheckedAsTarget := !isOffered && isTarget && node == c.Node
+		isCovered := isTrustedFromList || isCheckedAsTarget
 		if isCovered || c.Client.View.IsPlanned(proxmox.StoragesPath, name) || clustercheck.MayBeHidden(ctx, c.Client, name) {
 			continue
 		}

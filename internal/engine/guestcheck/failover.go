@@ -24,18 +24,23 @@ import (
 func neededValues(c *guestplan.Change) map[string]string {
 	values := map[string]string{}
 	for key, value := range c.After().Wanted.All() {
-		switch isNIC := guestconfig.NetworkSlots.Has(key); {
-		case isNIC && value.Knows("bridge") && (!value.Knows("mtu") || !value.Open && !value.Knows("model")):
+		isNIC := guestconfig.NetworkSlots.Has(key)
+		hasKnownBridge := isNIC && value.Knows("bridge")
+		isOtherSetting := !isNIC && !guestconfig.IsDrive(key) && !predict.IsUnnamed(value.Text)
+		switch {
+		case hasKnownBridge && (!value.Knows("mtu") || isSetToUnknown(value, "model")):
 			bridge, _ := value.Property("bridge")
 			values[key] = "bridge=" + bridge
-		case isNIC && value.Knows("bridge"), !isNIC && !guestconfig.IsDrive(key) && !predict.IsUnnamed(value.Text) && (value.Open || value.IsKnown()):
+		case hasKnownBridge, isOtherSetting && (value.Open || value.IsKnown()):
 			values[key] = value.Text
 		}
 	}
 	for slot, drive := range drivesOf(c) {
-		isUndecided := drive.Volume() == "" || strings.HasPrefix(drive.Volume(), predict.Unnamed) || isExcluded(drive) == predict.Maybe || !drive.Open && !drive.Knows("shared")
+		hasUnknownVolume := drive.Volume() == "" || strings.HasPrefix(drive.Volume(), predict.Unnamed)
+		isUndecided := hasUnknownVolume || isExcluded(drive) == predict.Maybe || isSetToUnknown(drive, "shared")
 		seed, isSeed := records.ParseSeed(drive.Volume())
-		isOwnSeed := drive.IsCDROM() && predict.IsUnnamed(drive.Volume()) && !drive.IsCloudInit() || isSeed && seed.UID == c.Plan.UID()
+		isNewSeed := drive.IsCDROM() && predict.IsUnnamed(drive.Volume()) && !drive.IsCloudInit()
+		isOwnSeed := isNewSeed || (isSeed && seed.UID == c.Plan.UID())
 		if !isUndecided && !isOwnSeed {
 			values[slot] = drive.Text
 		}
@@ -44,6 +49,12 @@ func neededValues(c *guestplan.Change) map[string]string {
 		values[failover.SeedKey] = storage + ":iso/" + predict.Unnamed + ",media=cdrom"
 	}
 	return values
+}
+
+// isSetToUnknown reports whether a property of a device is unknown although the rest of the device is known. It is
+// false for a device whose inherited properties have not been read.
+func isSetToUnknown(device predict.Value, property string) bool {
+	return !device.Open && !device.Knows(property)
 }
 
 // StandingFailover reports what the refresh has found: a guest that would not survive its node, and jobs that
@@ -98,7 +109,8 @@ func standingOf(c *guestplan.Change) failover.Standing {
 // that rule's plan, and to the next plan of the guest.
 func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isChecked := guests.ChecksFailover(c.Plan)
-	if !isChecked && len(guests.ReplicaTargets(c.Plan)) == 0 || c.HasUnknown(guestschema.Replication.Name) || f.HasError() {
+	hasNothingToCheck := !isChecked && len(guests.ReplicaTargets(c.Plan)) == 0
+	if hasNothingToCheck || c.HasUnknown(guestschema.Replication.Name) || f.HasError() {
 		return
 	}
 	cluster, err := failover.ForPlan(ctx, c.Client)
@@ -132,7 +144,10 @@ func plannedName(c *guestplan.Change) string {
 
 func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk failover.Risk, advice string) {
 	isRemoved := func(vmid int) bool { return c.Data.Run().Guest(vmid).IsDestroyed }
-	if len(risk.Problems) == 0 || risk.IsConfined && slices.ContainsFunc(risk.Blockers, isRemoved) {
+	if len(risk.Problems) == 0 {
+		return
+	}
+	if risk.IsConfined && slices.ContainsFunc(risk.Blockers, isRemoved) {
 		return
 	}
 	if vmid := strconv.Itoa(c.Plan.VMID()); risk.IsConfined {
@@ -161,7 +176,8 @@ func warnOfDelay(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	for _, device := range c.Before().Wanted.All() {
-		if !c.Creates() && guests.Recovers(c.State) && device.IsCloudInit() && device.Storage() == storage {
+		isSameDrive := device.IsCloudInit() && device.Storage() == storage
+		if !c.Creates() && guests.Recovers(c.State) && isSameDrive {
 			return
 		}
 	}

@@ -211,7 +211,10 @@ func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 		return
 	}
 	refuse := func(verb string, s *settings.Setting, at path.Path, value attr.Value) {
-		if s.Root == nil || !settings.IsKnown(value) || s.Form.Print(value) == "" || !s.Root(s.Form.Print(value)) {
+		if s.Root == nil || !settings.IsKnown(value) {
+			return
+		}
+		if text := s.Form.Print(value); text == "" || !s.Root(text) {
 			return
 		}
 		detail := "PVE accepts this only from root@pam logged in with its password, not even from a token of root. " +

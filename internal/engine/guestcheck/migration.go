@@ -194,7 +194,9 @@ func describeStorageMap(c *guestplan.Change) string {
 func warnOfCarriedVolumes(c *guestplan.Change, f *guestplan.Findings) {
 	var carried []string
 	for _, v := range c.StoredVolumes() {
-		if target := c.Decided.StorageMap[v.Storage()]; v.Wanted == "" && !v.IsCloudInit() && target != "" && target != predict.Unnamed {
+		target := c.Decided.StorageMap[v.Storage()]
+		hasKnownTarget := target != "" && target != predict.Unnamed
+		if v.Wanted == "" && !v.IsCloudInit() && hasKnownTarget {
 			carried = append(carried, fmt.Sprintf("%s from %s to %s", v.Slot, v.Storage(), target))
 		}
 	}

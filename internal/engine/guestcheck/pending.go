@@ -76,7 +76,8 @@ func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestpla
 		detail := fmt.Sprintf("At its next start, VM %d would get %s in place of %s, and fail. That happens when a disk is moved while it has pending options. "+
 			"Do not reboot the VM. Revert the pending change under Hardware, or with `qm set %[1]d --revert %[4]s`, remove the unused disk %[2]s, and apply again.",
 			config.VMID, volid, codec.VolumeIn(config.Get(slot)), slot)
-		if c.KeepsRunning() && !c.Decided.Restarts && !c.RunsReinstall && !slices.Contains(c.TouchedSlots(), slot) {
+		staysUp := c.KeepsRunning() && !c.Decided.Restarts && !c.RunsReinstall
+		if staysUp && !slices.Contains(c.TouchedSlots(), slot) {
 			f.AddWarning("A VM cannot start again: a pending disk does not exist", detail)
 			continue
 		}
@@ -89,7 +90,8 @@ func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestpla
 // rejectChangeOfIncoming rejects the conversion of an incoming volume, and its growth unless the update may
 // restart the guest. Each kind of guest checks its moves to another storage.
 func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.KeepsRunning() || !c.UpdatesInPlace() || c.Decided.ReplacesVolumes || c.Decided.StopsToMove {
+	stopsForVolumes := c.Decided.ReplacesVolumes || c.Decided.StopsToMove
+	if !c.KeepsRunning() || !c.UpdatesInPlace() || stopsForVolumes {
 		return
 	}
 	for _, slot := range c.TouchedSlots() {
@@ -100,10 +102,11 @@ func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestpl
 			size = codec.Size(found.Size)
 		}
 		which := fmt.Sprintf("%s of %s: its volume is pending until a reboot", slot, c.Kind.Describe(c.State))
+		hasUnknownSize := size == 0 && codec.VolumeOwner(volume.Volume) != 0
 		switch converts := format != "" && volume.Storage() != "" && format != volume.VolumeFormat(); {
 		case converts && c.Before().IsIncoming(slot):
 			f.AddError("Cannot convert "+which, `Reboot the guest first, or set power = "stopped" for this apply.`)
-		case size == 0 && codec.VolumeOwner(volume.Volume) != 0 && settings.IsKnown(planned["size_gib"]) && c.Outgoing()[slot] != "":
+		case hasUnknownSize && settings.IsKnown(planned["size_gib"]) && c.Outgoing()[slot] != "":
 			f.AddError("Cannot resize "+which, "Its size is not known until then. Reboot the guest first, or omit size_gib.")
 		case !c.Decided.Restarts && guests.MustGrow(size, planned["size_gib"]) && c.After().IsIncoming(slot):
 			f.AddError("Cannot resize "+which,

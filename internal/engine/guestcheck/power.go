@@ -18,8 +18,13 @@ func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	power := c.Config.Power()
-	isKept := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall && !c.MayChangePower()
-	if power == "" || !isKept || !settings.IsNull(c.Config.Values["enforce_power"]) || guests.WasSeenUp(c.State) == (power != guests.PowerStopped) {
+	isPlainUpdate := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall
+	keepsPower := isPlainUpdate && !c.MayChangePower()
+	if power == "" || !keepsPower || !settings.IsNull(c.Config.Values["enforce_power"]) {
+		return
+	}
+	isAsConfigured := guests.WasSeenUp(c.State) == (power != guests.PowerStopped)
+	if isAsConfigured {
 		return
 	}
 	summary, verb := "A guest stays stopped, although its power attribute says otherwise", "start"
@@ -33,7 +38,8 @@ func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 
 // wasConverted reports whether the refresh has found that somebody has converted the guest to a template.
 func wasConverted(c *guestplan.Change) bool {
-	if c.Client == nil || !c.UpdatesInPlace() || c.Kind.IsTemplate(c.State) || c.Kind.IsTemplate(c.Plan) {
+	isManagedAsTemplate := c.Kind.IsTemplate(c.State) || c.Kind.IsTemplate(c.Plan)
+	if c.Client == nil || !c.UpdatesInPlace() || isManagedAsTemplate {
 		return false
 	}
 	config, wasRead := c.Client.View.CachedConfig(c.Kind.Kind, c.State.Node(), c.State.VMID())

@@ -33,8 +33,12 @@ func rejectReuseWithoutRun(ctx context.Context, c *guestplan.Change, f *guestpla
 	}
 	reusesName := false
 	for added, device := range drivesOf(c) {
-		isNew := c.Device(added) == "" && predict.IsUnnamed(device.Volume()) && !device.IsCDROM() && isExcluded(device) == predict.No
-		reusesName = reusesName || isNew && slices.ContainsFunc(c.Decided.DeletedSlots, func(slot string) bool {
+		isNewVolume := c.Device(added) == "" && predict.IsUnnamed(device.Volume()) && !device.IsCDROM()
+		getsNewReplica := isNewVolume && isExcluded(device) == predict.No
+		if reusesName || !getsNewReplica {
+			continue
+		}
+		reusesName = slices.ContainsFunc(c.Decided.DeletedSlots, func(slot string) bool {
 			deleted := c.Before().Wanted.Get(slot)
 			if isExcluded(deleted) == predict.Yes || deleted.Storage() != device.Storage() {
 				return false
@@ -63,7 +67,10 @@ func rejectReuseWithoutRun(ctx context.Context, c *guestplan.Change, f *guestpla
 // rejectFailingRun rejects an update for which the apply would run a job that is certain to fail. It runs a job before
 // its first change if the target has an old replica, and before it adds a volume if it has deleted or moved one.
 func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.UpdatesInPlace() || c.Unfinished() || c.Recreates() || len(guests.ReplicaTargets(c.State)) == 0 || !c.Kind.FillsVolumeSlot(c.Plan, c.State) {
+	if !c.UpdatesInPlace() || c.Unfinished() || c.Recreates() {
+		return
+	}
+	if len(guests.ReplicaTargets(c.State)) == 0 || !c.Kind.FillsVolumeSlot(c.Plan, c.State) {
 		return
 	}
 	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)
@@ -74,7 +81,8 @@ func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 	failing := slotsThatFailReplication(c, storages)
 	leaves := func(slot string) bool {
-		return slices.Contains(c.Decided.DeletedSlots, slot) || movesVolume(c, slot) && !c.RunsReinstall
+		isDeleted := slices.Contains(c.Decided.DeletedSlots, slot)
+		return isDeleted || (movesVolume(c, slot) && !c.RunsReinstall)
 	}
 	staying := slices.DeleteFunc(slices.Clone(failing), leaves)
 	runsInBetween := slices.ContainsFunc(slices.Collect(maps.Keys(c.State.Devices())), leaves)
@@ -85,7 +93,8 @@ func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 	for _, job := range jobs {
 		key := keys[job.ID]
-		isRemoved := job.Removing != "" || key != "" && !slices.Contains(guests.ReplicaTargets(c.Plan), key)
+		isRemovedByPlan := key != "" && !slices.Contains(guests.ReplicaTargets(c.Plan), key)
+		isRemoved := job.Removing != "" || isRemovedByPlan
 		if int(job.Guest) != c.State.VMID() || isRemoved || proxmox.AbsenceOf(nodes, job.Target) != "" {
 			continue
 		}
@@ -106,7 +115,8 @@ func slotsThatFailReplication(c *guestplan.Change, storages proxmox.NodeStorages
 	before := c.Before()
 	for slot, device := range before.Current.All() {
 		isLeftover := guestconfig.UnusedSlots.Has(slot) && c.Decided.Deletes.Has(device.Volume())
-		if before.Owns(slot, device) && !isLeftover && isExcluded(device) == predict.No && failsReplication(storages, device.Storage()) {
+		isIncluded := before.Owns(slot, device) && !isLeftover && isExcluded(device) == predict.No
+		if isIncluded && failsReplication(storages, device.Storage()) {
 			slots = append(slots, slot)
 		}
 	}

@@ -27,7 +27,10 @@ import (
 func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(guests.ReplicaTargets(c.Config), func(target string) bool { return prior[target] == nil })
-	if !guests.HasServices(c.Plan) || c.Creates() && (!addsJob || f.HasError()) {
+	if !guests.HasServices(c.Plan) {
+		return
+	}
+	if c.Creates() && (!addsJob || f.HasError()) {
 		return
 	}
 	before := c.Before()
@@ -35,14 +38,17 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	for slot, device := range drivesOf(c) {
 		had := before.Wanted.Get(slot)
 		// PVE would refuse the swap of a reinstall.
-		enters := addsJob || c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage() || isExcluded(had) != predict.No
-		if (enters || device.HasOtherOptions(had)) && isExcluded(device) != predict.Yes && !device.IsCDROM() {
+		getsOtherVolume := c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage()
+		enters := addsJob || getsOtherVolume || isExcluded(had) != predict.No
+		mayBeReplicated := isExcluded(device) != predict.Yes && !device.IsCDROM()
+		if (enters || device.HasOtherOptions(had)) && mayBeReplicated {
 			entering[slot] = device
 		}
 	}
 	unused := unusedVolumes(c, addsJob)
 	recreatesJobs := c.Recreates() && c.Decided.ReplacesVolumes // PVE does not destroy a container that has one.
-	if !addsJob && (len(entering)+len(unused) == 0 && !recreatesJobs || !staysReplicated(ctx, c, f)) {
+	hasNothingToCheck := len(entering)+len(unused) == 0 && !recreatesJobs
+	if !addsJob && (hasNothingToCheck || !staysReplicated(ctx, c, f)) {
 		return
 	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
@@ -59,7 +65,11 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	for _, v := range unused {
 		hasVolumes = checkReplicatedUnused(c, f, storages, v) || hasVolumes
 	}
-	if (addsJob || recreatesJobs) && !hasVolumes && knowsVolumes(c) && (len(entering) > 0 || !c.Creates() || hasExcluded(c)) {
+	createsJob := addsJob || recreatesJobs
+	if !createsJob || hasVolumes || !knowsVolumes(c) {
+		return
+	}
+	if len(entering) > 0 || !c.Creates() || hasExcluded(c) {
 		rejectEmptyJob(c, f, addsJob)
 	}
 }
@@ -70,7 +80,10 @@ func knowsVolumes(c *guestplan.Change) bool {
 	if c.Kind.Kind == guestconfig.KindContainer {
 		slots = guestconfig.MountSlots
 	}
-	return c.After().Wanted.KnowsSlots(slots) || c.Creates() && c.Source == nil && c.Config.IsFullyKnown()
+	if c.After().Wanted.KnowsSlots(slots) {
+		return true
+	}
+	return c.Creates() && c.Source == nil && c.Config.IsFullyKnown()
 }
 
 // rejectEmptyJob rejects a job that the apply adds, or creates again, for a guest without a volume to replicate.
@@ -108,7 +121,7 @@ func hasExcluded(c *guestplan.Change) bool {
 // isExcluded tells whether a device has replicate=0. One whose source cannot be read yet counts as included.
 func isExcluded(device predict.Value) predict.Fact {
 	flag, _ := settings.Prop{Name: "replicate"}.Get(device.Text)
-	return predict.Known(flag == "0").Unless(!device.Open && !device.Knows("replicate"))
+	return predict.Known(flag == "0").Unless(isSetToUnknown(device, "replicate"))
 }
 
 // checkReplicatedDevice rejects a device that would fail the replication job. It reports whether the job may have
@@ -203,7 +216,8 @@ func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
 func isOldDisk(c *guestplan.Change, slot string) bool {
 	volid := c.OwnVolume(slot)
 	return c.RunsReinstall && !slices.Contains(c.Known.Leftovers, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
-		return each.Volume == volid && (guests.IsDetached(slot) || each.When == "") && !slices.Contains(c.Decided.DeletedSlots, slot)
+		isCertain := guests.IsDetached(slot) || each.When == ""
+		return each.Volume == volid && isCertain && !slices.Contains(c.Decided.DeletedSlots, slot)
 	})
 }
 

@@ -49,7 +49,8 @@ func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestp
 		return
 	}
 	newPool := guests.PoolOf(c.Plan, c.Defaults)
-	allocatesInPool := c.Config.Values["pool"].IsUnknown() || newPool != "" && granted.Holds("/pool/"+newPool, "VM.Allocate")
+	hasUnknownPool := c.Config.Values["pool"].IsUnknown()
+	allocatesInPool := hasUnknownPool || (newPool != "" && granted.Holds("/pool/"+newPool, "VM.Allocate"))
 	var remedy string
 	privilege := "VM.Backup"
 	switch {
@@ -91,7 +92,8 @@ func warnOfDropped(c *guestplan.Change, diags *diag.Diagnostics) {
 
 // warnOfUncheckedRestore warns of a replacement by a restore whose backup or node is unknown.
 func warnOfUncheckedRestore(c *guestplan.Change, f *guestplan.Findings) {
-	hasUnknownNode := c.HasUnknown("node") || guests.Spreads(c.Config) && c.HasUnknownAllowedNodes()
+	hasUnknownCandidates := guests.Spreads(c.Config) && c.HasUnknownAllowedNodes()
+	hasUnknownNode := c.HasUnknown("node") || hasUnknownCandidates
 	if guests.IsRestored(c.Config) && (c.HasUnknown(guestschema.RestoreFromName) || hasUnknownNode) {
 		f.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The restore cannot be checked before the guest is destroyed",
 			fmt.Sprintf("restore_from, node or allowed_nodes is unknown until apply, so if %s %d was restored from another guest's backup, "+
@@ -170,7 +172,9 @@ func warnOfEmptyVolumes(c *guestplan.Change, f *guestplan.Findings) {
 	slots := slices.DeleteFunc(after.Wanted.Keys(slices.Concat(guestconfig.DiskSlots, guestconfig.MountSlots)), func(slot string) bool {
 		device := after.Wanted.Get(slot)
 		isImported := !settings.IsNull(settings.Field(c.Kind.DeviceIn(c.Config, slot), "import_from"))
-		return !predict.IsUnnamed(device.Volume()) || device.IsCDROM() || isImported || slices.Contains(after.Copied, slot)
+		isNewVolume := predict.IsUnnamed(device.Volume()) && !device.IsCDROM()
+		getsData := isImported || slices.Contains(after.Copied, slot)
+		return !isNewVolume || getsData
 	})
 	if len(slots) > 0 {
 		f.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The backup has no data for some volumes",

@@ -111,11 +111,12 @@ func warnOfResults(c *guestplan.Change, f *guestplan.Findings) {
 // mayCutOff reports whether a removed setting changes the boot hardware or the network. A network
 // device that stays without its entry has its own warning, and a new guest that has yet to start depends on neither.
 func mayCutOff(c *guestplan.Change, r guestplan.Revert) bool {
-	if c.Unfinished() && (c.IsAsCopied() || c.Kind.OnlyTemplates) && !guests.WasSeenUp(c.State) {
+	isStillBeingCreated := c.Unfinished() && (c.IsAsCopied() || c.Kind.OnlyTemplates)
+	if isStillBeingCreated && !guests.WasSeenUp(c.State) {
 		return false
 	}
 	isNetwork := c.Kind.Network.Has(r.Key) && !c.Stays(r.Key) && slices.Contains([]string{"bridge", "vlan", "trunks"}, r.Row.Name)
-	return r.Row.BootHardware || isNetwork && !isInEffect(c, r)
+	return r.Row.BootHardware || (isNetwork && !isInEffect(c, r))
 }
 
 // isInEffect reports whether the guest already has the result of a removed setting: its line is still pending, or only

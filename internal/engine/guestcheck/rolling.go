@@ -115,8 +115,10 @@ func checkAgreement(c *guestplan.Change, f *guestplan.Findings, group string, pl
 func mayGoDown(c *guestplan.Change) bool {
 	runs := c.State.Provisioned() && c.State.Status() == guests.PowerRunning && guests.ShouldRun(c.Plan)
 	moves := c.Moves() || c.Plan.Values["provisioned"].IsUnknown()
-	stopsToMove := c.Kind.Kind == guestconfig.KindContainer && moves
-	goesDown := c.RunsReinstall || c.Decided.Restarts || stopsToMove || c.Decided.StopsToMove || c.Decided.Disconnects
+	stopsToMigrate := c.Kind.Kind == guestconfig.KindContainer && moves
+	stopsToMove := stopsToMigrate || c.Decided.StopsToMove
+	restarts := c.RunsReinstall || c.Decided.Restarts
+	goesDown := restarts || stopsToMove || c.Decided.Disconnects
 	return runs && goesDown
 }
 

@@ -187,7 +187,8 @@ func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestpla
 // RoomBesideSource keeps placement from choosing the source's node for a full clone that is certain to overfill a storage
 // there. That same shortage excludes all other nodes.
 func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage, attribute string) {
-	if c.Source == nil || c.Node != c.Source.Node || !c.IsForCandidate() || len(c.Config.AllowedNodes()) < 2 {
+	isOnSourceNode := c.Source != nil && c.Node == c.Source.Node
+	if !isOnSourceNode || !c.IsForCandidate() || len(c.Config.AllowedNodes()) < 2 {
 		return
 	}
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The checks of the other nodes report it.

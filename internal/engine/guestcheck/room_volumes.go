@@ -35,7 +35,9 @@ type demand struct {
 // which may change before the apply. A thin storage may be overcommitted, so only data counts there.
 func RoomForVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isRepeated := handover.IsRepeated(ctx)
-	if f.HasError() || c.Moves() && !c.Recreates() || isRepeated && !c.Creates() {
+	migrates := c.Moves() && !c.Recreates()
+	isRepeatedUpdate := isRepeated && !c.Creates()
+	if f.HasError() || migrates || isRepeatedUpdate {
 		return
 	}
 	demands := demandsOf(c)
@@ -137,7 +139,8 @@ func freedOn(ctx context.Context, c *guestplan.Change, storage proxmox.NodeStora
 		return freed
 	}
 	old := c.OldGuest(ctx)
-	if old == nil || old.Node != c.Node && !bool(storage.Shared) {
+	usesSameStorage := old != nil && (old.Node == c.Node || bool(storage.Shared))
+	if !usesSameStorage {
 		return 0
 	}
 	for _, volume := range proxmox.ClonedVolumes(old, "") {

@@ -42,7 +42,9 @@ func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 	jobs, _ := c.Client.View.ReplicationJobs(ctx) // The refresh reports an error.
 	kept := keptJobs(c, jobs)
-	if len(kept) < len(managedJobs(c, jobs)) || c.Recreates() && !c.ResumesReinstall {
+	removesJob := len(kept) < len(managedJobs(c, jobs))
+	destroysGuest := c.Recreates() && !c.ResumesReinstall
+	if removesJob || destroysGuest {
 		if config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()); err == nil { // The apply checks again.
 			explain.AddAttributeError(&f.Diagnostics, here, "remove a replication job", lifecycle.RequireOriginals(ctx, c.Client, config, c.Client.View.Files))
 		}
@@ -185,13 +187,16 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	targets, kept := guests.ReplicaTargets(c.Config), keptJobs(c, jobs)
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: c.State.VMID(), Node: c.Node}, targets)
 	// The holder of an interrupted reinstall may have a reversed job: see [guestapply.Services.Release].
-	mayBeReversed := c.HasHolder || c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
+	mayResumeReinstall := c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
+	mayBeReversed := c.HasHolder || mayResumeReinstall
 	for _, target := range targets {
 		at := here.AtMapKey(target)
 		if prior[target] != nil || kept[target].ID != "" || !checkTarget(ctx, c, f, at, target) {
 			continue
 		}
-		if _, exists := there[target]; (!exists || c.Creates()) && target == c.Node && !mayBeReversed {
+		_, exists := there[target]
+		needsNewJob := !exists || c.Creates()
+		if needsNewJob && target == c.Node && !mayBeReversed {
 			f.AddAttributeError(at, fmt.Sprintf("Cannot replicate the %s to its own node, %s", c.Kind, target), "Choose another node as the replication target.")
 		}
 	}

@@ -32,7 +32,9 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 // again shows how to configure an existing volume.
 func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
 	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
-	if !c.UpdatesInPlace() || c.RunsReinstall || c.ResumesReinstall || len(fresh) == 0 || len(removed) == 0 {
+	reinstalls := c.RunsReinstall || c.ResumesReinstall
+	addsAndRemoves := len(fresh) > 0 && len(removed) > 0
+	if !c.UpdatesInPlace() || reinstalls || !addsAndRemoves {
 		return
 	}
 	prior, configured := settings.Entries(c.State.Values[name]), settings.Entries(c.Config.Values[name])
@@ -133,7 +135,10 @@ func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	listed := c.Config.List(guestschema.DropName)
 	unlisted := slices.DeleteFunc(c.State.List(guestschema.DropName), func(item string) bool {
-		return slices.Contains(listed, item) || devices[item]+c.NewDisks[item] != "" || c.Kind.ConfiguresSlot(c.Config, item) || item == guests.DropCloudInit && !settings.IsNull(c.Config.Values[item])
+		hasDevice := devices[item]+c.NewDisks[item] != ""
+		configuresCloudInit := item == guests.DropCloudInit && !settings.IsNull(c.Config.Values[item])
+		isConfigured := c.Kind.ConfiguresSlot(c.Config, item) || configuresCloudInit
+		return slices.Contains(listed, item) || hasDevice || isConfigured
 	})
 	if len(unlisted) > 0 && !c.HasUnknown(guestschema.DropName) && !slices.Contains(listed, "") {
 		f.AddAttributeWarning(here, "drop_inherited does not change an existing guest",

@@ -21,8 +21,10 @@ func SourceStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		return v.Leaves() && v.Wanted != predict.Unnamed && !v.IsCloudInit()
 	}
 	needed := slices.DeleteFunc(c.StoredVolumes(), func(v guestplan.StoredVolume) bool {
-		isNeededToStart := c.Decided.StopsToMove && !guests.IsDetached(v.Slot) && !v.Leaves() && !slices.Contains(c.TouchedSlots(), v.Slot)
-		return !isMoved(v) && !isNeededToStart && (!c.Moves() || c.Plan.Node() == "")
+		isAttachedAndStays := !guests.IsDetached(v.Slot) && !v.Leaves()
+		isNeededToStart := c.Decided.StopsToMove && isAttachedAndStays && !slices.Contains(c.TouchedSlots(), v.Slot)
+		migrates := c.Moves() && c.Plan.Node() != ""
+		return !isMoved(v) && !isNeededToStart && !migrates
 	})
 	if len(needed) == 0 || isOnOfflineNode(ctx, c) {
 		return

@@ -15,7 +15,8 @@ import (
 
 // checkTags reports a tag that the token may not give to a new guest, or may not take from what that inherits.
 func checkTags(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Creates() && !c.Recreates() || handover.IsRepeated(ctx) {
+	isNew := c.Creates() || c.Recreates()
+	if !isNew || handover.IsRepeated(ctx) {
 		return
 	}
 	changed := changedTags(c)

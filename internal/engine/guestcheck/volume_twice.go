@@ -18,7 +18,7 @@ import (
 // VolumesInTwoSlots checks the changes of a volume that the guest has in several slots, which Proxmox VE permits.
 // It rejects a move: that fails for a VM, and deletes the volume of a container's other mount point.
 func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.UpdatesInPlace() || c.RunsReinstall && c.Kind.Kind == guestconfig.KindContainer {
+	if !c.UpdatesInPlace() || c.Recreates() {
 		return
 	}
 	before, after := c.Before(), c.After()
@@ -45,7 +45,8 @@ func warnOfSecondSlot(c *guestplan.Change, f *guestplan.Findings, slot string) {
 	after := c.After()
 	volid, others := after.Volume(slot), otherSlotsOf(after.Guest, after.Wanted, slot)
 	isNew := len(otherSlotsOf(c.Before(), c.Before().Wanted, slot)) == 0
-	if isNew && len(others) > 0 && slot < others[0] && !strings.Contains(volid, "subvol-") {
+	isFirstOfSeveral := len(others) > 0 && slot < others[0]
+	if isNew && isFirstOfSeveral && !strings.Contains(volid, "subvol-") {
 		f.AddWarning("A volume is attached twice, which can corrupt its data",
 			fmt.Sprintf("%s gets %s in %s and in %s. Attach it in only one slot, unless the guest never uses both at once.",
 				c.Kind.Describe(c.State), volid, slot, strings.Join(others, ", ")))
@@ -55,7 +56,8 @@ func warnOfSecondSlot(c *guestplan.Change, f *guestplan.Findings, slot string) {
 // otherSlotsOf returns the sorted other slots that have the volume of a slot, if that is the guest's own.
 func otherSlotsOf(g predict.Guest, values predict.Values, slot string) (others []string) {
 	volid := values.Get(slot).Volume()
-	if volid == "" || predict.IsUnnamed(volid) || codec.RequestsVolume(volid) || !g.Owns(slot, values.Get(slot)) {
+	hasName := volid != "" && !predict.IsUnnamed(volid) && !codec.RequestsVolume(volid)
+	if !hasName || !g.Owns(slot, values.Get(slot)) {
 		return nil
 	}
 	for other, device := range values.All() {
@@ -71,6 +73,8 @@ func otherSlotsOf(g predict.Guest, values predict.Values, slot string) (others [
 func movesVolume(c *guestplan.Change, slot string) bool {
 	disk, configured := codec.Disk{Volume: c.OwnVolume(slot)}, c.Kind.DeviceIn(c.Config, slot)
 	storage, format := settings.TextOf(settings.Field(configured, "storage")), settings.TextOf(settings.Field(configured, "format"))
-	differs := storage != "" && storage != disk.Storage() || format != "" && format != disk.VolumeFormat()
+	changesStorage := storage != "" && storage != disk.Storage()
+	changesFormat := format != "" && format != disk.VolumeFormat()
+	differs := changesStorage || changesFormat
 	return differs && disk.Storage() != "" && !c.ArrivesAsConfigured(slot)
 }

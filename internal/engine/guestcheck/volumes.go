@@ -65,7 +65,8 @@ func RecordVolumes(_ context.Context, c *guestplan.Change, _ *guestplan.Findings
 	}
 	volumes := map[string]run.PlannedVolume{}
 	for slot, device := range c.After().Wanted.All() {
-		isDisk := guestconfig.DiskSlots.Has(slot) && !device.IsCDROM() || guestconfig.IsMount(slot)
+		isVMDisk := guestconfig.DiskSlots.Has(slot) && !device.IsCDROM()
+		isDisk := isVMDisk || guestconfig.IsMount(slot)
 		if volume, isKnown := plannedVolume(c, slot, device); isDisk && isKnown && c.Node != "" {
 			volumes[slot] = volume
 		}
