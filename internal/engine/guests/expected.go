@@ -74,7 +74,8 @@ func (e *Expected) Differences(config *guestconfig.Config, slots []string) (chan
 		if e.IsSame(slot, was, is) {
 			continue
 		}
-		isLost := e.Destroys && e.kind.IsOwnVolume(e.vmid, slot, is) && !vmreinstall.IsStaged(is) && !e.isFromAnotherSlot(slot, is)
+		isDestroyed := e.Destroys && e.kind.IsOwnVolume(e.vmid, slot, is)
+		isLost := isDestroyed && !vmreinstall.IsStaged(is) && !e.isFromAnotherSlot(slot, is)
 		if isLost || slices.Contains(slots, slot) {
 			changes = append(changes, DescribeChangedSlot(slot, was, is))
 		}
@@ -91,7 +92,10 @@ func DescribeChangedSlot(slot, was, is string) string {
 // volume, so nothing tells it from a new disk that has got its name.
 func (e *Expected) isFromAnotherSlot(slot, device string) bool {
 	for other, was := range e.Devices {
-		if codec.VolumeIn(was) == codec.VolumeIn(device) && (IsDetached(slot) || !IsDetached(other) && e.IsSame(slot, was, device)) {
+		if codec.VolumeIn(was) != codec.VolumeIn(device) {
+			continue
+		}
+		if IsDetached(slot) || (!IsDetached(other) && e.IsSame(slot, was, device)) {
 			return true
 		}
 	}
@@ -141,7 +145,8 @@ func (e *Expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 func (e *Expected) isResultOf(w proxmox.Write, slot, device string) bool {
 	before := w.Before.Wanted(slot)
 	isVolume := e.kind.IsOwnVolume(e.vmid, slot, device)
-	allocates := codec.RequestsVolume(w.Update.Set[slot]) || w.Op == proxmox.OpMove && w.Slot == slot
+	movesVolume := w.Op == proxmox.OpMove && w.Slot == slot
+	allocates := codec.RequestsVolume(w.Update.Set[slot]) || movesVolume
 	switch {
 	case allocates && isVolume && e.wasElsewhere(w, slot, device):
 		return false
@@ -153,7 +158,7 @@ func (e *Expected) isResultOf(w proxmox.Write, slot, device string) bool {
 		return device == w.Before.Get(slot)
 	case w.Op == proxmox.OpResize && w.Slot == slot:
 		return codec.VolumeIn(device) == codec.VolumeIn(before)
-	case w.Op == proxmox.OpMove && w.Slot == slot, w.Op == proxmox.OpRename:
+	case movesVolume, w.Op == proxmox.OpRename:
 		return isVolume && before != ""
 	case w.Op == proxmox.OpReassign && w.Slot == slot:
 		return isVolume == (before == "")
@@ -188,5 +193,7 @@ func isSmallerThanRequested(slot, requested, device string) bool {
 	_, number, _ := strings.Cut(codec.VolumeIn(requested), ":")
 	gib, err := strconv.ParseFloat(number, 64)
 	size := guestconfig.SizeIn(device)
-	return err == nil && (guestconfig.DiskSlots.Has(slot) || guestconfig.IsMount(slot)) && size != 0 && size < codec.Size(gib)<<30
+	isDiskOrMount := guestconfig.DiskSlots.Has(slot) || guestconfig.IsMount(slot)
+	areSizesKnown := err == nil && size != 0
+	return isDiskOrMount && areSizesKnown && size < codec.Size(gib)<<30
 }

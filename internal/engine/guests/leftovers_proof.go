@@ -117,7 +117,8 @@ func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 // takes only the volumes along that the guest refers to.
 func (c LeftoverCheck) warnIfOnFormerNode(ctx context.Context, volid string) {
 	former, mayBeReplica := c.State.Node(), c.Config.RefersTo(volid) && len(ReplicaTargets(c.State)) > 0
-	if former == "" || former == c.Config.Node || mayBeReplica || len(lifecycle.UnusedSlotsOf(volid)(c.Config)) > 0 {
+	hasMigrated := former != "" && former != c.Config.Node
+	if !hasMigrated || mayBeReplica || len(lifecycle.UnusedSlotsOf(volid)(c.Config)) > 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, formerNodeTimeout)

@@ -46,5 +46,6 @@ func (f *Refresh) hasOtherVolume(slot string) bool {
 	before := codec.Disk{Volume: codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))}
 	after := codec.Disk{Volume: codec.VolumeIn(f.Inspection.Config.Wanted(slot))}
 	isMoved := before.Storage() != after.Storage() || before.VolumeFormat() != after.VolumeFormat() || f.State.Node() != f.Inspection.Node
-	return !f.kind.OnlyTemplates && before.Volume != after.Volume && (before.Volume == "" || !isMoved)
+	isRenamedByMove := before.Volume != "" && isMoved
+	return !f.kind.OnlyTemplates && before.Volume != after.Volume && !isRenamedByMove
 }

@@ -27,7 +27,8 @@ func (k *Kind) Inspect(
 	}
 	inspection, err := client.Inspect(ctx, guest)
 	config := inspection.Config
-	if err != nil || inspection.Ownership != proxmox.Unmanaged || guest.HasFallbackIdentity() || config == nil {
+	mayBeUnrecognized := inspection.Ownership == proxmox.Unmanaged && !guest.HasFallbackIdentity()
+	if err != nil || !mayBeUnrecognized || config == nil {
 		return guest, inspection, err
 	}
 	if _, marked := config.Marker(); marked {

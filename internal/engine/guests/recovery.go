@@ -34,8 +34,9 @@ type BackupPlace struct {
 // NeedsGuest reports whether the token may restore the backup only while the guest with the given VMID exists.
 func (p BackupPlace) NeedsGuest(granted proxmox.Permissions, vmid int) bool {
 	storage, _, _ := codec.SplitVolID(p.VolID)
-	return p.VMID != vmid && proxmox.BackupVMID(p.VolID) == strconv.Itoa(vmid) &&
-		!granted.Below("/vms", "VM.Backup") && !granted.Holds(StoragesPath+storage, "Datastore.Allocate")
+	restoresToOtherVMID := p.VMID != vmid && proxmox.BackupVMID(p.VolID) == strconv.Itoa(vmid)
+	readsAnyBackup := granted.Below("/vms", "VM.Backup") || granted.Holds(StoragesPath+storage, "Datastore.Allocate")
+	return restoresToOtherVMID && !readsAnyBackup
 }
 
 // ExplainNeededGuest explains [BackupPlace.NeedsGuest].

@@ -57,7 +57,8 @@ func (f *Refresh) reportStranded(ctx context.Context, listed []string) {
 	for _, device := range f.State.Devices() {
 		volid := codec.VolumeIn(settings.TextOf(device))
 		storage, _, err := codec.SplitVolID(volid)
-		if err == nil && codec.MayBelongTo(volid, vmid) && !view.IsGoneWith(ctx, node, storage) && !view.ShowsVolumes(ctx, storage, vmid, true) {
+		mayBeOwn := err == nil && codec.MayBelongTo(volid, vmid)
+		if mayBeOwn && !view.IsGoneWith(ctx, node, storage) && !view.ShowsVolumes(ctx, storage, vmid, true) {
 			unseen = append(unseen, volid)
 		}
 	}

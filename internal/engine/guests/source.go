@@ -27,7 +27,8 @@ type Source struct {
 
 // SourceName returns the attribute that names the source of a guest with this configuration and plan.
 func (k *Kind) SourceName(config, plan settings.Document) string {
-	if IsRestored(config) || settings.IsNull(plan.Values[k.SourceAttribute]) && IsRestored(plan) {
+	hasOnlyBackup := settings.IsNull(plan.Values[k.SourceAttribute]) && IsRestored(plan)
+	if IsRestored(config) || hasOnlyBackup {
 		return guestschema.RestoreFromName
 	}
 	return k.SourceAttribute
@@ -57,7 +58,9 @@ func readSourceBackup(ctx context.Context, client *proxmox.Client, node, volid s
 	if apierrors.IsPermission(err) { // The storage's list hides such a backup too.
 		return source, err
 	}
-	if _, exists, listErr := client.Storage.Volume(ctx, node, volid); exists || listErr != nil && !apierrors.IsNoStorage(listErr) {
+	_, exists, listErr := client.Storage.Volume(ctx, node, volid)
+	cannotList := listErr != nil && !apierrors.IsNoStorage(listErr)
+	if exists || cannotList {
 		return source, err
 	}
 	source.Loss = "its " + source.Name + " is gone"

@@ -53,7 +53,8 @@ func (f *Refresh) recordStates(ctx context.Context) {
 	if states.Lock, states.QEMU = "", ""; !f.Gone() && f.Inspection.Config != nil {
 		states.Lock = f.Inspection.Config.Lock()
 	}
-	if f.Inspection.Status.Running() && (listedAsHalted && states.Lock == "" || f.reportsPause()) {
+	isHaltedWithoutLock := listedAsHalted && states.Lock == ""
+	if f.Inspection.Status.Running() && (isHaltedWithoutLock || f.reportsPause()) {
 		status, err := f.Client.Status(ctx, f.kind.Kind, f.Inspection.Node, f.Guest.VMID)
 		states.QEMU, f.runsUnpaused = status.Halted(), err == nil && !status.Paused()
 	}

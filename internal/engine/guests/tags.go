@@ -17,7 +17,11 @@ const TagsName = "tags"
 // SameTags reports whether a and b differ only in case and the cluster ignores case. It queries the
 // cluster only if they differ that way.
 func SameTags(ctx context.Context, client *proxmox.Client, a, b attr.Value) bool {
-	if client == nil || !settings.IsKnown(a) || !settings.IsKnown(b) || a.Equal(b) || !slices.Equal(InLowerCase(a), InLowerCase(b)) {
+	if client == nil || !settings.IsKnown(a) || !settings.IsKnown(b) {
+		return false
+	}
+	differOnlyInCase := !a.Equal(b) && slices.Equal(InLowerCase(a), InLowerCase(b))
+	if !differOnlyInCase {
 		return false
 	}
 	keepsCase, err := client.View.TagsKeepCase(ctx)

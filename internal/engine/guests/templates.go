@@ -14,7 +14,8 @@ import (
 // IsUnfinishedTemplate reports whether a clone's source is still being created, and no template yet. It has no
 // marker until the task that creates it has ended.
 func IsUnfinishedTemplate(source *guestconfig.Config) bool {
-	return !source.Template() && (isCreating(source) || source.Lock() == "create" || source.Lock() == "clone")
+	isCopying := source.Lock() == "create" || source.Lock() == "clone"
+	return !source.Template() && (isCreating(source) || isCopying)
 }
 
 // ReadTemplatePlace completes the refreshed state of a template. A volume keeps its configured storage
@@ -27,7 +28,11 @@ func (f *Refresh) ReadTemplatePlace(ctx context.Context, state settings.Document
 	applied := settings.BookkeepingIn(state).Applied
 	f.kind.Table.EachIn(path.Empty(), f.State.Object(), state.Object(), f.State.Object(), func(s *settings.Setting, at path.Path, actual, prior attr.Value) {
 		isPlace := s.Source == settings.Structural && (s.Name == "storage" || s.Name == "format")
-		if !isPlace || !applied.Has(at) || !f.State.Provisioned() || !settings.IsKnown(actual) || actual.Equal(prior) {
+		if !isPlace || !applied.Has(at) || !f.State.Provisioned() {
+			return
+		}
+		hasMoved := settings.IsKnown(actual) && !actual.Equal(prior)
+		if !hasMoved {
 			return
 		}
 		state.KeepPrior(at, f.State)

@@ -13,7 +13,9 @@ import (
 // MustGrow reports whether a volume is known to be smaller than configured. A size of 0 is not known.
 func MustGrow(actual codec.Size, configured attr.Value) bool {
 	size := settings.BytesOf(configured)
-	return settings.IsKnown(configured) && actual != 0 && actual < size && !actual.Satisfies(size) && !actual.MayCover(size)
+	areSizesKnown := settings.IsKnown(configured) && actual != 0
+	isSmaller := areSizesKnown && actual < size
+	return isSmaller && !actual.Satisfies(size) && !actual.MayCover(size)
 }
 
 // DescribeMissing says why a guest with missing volumes cannot get a new one.
