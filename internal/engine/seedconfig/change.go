@@ -33,7 +33,12 @@ func (m Model) Login() Login {
 
 // hidesSecret reports whether write-only user data or vendor data is missing, as in a state or with ignore_changes.
 func (m Model) hidesSecret() bool {
-	return isSet(m.UserDataWOVersion) && m.UserDataWO.IsNull() || isSet(m.VendorDataWOVersion) && m.VendorDataWO.IsNull()
+	return isHidden(m.UserDataWO, m.UserDataWOVersion) || isHidden(m.VendorDataWO, m.VendorDataWOVersion)
+}
+
+// isHidden reports whether a write-only value is null although its version shows that it is configured.
+func isHidden(value, version attr.Value) bool {
+	return isSet(version) && value.IsNull()
 }
 
 // WarnIneffective warns of the parts of the seed at a path that would have no effect in any guest.
@@ -44,7 +49,7 @@ func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnosti
 		return // The attribute's validator reports this.
 	}
 	problems := m.network().Unsupported(files, windows)
-	if unused := m.network().UnusedServers(files); unused != "" && !windows && settings.IsFullyKnown(m.Interfaces) && settings.IsFullyKnown(m.DNS) {
+	if unused := m.network().UnusedServers(files); unused != "" && !windows && m.knowsInterfacesAndDNS() {
 		problems = append(problems, unused)
 	}
 	if m.Interfaces.IsNull() && isSet(m.DNS) && len(m.resolver().Servers) > 0 {
@@ -88,6 +93,10 @@ func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnosti
 		warn(diags, "cloud-init would not find the seed", at.AtName("label"),
 			"cloud-init reads an image with the label %s or %s, unless the guest's fs_label names another. Remove label, or use a second image for the further files.", seed.Label, strings.ToUpper(seed.Label))
 	}
+}
+
+func (m Model) knowsInterfacesAndDNS() bool {
+	return settings.IsFullyKnown(m.Interfaces) && settings.IsFullyKnown(m.DNS)
 }
 
 // Change is the planned change of a seed that a guest may have booted with.
@@ -165,7 +174,8 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 		c.warnNetworkStays(diags, "The network changes for %s, but %s. %s", c.Guest, stays, remedy)
 	case stays != "" || readsOnce:
 	case !c.Config.hasNetwork() && !seed.SetsUpdates(files):
-		if (c.OtherMAC || c.State.hasNetwork()) && c.changesNetwork() && !isNew && (c.wasLegacy() || !c.updatedNetwork(prior)) {
+		hasOutdatedNetwork := (c.OtherMAC || c.State.hasNetwork()) && c.changesNetwork()
+		if hasOutdatedNetwork && !isNew && c.appliedNetworkOnce(prior) {
 			c.warnNetworkStays(diags, "The seed has no network configuration, so %s keeps the one that it has, which may name a former MAC address. "+
 				`To give it a new one, set %s, for example with the method "dhcp", and boot the guest twice. Or %s; the user data then runs again.`,
 				c.Guest, c.At.AtName("interfaces"), boot.Renew)
@@ -181,10 +191,17 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	}
 }
 
+// appliedNetworkOnce reports whether the former seed has the guest apply a network only as a new instance.
+// prior has the former seed's files.
+func (c Change) appliedNetworkOnce(prior seed.Files) bool {
+	return c.wasLegacy() || !c.updatedNetwork(prior)
+}
+
 // updatedNetwork reports whether the former seed, unless it has the legacy format, has told the guest to apply the network
 // at each boot. Release 3128b596 did so even without a network. prior has the former seed's files.
 func (c Change) updatedNetwork(prior seed.Files) bool {
-	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || c.State.IsNamedByBytes() || c.State.IsImported()
+	mayAlwaysUpdate := c.State.IsNamedByBytes() || c.State.IsImported()
+	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || mayAlwaysUpdate
 	return hasCause && seed.WhyNetworkStays(prior, c.Windows) == ""
 }
 
@@ -243,7 +260,10 @@ func (c Change) wasLegacy() bool {
 		return false
 	}
 	image, err := c.State.namedByBytes(c.Prior, of3128b596)
-	return err != nil || image.Digest != c.State.Digest && (c.State.UsesSecrets() || !c.State.hasSizeOf(image))
+	if err != nil {
+		return true
+	}
+	return image.Digest != c.State.Digest && (c.State.UsesSecrets() || !c.State.hasSizeOf(image))
 }
 
 func (m Model) userDataInputs() []attr.Value {
@@ -264,7 +284,10 @@ func (m Model) networkInputs() []attr.Value {
 }
 
 func (c Change) changesNetwork() bool {
-	return c.OtherMAC || c.OtherContents && !sameValues(c.Config.networkInputs(), c.State.networkInputs())
+	if c.OtherMAC {
+		return true
+	}
+	return c.OtherContents && !sameValues(c.Config.networkInputs(), c.State.networkInputs())
 }
 
 func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {

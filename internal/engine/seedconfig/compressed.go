@@ -57,7 +57,10 @@ func PriorIfSameUnpacked(configured, prior types.String) types.String {
 }
 
 func isSameUnpacked(a, b attr.Value) bool {
-	return a.Equal(b) || settings.IsKnown(a) && settings.IsKnown(b) && seed.IsSameUnpacked(text(a), text(b))
+	if a.Equal(b) {
+		return true
+	}
+	return settings.IsKnown(a) && settings.IsKnown(b) && seed.IsSameUnpacked(text(a), text(b))
 }
 
 // isSameDecoded is [isSameUnpacked] for two different texts in base64.

@@ -55,13 +55,14 @@ func (d *Draft) Plan(ctx context.Context) (Model, error) {
 		return planned, err
 	}
 	d.Digest = Identity(image.Digest)
-	stays := d.Exists && !d.Moved && d.Digest != "" && d.Digest == Identity(d.State.Digest)
+	hasSameDigest := d.Digest != "" && d.Digest == Identity(d.State.Digest)
+	stays := d.Exists && !d.Moved && hasSameDigest
 	if !stays {
 		planned.markImageUnknown()
 	}
 	switch {
 	case !d.Config.InstanceID.IsNull():
-	case image.Digest == "" || !stays && d.Config.UsesSecrets():
+	case image.Digest == "", !stays && d.Config.UsesSecrets():
 		// Write-only values may differ at apply.
 		planned.InstanceID = types.StringUnknown()
 	default:
@@ -73,7 +74,9 @@ func (d *Draft) Plan(ctx context.Context) (Model, error) {
 // same reports whether all inputs of the image are unchanged.
 func (d *Draft) same() bool {
 	given := !d.Config.InstanceID.IsNull()
-	if given && !d.Config.InstanceID.Equal(d.State.InstanceID) || !given && d.HadInstanceID {
+	changesInstanceID := given && !d.Config.InstanceID.Equal(d.State.InstanceID)
+	removesInstanceID := !given && d.HadInstanceID
+	if changesInstanceID || removesInstanceID {
 		return false
 	}
 	return (d.SameContext || d.importedWithoutContent()) && d.Config.SameInputs(d.State.Model)

@@ -133,7 +133,8 @@ func (b NextBoot) loginAdditions() []string {
 	if b.Before.hidesData {
 		after.dataKeys = nil // The guest may have them already.
 	}
-	if b.Before.Keys != nil && after.hasKeyBeyond(b.Before) || isPartlyUnknown(b.After.Keys) {
+	addsKnownKey := b.Before.Keys != nil && after.hasKeyBeyond(b.Before)
+	if addsKnownKey || isPartlyUnknown(b.After.Keys) {
 		parts = append(parts, "a new SSH key")
 	}
 	if b.NewPassword {

@@ -9,8 +9,9 @@ import (
 
 // GivesNoLogin reports whether a configuration is known to set up no login. A user without a key or a password is none.
 func (m Model) GivesNoLogin(ctx context.Context) bool {
-	hidesData := m.hidesSecret() || isSet(m.MetaDataWOVersion) && m.MetaDataWO.IsNull()
-	if hidesData || isSet(m.PasswordWO) || isSet(m.PasswordWOVersion) ||
+	hidesData := m.hidesSecret() || isHidden(m.MetaDataWO, m.MetaDataWOVersion)
+	hasPassword := isSet(m.PasswordWO) || isSet(m.PasswordWOVersion)
+	if hidesData || hasPassword ||
 		!areKnown(ctx, m.SSHKeys, m.UserData, m.UserDataWO, m.UserDataBase64, m.VendorData, m.VendorDataWO, m.MetaData, m.MetaDataWO) {
 		return false
 	}

@@ -62,7 +62,10 @@ func (d *Draft) canCompare() bool {
 // derivesOtherID reports whether the configured data gives another instance ID than the state's.
 func (d *Draft) derivesOtherID() bool {
 	files, err := d.Config.files()
-	return err == nil && d.Context != nil && isSet(d.State.InstanceID) && d.Config.instanceID(d.Context.Scope, files) != d.State.InstanceID.ValueString()
+	if err != nil || d.Context == nil || !isSet(d.State.InstanceID) {
+		return false
+	}
+	return d.Config.instanceID(d.Context.Scope, files) != d.State.InstanceID.ValueString()
 }
 
 // fileVersions returns the names of the versions of the write-only files, or none if ignore_changes hides a file.
