@@ -22,7 +22,7 @@ var architectureRules = []rule{
 	{ // config_to_command loads a firmware only for ovmf, and the ARM machine has none of its own.
 		at: "bios", summary: "An ARM VM needs UEFI to boot", then: failsInGuest,
 		check: when(func(g *guest) bool {
-			return g.isARM() && (g.key("bios") == "seabios" || g.isNew && !g.isUEFI()) && g.text("args") == ""
+			return g.isARM() && g.getsSeaBIOS() && g.text("args") == ""
 		}, `SeaBIOS exists only for x86, so the VM would start without any firmware. Set bios = "ovmf" and efi_disk = {}.`),
 	},
 	{ // PVE's web interface offers no other for ARM (allowedScsiHw in Architecture.js).
@@ -54,7 +54,8 @@ var architectureRules = []rule{
 			"The VM's architecture is not that of its node. Set kvm = false, or choose a node of the VM's architecture."),
 	},
 	{at: "cpu.type", summary: "KVM on an ARM node does not run the CPU type", check: func(g *guest) string { // get_default_cpu_type
-		if g.Node.isARM && proxmox.NeedsEmulation(g.cpuModel()) && g.isARM() && g.key("kvm") != "0" {
+		nodeMustEmulateCPU := g.Node.isARM && proxmox.NeedsEmulation(g.cpuModel())
+		if nodeMustEmulateCPU && g.isARM() && g.key("kvm") != "0" {
 			return fmt.Sprintf(`cpu.type is %s. Set it to host or max, or set kvm = false to emulate it.`, g.cpuModel())
 		}
 		return ""
@@ -62,7 +63,7 @@ var architectureRules = []rule{
 	{ // print_cpu_device
 		at: "hotplug", summary: "CPU hotplug requires the x86_64 architecture",
 		check: when(func(g *guest) bool {
-			return g.isARM() && g.has("hotplug", "cpu") && g.integer("cpu.vcpus") != 1 && g.maxVCPUs() > 1
+			return g.isARM() && g.has("hotplug", "cpu") && g.startsWithSeveralVCPUs()
 		}, "Remove cpu from hotplug."),
 	},
 	// get_cpu_options
@@ -79,19 +80,39 @@ var architectureRules = []rule{
 // isARM reports whether the VM has the ARM architecture, its own or else its node's, as in get_vm_arch.
 func (g *guest) isARM() bool {
 	own := g.text("architecture")
-	return own == string(proxmox.ARM) || own == "" && g.Node.isARM
+	if own == "" {
+		return g.Node.isARM
+	}
+	return own == string(proxmox.ARM)
 }
 
 // isX86 reports whether the VM is known to have the x86 architecture. It may take an API call.
 func (g *guest) isX86() bool {
 	own := g.text("architecture")
-	return own == string(proxmox.X86) || own == "" && g.Node.isKnownAsX86()
+	if own == "" {
+		return g.Node.isKnownAsX86()
+	}
+	return own == string(proxmox.X86)
 }
 
 // isEmulated reports whether the VM's architecture is known not to be its node's.
 func (g *guest) isEmulated() bool {
-	own := g.text("architecture")
-	return own == string(proxmox.X86) && g.Node.isARM || own == string(proxmox.ARM) && g.Node.isKnownAsX86()
+	switch g.text("architecture") {
+	case string(proxmox.X86):
+		return g.Node.isARM
+	case string(proxmox.ARM):
+		return g.Node.isKnownAsX86()
+	}
+	return false
+}
+
+// getsSeaBIOS reports whether the VM names SeaBIOS as its firmware, or is new and does not have UEFI.
+func (g *guest) getsSeaBIOS() bool {
+	return g.key("bios") == "seabios" || (g.isNew && !g.isUEFI())
+}
+
+func (g *guest) startsWithSeveralVCPUs() bool {
+	return g.integer("cpu.vcpus") != 1 && g.maxVCPUs() > 1
 }
 
 func (n Node) isKnownAsX86() bool { return n.isX86 != nil && n.isX86() }

@@ -91,7 +91,8 @@ func gatewayWithoutAddress(family string) rule {
 			gateway := g.text(at + ".gateway")
 			needsAddress := gateway != "" && !strings.HasPrefix(strings.ToLower(gateway), "fe80:")
 			isStatic := strings.Contains(g.text(at+".address"), "/")
-			return needsAddress && !isStatic && g.on("network.*.host_managed") && !g.on("network.*.link_down")
+			lacksAddress := needsAddress && !isStatic
+			return lacksAddress && g.on("network.*.host_managed") && !g.on("network.*.link_down")
 		}, "Remove the gateway, or set an address."),
 	}
 }

@@ -82,8 +82,12 @@ func (g *guest) usesModules() bool {
 	if g.hotplugsMemory() {
 		return true
 	}
+	if !g.Running || g.before == nil {
+		return false
+	}
 	was := &guest{source: g.before}
-	return g.Running && g.before != nil && was.hotplugsMemory() && was.text("memory.mib") != g.text("memory.mib") && !was.undecided
+	resizesByHotplug := was.hotplugsMemory() && was.text("memory.mib") != g.text("memory.mib")
+	return resizesByHotplug && !was.undecided
 }
 
 // withoutModules is the remedy for a size that is meant for a VM without memory hotplug.

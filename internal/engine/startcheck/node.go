@@ -49,7 +49,8 @@ var nodeRules = []rule{
 	{at: "disks.*.aio", summary: "Native I/O does not work with the host's page cache", check: func(g *guest) string {
 		cache := g.text("disks.*.cache")
 		isCached := slices.Contains([]string{"writeback", "writethrough", "unsafe"}, cache)
-		if isCached && g.text("disks.*.aio") == "native" && g.Node.OpensByPath != nil && g.Node.OpensByPath(g.slot) {
+		isNativeWithCache := isCached && g.text("disks.*.aio") == "native"
+		if isNativeWithCache && g.Node.OpensByPath != nil && g.Node.OpensByPath(g.slot) {
 			return fmt.Sprintf(`aio is native, and cache is %s. Set aio = "threads", or set cache to none or directsync.`, cache)
 		}
 		return ""

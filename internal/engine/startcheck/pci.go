@@ -29,7 +29,8 @@ var pciRules = []rule{
 	legacyIGD("does not work with the q35 machine type", `Set machine.type = "pc"`, (*guest).isQ35),
 	legacyIGD("works only for the device 00:02.0", `Set host = "0000:00:02.0"`, func(g *guest) bool {
 		hosts := g.items("pci.*.host")
-		return len(hosts) > 1 || len(hosts) == 1 && !strings.HasSuffix(firstFunction(hosts[0]), ":02.0")
+		isOtherDevice := len(hosts) == 1 && !strings.HasSuffix(firstFunction(hosts[0]), ":02.0")
+		return len(hosts) > 1 || isOtherDevice
 	}),
 }
 

@@ -43,10 +43,13 @@ func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, fact
 	}
 	after := predicted{c.Kind.Table, c.After().Wanted}
 	introduced := newProblems(rules, facts, before, after)
-	if !c.Creates() && c.After().GoesDown != predict.No && c.After().Up != predict.No && len(introduced) == 0 {
+	isValidUpdate := !c.Creates() && len(introduced) == 0
+	mayRestart := c.After().GoesDown != predict.No && c.After().Up != predict.No
+	if isValidUpdate && mayRestart {
 		warnOfRestart(c, f, newProblems(rules, facts, nil, after))
 	}
-	if len(introduced) == 0 && !c.Creates() && c.Before().Up == predict.No && c.After().Up == predict.Yes && !c.Decided.Resumes {
+	startsStoppedGuest := isValidUpdate && c.Before().Up == predict.No && c.After().Up == predict.Yes
+	if startsStoppedGuest && !c.Decided.Resumes {
 		rejectStart(c, f, newProblems(rules, facts, nil, after))
 	}
 	for _, p := range introduced {

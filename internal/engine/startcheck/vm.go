@@ -22,7 +22,8 @@ var machineRules = []rule{
 	}},
 	{at: "cpu.phys_bits", summary: "QEMU supports only 32 to 52 physical address bits", awaitsStart: true, check: func(g *guest) string {
 		bits := g.integer("cpu.phys_bits")
-		if bits == 0 || bits >= 32 && bits <= 52 {
+		isSupported := bits >= 32 && bits <= 52
+		if bits == 0 || isSupported {
 			return ""
 		}
 		if bits > 52 && g.key("kvm") == "0" {
@@ -51,7 +52,9 @@ var machineRules = []rule{
 		check: when(func(g *guest) bool { return g.text("machine.viommu") == "intel" && !g.isQ35() }, "Set machine.type to q35, or viommu to virtio."),
 	},
 	{at: "machine.aw_bits", summary: "Intel's virtual IOMMU supports only 39 and 48 bits", then: failsWrite, check: func(g *guest) string {
-		if bits := g.integer("machine.aw_bits"); bits != 0 && bits != 39 && bits != 48 && g.text("machine.viommu") == "intel" {
+		bits := g.integer("machine.aw_bits")
+		isSupported := bits == 39 || bits == 48
+		if bits != 0 && !isSupported && g.text("machine.viommu") == "intel" {
 			return fmt.Sprintf("aw_bits is %d. Set it to 39 or 48.", bits)
 		}
 		return ""
@@ -164,5 +167,9 @@ func lacksUSBPort(g *guest) bool {
 	if atoi(strings.TrimPrefix(g.slot, "usb")) < 5 {
 		return false
 	}
-	return !slices.Contains([]string{"l26", "win8", "win10", "win11"}, g.text("os_type")) || g.pinnedVersion() != 0 && g.pinnedVersion() < 701
+	if !slices.Contains([]string{"l26", "win8", "win10", "win11"}, g.text("os_type")) {
+		return true
+	}
+	version := g.pinnedVersion()
+	return version != 0 && version < 701
 }
