@@ -31,8 +31,11 @@ type Job struct {
 
 // covers reports whether the job backs up a guest. If neither knows the VMID yet, it is assumed to be the same.
 func (j Job) covers(guest proxmox.Resource) bool {
-	isSelected := j.All && !slices.Contains(j.Excluded, guest.VMID) || j.Pool != "" && j.Pool == guest.Pool || slices.Contains(j.Guests, guest.VMID)
-	return isSelected && (j.Node == "" || guest.Node == "" || j.Node == guest.Node)
+	isAmongAll := j.All && !slices.Contains(j.Excluded, guest.VMID)
+	isInPool := j.Pool != "" && j.Pool == guest.Pool
+	isSelected := isAmongAll || isInPool || slices.Contains(j.Guests, guest.VMID)
+	mayBeOnNode := j.Node == "" || guest.Node == "" || j.Node == guest.Node
+	return isSelected && mayBeOnNode
 }
 
 // sharesGuests reports whether two jobs back up one of the guests, or any that is created later.
@@ -42,7 +45,8 @@ func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
 	var later []proxmox.Resource
 	for _, vmid := range slices.Concat(j.Guests, other.Guests) {
 		isNew := !slices.ContainsFunc(guests, func(guest proxmox.Resource) bool { return guest.VMID == vmid })
-		if isNew && (vmid != 0 || j.All || other.All) {
+		eitherSelectsAll := j.All || other.All
+		if isNew && (vmid != 0 || eitherSelectsAll) {
 			later = append(later, proxmox.Resource{VMID: vmid, Node: node})
 		}
 	}
@@ -56,17 +60,20 @@ func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
 // their storage. The latest backups are counted across jobs, so each job displaces those of the other.
 func (j Job) prunes(other Job, inherited proxmox.Retention) bool {
 	own, wanted := cmp.Or(j.Retention, inherited), cmp.Or(other.Retention, inherited)
-	if own.Limit() == 0 || other.Protected || j.Retention == "" && other.Retention == "" {
+	bothInherit := j.Retention == "" && other.Retention == ""
+	if own.Limit() == 0 || other.Protected || bothInherit {
 		return false
 	}
-	return own.KeepsLess(wanted) || wanted.Count("last") > 0 && !j.Protected
+	displacesLatest := wanted.Count("last") > 0 && !j.Protected
+	return own.KeepsLess(wanted) || displacesLatest
 }
 
 // isWithin reports whether the job keeps backups as another one does, and selects no further guest.
 func (j Job) isWithin(other Job) bool {
 	keepsSame := j.Storage == other.Storage && j.Retention == other.Retention && j.Protected == other.Protected
 	selectsAlike := j.All == other.All && j.Pool == other.Pool && j.Node == other.Node
-	return keepsSame && selectsAlike && containsAll(other.Guests, j.Guests) && containsAll(j.Excluded, other.Excluded)
+	addsNoGuest := containsAll(other.Guests, j.Guests) && containsAll(j.Excluded, other.Excluded)
+	return keepsSame && selectsAlike && addsNoGuest
 }
 
 func containsAll(vmids, wanted []int) bool {

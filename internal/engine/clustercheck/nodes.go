@@ -94,7 +94,10 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 // MayBeHidden reports whether PVE would omit a storage of this name from the token's lists.
 func MayBeHidden(ctx context.Context, client *proxmox.Client, storage string) bool {
 	granted, err := client.View.Permissions(ctx)
-	return err != nil || !granted.Holds("/storage/"+storage, "Datastore.Audit") && !granted.Holds("/storage/"+storage, "Datastore.AllocateSpace")
+	if err != nil {
+		return true
+	}
+	return !granted.Holds("/storage/"+storage, "Datastore.Audit") && !granted.Holds("/storage/"+storage, "Datastore.AllocateSpace")
 }
 
 // WhyNotEnabled returns the reason a storage is not enabled on a node, as a phrase to follow "it

@@ -60,6 +60,14 @@ func (u GuestUse) isIn(config *guestconfig.Config) bool {
 	return false
 }
 
+// skips reports whether OnNode, OnlyRunning or OnlyVMs excludes a guest, so that its configuration need not be read.
+func (u GuestUse) skips(guest proxmox.Resource) bool {
+	isOnOtherNode := u.OnNode != nil && !u.OnNode(guest.Node)
+	isSkippedAsStopped := u.OnlyRunning && !guest.IsUp()
+	isSkippedAsContainer := u.OnlyVMs && guestconfig.Kind(guest.Type) != guestconfig.KindVM
+	return isOnOtherNode || isSkippedAsStopped || isSkippedAsContainer
+}
+
 // configReads is the number of guest configurations read concurrently.
 const configReads = 8
 
@@ -75,7 +83,7 @@ func (u GuestUse) Configs(ctx context.Context, client *proxmox.Client) ([]*guest
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {
-		if u.OnNode != nil && !u.OnNode(guest.Node) || u.OnlyRunning && !guest.IsUp() || u.OnlyVMs && guestconfig.Kind(guest.Type) != guestconfig.KindVM {
+		if u.skips(guest) {
 			continue
 		}
 		reads.Go(func() error {
@@ -137,7 +145,9 @@ func MoveGuestsFirst(c *objects.Change) string {
 // object from, or nil if there are none. An empty set means all nodes.
 func RemovedNodes(c *objects.Change) func(node string) bool {
 	before, after := c.State.List("nodes"), c.Plan.List("nodes")
-	if !c.State.Exists() || c.Deletes || len(after) == 0 || slices.Contains(after, "") || slices.Equal(before, after) {
+	isUpdate := c.State.Exists() && !c.Deletes
+	namesKnownNodes := len(after) > 0 && !slices.Contains(after, "")
+	if !isUpdate || !namesKnownNodes || slices.Equal(before, after) {
 		return nil
 	}
 	return func(node string) bool {

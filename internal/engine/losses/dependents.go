@@ -95,7 +95,11 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	if l.Guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
 	}
-	if l.Recovers || !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs()) {
+	if l.Recovers {
+		return nil, nil
+	}
+	destroysUnfilteredGuest := !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs())
+	if destroysUnfilteredGuest {
 		return nil, nil
 	}
 	add := func(part, content string) {

@@ -102,7 +102,9 @@ func (n Network) deviceFor(parent string, vlan int) string {
 		return ""
 	}
 	for _, name := range append(n.names(), parent+"."+strconv.Itoa(vlan)) {
-		if on, id := n.parentOf(name); on == parent && id == vlan && (n[name]["autostart"] == "1" || n.masterOf(name) != "") {
+		on, id := n.parentOf(name)
+		isForVLAN := on == parent && id == vlan
+		if isForVLAN && (n[name]["autostart"] == "1" || n.masterOf(name) != "") {
 			return name
 		}
 	}

@@ -105,7 +105,9 @@ func secondBridge(bridge string, vlan int) string { return bridge + "v" + strcon
 func (n Network) isFreeForGuests(bridge, port string, vlan int) bool {
 	device := n.deviceFor(port, vlan)
 	master := n.masterOf(device)
-	return device == "" || device == port+"."+strconv.Itoa(vlan) && (master == "" || master == secondBridge(bridge, vlan))
+	hasExpectedName := device == port+"."+strconv.Itoa(vlan)
+	isInNoOtherBridge := master == "" || master == secondBridge(bridge, vlan)
+	return device == "" || (hasExpectedName && isInNoOtherBridge)
 }
 
 // GuestBridges returns what PVE adds to the network when it connects a guest with a VLAN to a bridge.

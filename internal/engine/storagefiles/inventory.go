@@ -97,7 +97,8 @@ func (c *Inventory) searchNode(ctx context.Context, node proxmox.Node) error {
 }
 
 func (c *Inventory) matches(storage proxmox.NodeStorage) bool {
-	return bool(storage.Enabled) && slices.ContainsFunc(c.Contents, storage.Allows) && (c.Storage == "" || c.Storage == storage.Storage)
+	isSelected := c.Storage == "" || c.Storage == storage.Storage
+	return isSelected && bool(storage.Enabled) && slices.ContainsFunc(c.Contents, storage.Allows)
 }
 
 // read lists the files of one storage through a node.
