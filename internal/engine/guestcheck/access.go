@@ -22,12 +22,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// The checks in this file cover objects that the configuration does not name, because the guest has
-// them from its source or from an earlier apply.
+// The checks in this file cover storages, bridges and mappings that the configuration does not name. The guest has them
+// from its template or backup, or from an earlier apply.
 
-// SourceAccess rejects a new guest if the token may not use what its template or backup refers
-// to. PVE checks that even if the configuration replaces it afterwards. storage is the target of all
-// volumes, or "" if they keep their storages.
+// SourceAccess rejects a new guest if the API token may not use the storages, bridges and devices that the guest's
+// template or backup refers to. PVE checks these privileges even if the configuration replaces those values afterwards.
+// storage is the target storage of all volumes, or "" if each volume keeps its storage.
 func SourceAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config, storage string) {
 	action, cloned := "clone "+c.Kind.String()+" "+strconv.Itoa(source.VMID), !guests.IsRestored(c.Plan)
 	if !cloned {
@@ -61,7 +61,7 @@ func SourceAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 			ports = append(ports, guestnet.PortOf(value))
 		}
 	}
-	require(ctx, c, f, action, append(needs, needsOfMappings(source)...), ports)
+	requirePrivileges(ctx, c, f, action, append(needs, needsOfMappings(source)...), ports)
 }
 
 // needsOfMappings returns the privileges on the resource mappings that a VM's devices use.
@@ -98,10 +98,10 @@ func storageIsUnknown(c *guestplan.Change) bool {
 	return slices.ContainsFunc([]attr.Value{c.Config.Values["storage"], root, settings.Fields(root)["storage"]}, settings.IsUnknown)
 }
 
-// InheritedAccess checks the storages of existing volumes that grow or are recreated, and the
-// inherited bridges of network devices that change.
+// InheritedAccess checks that the API token may use the storages of existing volumes that grow or are recreated, and
+// the inherited bridges of network devices that change.
 func InheritedAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	require(ctx, c, f, "configure the "+c.Kind.String(), spaceForExistingVolumes(c), inheritedPorts(c))
+	requirePrivileges(ctx, c, f, "configure the "+c.Kind.String(), spaceForExistingVolumes(c), inheritedPorts(c))
 }
 
 // spaceForExistingVolumes returns the privileges on the storages of volumes that grow or are recreated.
@@ -124,7 +124,7 @@ func spaceForExistingVolumes(c *guestplan.Change) []privileges.Need {
 	return needs
 }
 
-// inheritedPorts returns the ports of the changed network devices that do not configure their bridge.
+// inheritedPorts returns the bridge and VLANs of each changed network device whose bridge is not configured.
 func inheritedPorts(c *guestplan.Change) []guestnet.Port {
 	var ports []guestnet.Port
 	configured := c.Config.Network()
@@ -136,7 +136,8 @@ func inheritedPorts(c *guestplan.Change) []guestnet.Port {
 		key, _ := steps[1].(path.PathStepElementKeyString)
 		slot := string(key)
 		p, known := portOf(c.After().Guest, slot)
-		isDefault := p.Bridge == c.Defaults.Bridge && c.Device(slot) == "" // It is checked like a configured one.
+		// The provider's default bridge is checked elsewhere, like a configured bridge.
+		isDefault := p.Bridge == c.Defaults.Bridge && c.Device(slot) == ""
 		if known && !isDefault && settings.IsNull(settings.Fields(configured[slot])["bridge"]) {
 			ports = append(ports, p)
 		}
@@ -167,9 +168,11 @@ func needSpace(storage, why string) privileges.Need {
 	return privileges.Need{Path: guests.StoragesPath + storage, Privilege: "Datastore.AllocateSpace", Why: why}
 }
 
-// require rejects the plan if the token lacks one of needs, or may not use one of ports.
-func require(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, action string, needs []privileges.Need, ports []guestnet.Port) {
-	needs = slices.DeleteFunc(needs, func(need privileges.Need) bool { return need.Path == guests.StoragesPath }) // Not a volume.
+// requirePrivileges rejects the plan if the API token lacks one of the privileges in needs, or may not use the bridge
+// or VLANs of one of the ports.
+func requirePrivileges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, action string, needs []privileges.Need, ports []guestnet.Port) {
+	// A device without a volume has no storage name.
+	needs = slices.DeleteFunc(needs, func(need privileges.Need) bool { return need.Path == guests.StoragesPath })
 	if len(needs) == 0 && len(ports) == 0 {
 		return
 	}

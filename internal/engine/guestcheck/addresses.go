@@ -21,9 +21,9 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// SharedAddresses warns if the plan leaves two of this run's guests with the same static address in the same
-// network, be it configured or inherited. A restored guest is also compared with its original. That takes the only API
-// call, in a plan that connects it.
+// SharedAddresses warns if the plan leaves two guests of this run with the same static IP address in the same network,
+// whether the address is configured or inherited. A restored guest is also compared with the guest that was backed up.
+// Only that comparison takes an API call, and only if the plan brings the restored guest's address online.
 func SharedAddresses(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || c.Data.ForTemplates {
 		return
@@ -31,12 +31,13 @@ func SharedAddresses(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	switch {
 	case !guests.IsRestored(c.Plan):
 		claimAddresses(c, addressesAfter(c), &f.Diagnostics)
-	case !c.Creates(), c.HasUnknown(guestschema.RestoreFromName): // Otherwise the check of the backup follows.
+	case !c.Creates(), c.HasUnknown(guestschema.RestoreFromName): // Otherwise [Backup] checks the addresses later.
 		warnOfRestoredAddresses(ctx, c, &f.Diagnostics)
 	}
 }
 
-// warnOfRestoredAddresses is [SharedAddresses] for a restored guest, which may be kept stopped beside its original.
+// warnOfRestoredAddresses is [SharedAddresses] for a restored guest. It does not warn of a guest that stays stopped,
+// because users keep such a copy beside the guest that was backed up.
 func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *diag.Diagnostics) {
 	if c.After().Up == predict.No {
 		return
@@ -56,7 +57,8 @@ func startsStoppedGuest(c *guestplan.Change) bool {
 	return c.Before().Up == predict.No && c.After().Up == predict.Yes
 }
 
-// claimForOriginal claims the addresses of the guest whose backup is restored, if it stays and has no plan that does so.
+// claimForOriginal records the IP addresses of the guest whose backup is restored, so that a conflict with them is
+// found. It skips a guest that the run destroys, or whose own plan has recorded its addresses.
 func claimForOriginal(ctx context.Context, c *guestplan.Change) {
 	vmid, _ := strconv.Atoi(proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName)))
 	original := c.Data.Run().Guest(vmid)
@@ -72,14 +74,14 @@ func claimForOriginal(ctx context.Context, c *guestplan.Change) {
 	}
 	config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, listed.Node, vmid)
 	if err != nil || config.Template() {
-		return // The token need not see the original.
+		return // The token may lack the privilege to read the original guest.
 	}
 	for _, address := range connectedAddresses(predict.Of(config, predict.Maybe), settings.Document{}) {
 		runfacts.Of[guestnet.Users](c.Data.Facts).Claim(address, guestnet.User{Kind: c.Kind.Kind, Name: config.Name(), VMID: vmid})
 	}
 }
 
-// addressUse is an address that a guest has after the apply. isNew is set if it did not have it before.
+// addressUse is an IP address that a guest has after the apply. isNew is set if the guest did not have it before.
 type addressUse struct {
 	guestnet.NetworkAddress
 	isNew bool
@@ -134,8 +136,8 @@ func connectedAddresses(g predict.Guest, d settings.Document) (all []guestnet.Ne
 	return all
 }
 
-// staticAddresses returns the known static addresses of a guest's network device. d is its plan or state, which
-// has those of a seed.
+// staticAddresses returns the known static addresses of a guest's network device. d is the guest's plan or state, which
+// has the addresses that a seed image configures.
 func staticAddresses(g predict.Guest, d settings.Document, slot string) []netip.Addr {
 	if !settings.IsNull(d.Values["seed"]) {
 		return guestnet.StaticAddresses(d)[slot]
@@ -143,7 +145,8 @@ func staticAddresses(g predict.Guest, d settings.Document, slot string) []netip.
 	value := g.Wanted.Get(slot)
 	if g.Kind == guestconfig.KindVM {
 		value = g.Wanted.Get("ipconfig" + strings.TrimPrefix(slot, "net"))
-		snippet, _ := g.Wanted.Get("cicustom").Property("network") // It replaces the generated network configuration.
+		// A network snippet replaces the network configuration that PVE generates.
+		snippet, _ := g.Wanted.Get("cicustom").Property("network")
 		if value.Text == "" || snippet != "" || lacksCloudInitDrive(g) {
 			return nil
 		}
@@ -158,7 +161,7 @@ func lacksCloudInitDrive(g predict.Guest) bool {
 	return g.CloudInitDrive() == "" && g.Wanted.KnowsSlots(guestconfig.DiskSlots)
 }
 
-// portOf returns the port of a guest's network device, and whether it is known.
+// portOf returns the bridge and VLANs of a guest's network device, and whether all of them are known.
 func portOf(g predict.Guest, slot string) (guestnet.Port, bool) {
 	device := g.Wanted.Get(slot)
 	port := guestnet.PortOf(device.Text)

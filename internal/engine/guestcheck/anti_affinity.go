@@ -22,7 +22,8 @@ type plannedNodes struct {
 	groups map[string]map[int]string
 }
 
-// checkAntiAffinity warns if the guest shares its node with another member although a node is free.
+// checkAntiAffinity warns if the guest shares its node with another member of its anti-affinity group, although another
+// allowed node has no member.
 func checkAntiAffinity(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	group, here := c.Plan.Text(guestschema.AntiAffinityName), settings.At(guestschema.AntiAffinityName)
 	if group == "" {
@@ -66,7 +67,7 @@ func freeNode(ctx context.Context, c *guestplan.Change, group string, planned ma
 	nodes, err := c.Client.View.Nodes(ctx)
 	listed, listErr := c.Client.View.Guests(ctx)
 	if err != nil || listErr != nil || c.HasUnknownAllowedNodes() {
-		return "" // It is only a warning.
+		return "" // The result serves only a warning, so a failed read is ignored.
 	}
 	taken := map[string]bool{}
 	for _, node := range planned {

@@ -15,17 +15,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// System is what a guest gets its programs from: an image, a template or a backup.
+// System is the source of a guest's operating system: an image, a template or a backup.
 type System struct {
-	// At is its attribute, and Name names it in a sentence.
+	// At is the attribute that names the source. Name is how a message refers to the source.
 	At   path.Path
 	Name string
 	// Architecture is "" if it is not known.
 	Architecture proxmox.Architecture
 }
 
-// ForeignSystem warns of a system that the processor of the guest's node does not run. It is no error, because a file's
-// name may be wrong, and a node may have an emulator for programs. Placement skips the node if another allowed one fits.
+// ForeignSystem warns if the operating system is built for another CPU architecture than that of the guest's node. This
+// is no error, because the architecture may be guessed from a misleading file name, and a node may have an emulator for
+// programs. With placement, the node is ruled out if another allowed node has the right architecture.
 func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, system System) {
 	if system.Architecture == "" || c.Node == "" {
 		return
@@ -54,7 +55,8 @@ func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 
 const foreignSystemSummary = "A guest gets a system for another architecture"
 
-// WarnOfForeignImage is [ForeignSystem] for a VM that has an architecture of its own, whatever its node is.
+// WarnOfForeignImage is like [ForeignSystem] for a VM whose architecture is set explicitly, and so does not depend on
+// its node. own is the VM's architecture.
 func WarnOfForeignImage(c *guestplan.Change, f *guestplan.Findings, system System, own proxmox.Architecture) {
 	if system.Architecture != own {
 		f.AddAttributeWarning(system.At, foreignSystemSummary,
@@ -62,14 +64,15 @@ func WarnOfForeignImage(c *guestplan.Change, f *guestplan.Findings, system Syste
 	}
 }
 
-// tiedByArchitecture returns why a guest cannot run on a target of another architecture, or "". PVE checks that
-// neither in migrate_vm_precondition nor in the migration's task.
-func tiedByArchitecture(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+// whyArchitectureBlocksMigration returns why the guest cannot migrate to a node of another CPU architecture, or "" if
+// it can. PVE checks the architecture neither in migrate_vm_precondition nor in the migration's task.
+func whyArchitectureBlocksMigration(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	view, target := c.Client.View, c.Plan.Node()
 	if view.IsARMNode(ctx, c.State.Node()) == view.IsARMNode(ctx, target) {
 		return "", nil
 	}
-	from, _ := view.Architecture(ctx, c.State.Node()) // With an ARM node in the cluster, these make no call.
+	// The cluster has an ARM node, so the architectures have been read already, and these lookups make no API call.
+	from, _ := view.Architecture(ctx, c.State.Node())
 	to, _ := view.Architecture(ctx, target)
 	c, err := c.Read(ctx)
 	if err != nil || from == "" || to == "" {
@@ -83,22 +86,24 @@ func tiedByArchitecture(ctx context.Context, c *guestplan.Change) (refusal strin
 		return "", nil
 	}
 
-	// create_vm gives only x86 VMs a generation ID. That tells of a VM that HA or an operator has moved to the wrong node.
+	// PVE's create_vm gives only x86 VMs a generation ID. So the ID reveals a VM that HA or an operator has moved to a
+	// node of the wrong architecture, and that this migration brings back.
 	returns := (before.Get("vmgenid").Text != "") == (to == proxmox.X86) && (to == proxmox.X86 || before.Get("bios").Text == "ovmf")
 	isPinned := c.After().Wanted.Get("arch").Text != "" || c.HasUnknown("architecture")
 	staysEmulated := before.Get("arch").Text != "" && before.Get("kvm").Text == "0"
 	switch {
-	case !isPinned && !returns: // get_vm_arch
+	case !isPinned && !returns: // See get_vm_arch in qemu-server.
 		return fmt.Sprintf("the %s takes its architecture from its node, so its system is for %s, but %s is an %s node. "+
 			"To run it there in an emulator, which is slow, set architecture = %[2]q", c.Kind, from, target, to), nil
-	case c.KeepsRunning() && !staysEmulated: // config_to_command uses KVM on only one of the two.
+	case c.KeepsRunning() && !staysEmulated: // PVE's config_to_command uses KVM on only one of the two nodes.
 		return fmt.Sprintf(`a running VM cannot migrate from an %s node to an %s node, so set power = "stopped" for this apply`, from, to), nil
 	}
 	return "", nil
 }
 
-// awaitsSystem reports whether a new guest is checked on a candidate node that its template or image may yet rule out.
-func awaitsSystem(c *guestplan.Change) bool {
+// awaitsSourceArchitecture reports whether a new guest is checked on a candidate node for placement while its template
+// or image is not known yet. Their architecture may still rule that node out.
+func awaitsSourceArchitecture(c *guestplan.Change) bool {
 	if !c.Creates() || !c.IsForCandidate() {
 		return false
 	}

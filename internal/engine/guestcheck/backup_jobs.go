@@ -13,7 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// Backups warns of the backups that a plan with changes ends, and of a restore that it cannot check.
+// Backups warns if a plan with changes stops the backups of a guest, or replaces the guest by a restore that the plan
+// cannot check.
 func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	vmid, isNew := cmp.Or(c.State.VMID(), c.OldVMID()), c.Creates()
 	if !isNew && !mayAffectBackups(c) {
@@ -40,7 +41,9 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !isPoolKnown {
 		planned.Pool = ""
 	}
-	if old.Pool != "" && old.Pool != planned.Pool && !handover.IsRepeated(ctx) { // The apply may not have got to the new pool's job yet.
+	// The plan that the apply repeats does not warn, because the apply may not have reached the new pool's backup job
+	// yet.
+	if old.Pool != "" && old.Pool != planned.Pool && !handover.IsRepeated(ctx) {
 		backupjobs.WarnOfPoolChange(ctx, c.Client, old, planned, isPoolKnown, &f.Diagnostics)
 	}
 	if startsUnderHA(c) {

@@ -31,8 +31,8 @@ func canUseBridge(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	return use.Check(ctx, c.Client, &f.Diagnostics)
 }
 
-// newBridges maps each bridge that a device is newly attached to to the attribute that names it. It
-// rejects a new device without a bridge.
+// newBridges returns each bridge that a network device is newly attached to, with the attribute that names the bridge.
+// It rejects a new device without a bridge.
 func newBridges(c *guestplan.Change, f *guestplan.Findings) map[string]path.Path {
 	wanted := map[string]path.Path{}
 	prior := c.State.Network()
@@ -112,7 +112,8 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 }
 
-// rejectInactiveBridge rejects a bridge that is only configured, unless the guest stays stopped.
+// rejectInactiveBridge rejects a bridge that is in the node's configuration but not active, if the guest is certain to
+// run after the apply.
 func rejectInactiveBridge(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name string, at path.Path) {
 	if c.After().Up != predict.Yes {
 		return
@@ -138,7 +139,8 @@ func startsFromScratch(c *guestplan.Change) bool {
 	return isDown && c.After().Up == predict.Yes
 }
 
-// checkBridgesAtStart checks the remaining bridges of a guest that the apply starts, such as those that it inherits.
+// checkBridgesAtStart checks the bridges of a guest that the apply starts, such as inherited bridges. It skips the
+// bridges in checked.
 func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, checked map[string]path.Path) {
 	if !startsFromScratch(c) {
 		return
@@ -153,11 +155,12 @@ func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.
 		bridge, listed := bridges.Lookup(name)
 		at := settings.At("network").AtMapKey(slot).AtName("bridge")
 		switch {
-		case err != nil: // What cannot be listed is left to the start.
+		case err != nil: // If the bridges cannot be listed, PVE checks them when the guest starts.
 		case bridge.IsUsable(), isInUse(ctx, c, name, guestnet.NeedsBridge):
 		case listed:
 			rejectInactiveBridge(ctx, c, f, name, at)
-		case c.Creates() && !f.HasError(): // The token may lack the privilege for it, which is reported already.
+		// An earlier error may be a missing privilege, which would also hide the bridge from the list.
+		case c.Creates() && !f.HasError():
 			f.MayNotRun(forecast.Bridge.Finds(at, "A guest may not start: an inherited bridge is missing",
 				fmt.Sprintf("%s of %s inherits the bridge %s, which node %s does not list. Set the bridge of network.%[1]s to one that the node has. "+
 					"If this apply creates %[3]s, name its resource in depends_on. "+
@@ -166,8 +169,9 @@ func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.
 	}
 }
 
-// isInUse reports whether the guest, or the one that it replaces, runs on the node with a bridge that meets a need.
-// That outweighs the node's list, which has neither the bridges of other files nor changes outside its own.
+// isInUse reports whether the guest, or the old guest that it replaces, already runs on the node with this bridge, and
+// with at least the VLAN features in need. A working bridge counts more than the node's list, which shows only what is
+// in /etc/network/interfaces.
 func isInUse(ctx context.Context, c *guestplan.Change, bridge string, need guestnet.Need) bool {
 	if guestnet.HasWorked(c.Client.Facts, c.Node, bridge, need) {
 		return true
@@ -178,7 +182,8 @@ func isInUse(ctx context.Context, c *guestplan.Change, bridge string, need guest
 	})
 }
 
-// runningDevices returns the network devices with which the guest, or the one that it replaces, runs on the node.
+// runningDevices returns the network devices of the guest, or of the old guest that it replaces, if that guest is
+// running on the node.
 func runningDevices(ctx context.Context, c *guestplan.Change) (devices []string) {
 	if !c.Creates() {
 		if !guests.WasSeenUp(c.State) || c.State.Node() != c.Node {
@@ -202,8 +207,9 @@ func runningDevices(ctx context.Context, c *guestplan.Change) (devices []string)
 	return devices
 }
 
-// runningPredecessor returns the running guest that a new one replaces, or nil. With create_before_destroy, the plan
-// that the apply repeats is not told of that guest, so it goes by the name.
+// runningPredecessor returns the configuration of the running guest that a new guest replaces, or nil. With
+// create_before_destroy, the plan that the apply repeats does not learn the old guest's VMID, so the old guest is then
+// looked up by its name.
 func runningPredecessor(ctx context.Context, c *guestplan.Change) *guestconfig.Config {
 	if c.OldVMID() != 0 {
 		if !c.Data.Run().Guest(c.OldVMID()).WasUp {
@@ -212,7 +218,8 @@ func runningPredecessor(ctx context.Context, c *guestplan.Change) *guestconfig.C
 		return c.OldGuest(ctx)
 	}
 	name := c.Config.Text(c.Kind.NameAttribute)
-	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx)) // Without the list, the finding stands.
+	// If the guests cannot be listed, no old guest is found, and the caller reports the bridge.
+	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx))
 	for other := range listed.MayBeNamed(name) {
 		reported, _ := other.Reported()
 		isNamesake := other.Type == string(c.Kind.Kind) && reported.Name == name

@@ -17,9 +17,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// checkPath rejects a network device whose VLAN would cut off an address of the node, and warns of a new one whose VLANs
-// do not reach the switch.
-func checkPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, port guestnet.Port, isUnchanged bool) {
+// checkVLANPath rejects a network device whose VLAN would make an IP address of the node unreachable. It warns of a new
+// or changed device whose VLANs do not reach the switch.
+func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, port guestnet.Port, isUnchanged bool) {
 	network := plannedNetwork(ctx, c, port.Bridge)
 	at := settings.At("network").AtMapKey(slot)
 	subject := fmt.Sprintf("%s of %s is on %s of node %s", slot, plannedName(c), port.Bridge, c.Node)

@@ -14,8 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// checkVLANs reports the network devices whose vlan or trunks their bridge cannot carry, be they configured or inherited.
-// PVE stores such a device, and then does not start the guest. It disconnects a running VM's device before it fails.
+// checkVLANs reports the network devices whose bridge cannot carry their vlan or trunks, whether these are configured
+// or inherited. PVE stores such a device, and then fails to start the guest. In a running VM, PVE disconnects the
+// device before the change fails.
 func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	after := c.After()
 	for _, slot := range after.Wanted.Keys(guestconfig.NetworkSlots) {
@@ -24,14 +25,15 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		if port.Need() == guestnet.NeedsBridge || (isUnchanged && !startsFromScratch(c)) {
 			continue
 		}
-		bridges, _ := c.Client.View.Bridges(ctx, c.Node) // What cannot be listed is left to the start.
+		// If the bridges cannot be listed, PVE checks them when the guest starts.
+		bridges, _ := c.Client.View.Bridges(ctx, c.Node)
 		bridge, isListed := bridges.Lookup(port.Bridge)
 		if !isListed {
 			continue
 		}
 		attribute, cause := whyCannotCarry(bridge, port)
 		if cause == "" && bridge.Type != "vnet" {
-			checkPath(ctx, c, f, slot, port, isUnchanged)
+			checkVLANPath(ctx, c, f, slot, port, isUnchanged)
 		}
 		if cause == "" || isInUse(ctx, c, port.Bridge, port.Need()) {
 			continue
@@ -41,7 +43,9 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 		switch {
 		case after.Up == predict.No:
 			f.AddAttributeWarning(at, "A guest cannot be started: its bridge cannot carry its VLANs", detail)
-		case c.Creates() || c.Recreates(): // The run may change the bridge while the guest is built, and the CLI may plan that later.
+		// The same run may change the bridge while the guest is built, and the CLI may plan that change after the
+		// guest.
+		case c.Creates() || c.Recreates():
 			f.MayNotRun(forecast.Bridge.Finds(at, "A guest may not start: its bridge cannot carry its VLANs", detail))
 		default:
 			f.Forecast(forecast.Bridge.Finds(at, fmt.Sprintf("%s cannot carry the %s of %s", port.Bridge, attribute, slot),
@@ -50,7 +54,8 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	}
 }
 
-// pluggedPort returns what is known of the port of a network device. PVE connects no container's interface whose link is down.
+// pluggedPort returns the known bridge and VLANs of a network device. They are empty for a container's interface whose
+// link is or may be down, because PVE does not connect such an interface.
 func pluggedPort(c *guestplan.Change, device predict.Value) guestnet.Port {
 	isDown, isKnown := device.Property("link_down")
 	if c.Kind.Kind == guestconfig.KindContainer && (isDown == "1" || !isKnown) {
@@ -62,7 +67,8 @@ func pluggedPort(c *guestplan.Change, device predict.Value) guestnet.Port {
 	return guestnet.Port{Bridge: bridge, VLAN: vlan, Trunks: trunks}
 }
 
-// whyCannotCarry returns the attribute that a bridge cannot carry, and the cause and the remedy. Both are "" if it can.
+// whyCannotCarry returns the attribute, vlan or trunks, that a bridge cannot carry, and a text with the cause and the
+// remedy. Both are "" if the bridge can carry the port's VLANs.
 func whyCannotCarry(bridge proxmox.Interface, port guestnet.Port) (attribute, cause string) {
 	attribute, removal := "vlan", "vlan = 0"
 	if port.Need() == guestnet.NeedsTrunks {
@@ -88,11 +94,12 @@ func whyCannotCarry(bridge proxmox.Interface, port guestnet.Port) (attribute, ca
 	return "", ""
 }
 
-// maxInterfaceName is Linux's limit.
+// maxInterfaceName is the maximum length of an interface name in Linux.
 const maxInterfaceName = 15
 
-// longVLANDevice returns a device that PVE cannot create for a tag on a bridge that is not VLAN-aware, or "". A USB
-// adapter's name, such as enx00e04c680001, leaves no room for a tag.
+// longVLANDevice returns the name of a device that PVE needs for a VLAN on a bridge that is not VLAN-aware, if the name
+// is too long for Linux. Otherwise it returns "". For example, a USB adapter's name such as enx00e04c680001 leaves no
+// room for a VLAN tag.
 func longVLANDevice(bridge proxmox.Interface, vlan string) string {
 	names := []string{bridge.Name + "v" + vlan}
 	for _, port := range strings.Fields(bridge.Ports) {

@@ -28,7 +28,8 @@ func CloneSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	checkSourceVolumes(ctx, c, f, settings.At(attribute))
 }
 
-// checkSourceLock reports a lock that no task holds. The apply waits for any other, such as that of a running backup.
+// checkSourceLock reports a stale lock on the clone's source, that is, a lock that no task holds. The apply waits for
+// any other lock, such as that of a running backup.
 func checkSourceLock(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path) {
 	source, lock := c.Source, c.Source.Lock()
 	if lock == "" || handover.IsRepeated(ctx) {
@@ -50,14 +51,16 @@ func checkSourceLock(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	}
 }
 
-// checkSourceVolumes rejects a source with a volume on a storage that its node cannot use. [Storages] covers those
-// that the clone writes to and the cluster does not list as available.
+// checkSourceVolumes rejects a clone whose source has a volume on a storage that is disabled or inactive on the
+// source's node. It skips the clone's target storages that the cluster does not list as available, because [Storages]
+// checks those.
 func checkSourceVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path) {
 	if f.HasError() {
 		return
 	}
 	node, volumes := c.Source.Node, c.Source.Volumes()
-	// The cluster's list may be minutes old, so the node is asked before a guest is destroyed.
+	// The cluster's list of storages may be minutes old, so the node itself is queried if an old guest will be
+	// destroyed.
 	asksNode := c.OldVMID() != 0 && !handover.IsRepeated(ctx)
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		name := codec.Disk{Volume: volumes[slot]}.Storage()

@@ -1,5 +1,5 @@
-// Package guestcheck has the checks that VMs, containers and templates share. Each kind lists those that it runs,
-// together with its own: see [guestplan.Checks].
+// Package guestcheck has the plan-time checks that VMs, containers and templates share. Each of these resources lists
+// the shared checks that it runs, together with its own checks: see [guestplan.Checks].
 package guestcheck
 
 import (
@@ -17,8 +17,8 @@ func IfNew(check guestplan.Check) guestplan.Check {
 	}
 }
 
-// IfUnconnected returns a check that runs only while the cluster cannot be queried, for one that can do part of its
-// work without it.
+// IfUnconnected returns a check that runs only while the provider has no API client. It is for a check that can do part
+// of its work without the cluster.
 func IfUnconnected(check guestplan.Check) guestplan.Check {
 	return func(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		if c.Client == nil {

@@ -19,9 +19,9 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// neededValues returns the resulting guest's configuration, without the devices of which it is unknown what they need
-// of a node.
-func neededValues(c *guestplan.Change) map[string]string {
+// valuesForFailover returns the guest's configuration after the apply, for the failover check. It omits a device if
+// unknown values decide what the device needs of a node.
+func valuesForFailover(c *guestplan.Change) map[string]string {
 	values := map[string]string{}
 	for key, value := range c.After().Wanted.All() {
 		isNIC := guestconfig.NetworkSlots.Has(key)
@@ -45,7 +45,7 @@ func neededValues(c *guestplan.Change) map[string]string {
 			values[slot] = drive.Text
 		}
 	}
-	if storage := settings.TextOf(c.Plan.Seed()["storage"]); storage != "" { // Its slot may be unknown.
+	if storage := settings.TextOf(c.Plan.Seed()["storage"]); storage != "" { // The seed image's slot may be unknown, so it gets a fixed key.
 		values[failover.SeedKey] = storage + ":iso/" + predict.Unnamed + ",media=cdrom"
 	}
 	return values
@@ -57,20 +57,21 @@ func isSetToUnknown(device predict.Value, property string) bool {
 	return !device.Open && !device.Knows(property)
 }
 
-// StandingFailover reports what the refresh has found: a guest that would not survive its node, and jobs that
-// copy nothing. It leaves a guest with changes to [Failover], and is silent about jobs that the plan changes.
+// StandingFailover warns of the problems that the refresh has found: a guest that could not start elsewhere if its node
+// failed, and replication jobs that copy nothing. [Failover] checks a guest that has changes instead. Jobs are not
+// reported if the plan changes the guest's replication.
 func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil {
 		return
 	}
 	guests.RecordUnchecked(c.Client, c.Plan, c.Plan.VMID())
-	standing := standingOf(c)
+	standing := failoverProblemsOf(c)
 	if !c.Changes() {
 		warnOfRisk(c, f, c.State.Node(), standing.Risk, standing.Advice)
 	}
 	for _, job := range standing.Jobs {
 		at, who := settings.At(guestschema.Replication.Name).AtMapKey(job.Key), c.Kind.Describe(c.State)
-		f.IsFirst(jobSubject + job.ID) // No later check mentions the job.
+		f.IsFirst(jobSubject + job.ID) // This keeps later checks from warning of the same job.
 		if job.Absence == "" {
 			f.AddAttributeWarning(at, "A replication job fails",
 				fmt.Sprintf("%s has no current replica on %s, so a failover loses more of its data, or cannot start it. "+
@@ -84,7 +85,8 @@ func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 }
 
-// explainReversal returns a sentence on why a job's key in replication is not its target, or "" if it is.
+// explainReversal returns a sentence that explains why a job's key in the replication attribute differs from the job's
+// target node, or "" if they are equal.
 func explainReversal(key, target string) string {
 	if key == target {
 		return ""
@@ -92,11 +94,13 @@ func explainReversal(key, target string) string {
 	return fmt.Sprintf("The job is configured as %s, and Proxmox VE reversed it when the guest moved there. ", key)
 }
 
-// jobSubject and a job's ID are the subject of the warnings about that job.
+// jobSubject, followed by a job's ID, is the key for [guestplan.Findings.IsFirst] that limits the warnings to one for
+// each replication job.
 const jobSubject = "replication job "
 
-// standingOf returns what the refresh has found, unless the plan moves the guest, or changes its jobs.
-func standingOf(c *guestplan.Change) failover.Standing {
+// failoverProblemsOf returns the failover risks and failing replication jobs that the refresh has found. It returns
+// none if the plan creates or migrates the guest, or changes its replication.
+func failoverProblemsOf(c *guestplan.Change) failover.Standing {
 	if c.Creates() || c.Plan.Node() != c.State.Node() || c.ServiceChanged(guestschema.Replication) {
 		return failover.Standing{}
 	}
@@ -104,9 +108,9 @@ func standingOf(c *guestplan.Change) failover.Standing {
 	return standing
 }
 
-// Failover warns if a new or changed guest may not start after a failover, or late, or if its replication would
-// fail on a target. The CLI plans a rule after its guests, so a new risk that a rule can end is left to
-// that rule's plan, and to the next plan of the guest.
+// Failover warns if a new or changed guest may start late or not at all after a failover, or if its replication would
+// fail on a target node. The CLI plans an HA rule after the rule's guests. So a new risk that an HA rule could remove
+// is not reported here, but by the rule's plan and by the guest's next plan.
 func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isChecked := guests.ChecksFailover(c.Plan)
 	hasNothingToCheck := !isChecked && len(guests.ReplicaTargets(c.Plan)) == 0
@@ -119,7 +123,7 @@ func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	read, err := c.Read(ctx)
 	f.CouldNotCheck("what the guest has beyond its configuration", err)
-	guest := failover.Guest{VMID: c.Plan.VMID(), Node: c.Node, Values: neededValues(read), Targets: plannedTargets(ctx, c), AwaitsSystem: awaitsSystem(c)}
+	guest := failover.Guest{VMID: c.Plan.VMID(), Node: c.Node, Values: valuesForFailover(read), Targets: plannedTargets(ctx, c), AwaitsSystem: awaitsSourceArchitecture(c)}
 	if problems := cluster.Unreplicable(ctx, guest); len(problems) > 0 {
 		f.AddAttributeWarning(settings.At(guestschema.Replication.Name), "A replication job will fail",
 			fmt.Sprintf("Proxmox VE cannot replicate %s.\n\n%s", plannedName(c), strings.Join(problems, "\n\n")))
@@ -130,7 +134,7 @@ func Failover(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	guest.Group = plannedHAGroup(ctx, c)
 	c.Data.Run().RecordFailover(guest)
 	risk := cluster.Judge(ctx, guest)
-	if risk.IsFinal || len(standingOf(c).Risk.Problems) > 0 {
+	if risk.IsFinal || len(failoverProblemsOf(c).Risk.Problems) > 0 {
 		warnOfRisk(c, f, c.Node, risk, cluster.AdviseRule(ctx, guest, risk))
 	}
 	if !risk.IsFinal || !risk.IsCertain {
@@ -160,7 +164,7 @@ func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk fa
 	if risk.IsCertain {
 		outcome = "If %s fails, %s stays down."
 	}
-	if !risk.IsFinal { // The CLI plans a rule after its guests.
+	if !risk.IsFinal { // The CLI plans an HA rule after its guests, so this run may still change the rules.
 		outcome = strings.Replace(outcome, "If", "With the HA rules as they are before this apply, if", 1)
 	}
 	paragraphs := slices.Concat([]string{fmt.Sprintf(outcome, node, plannedName(c))}, risk.Problems,
@@ -169,7 +173,7 @@ func warnOfRisk(c *guestplan.Change, f *guestplan.Findings, node string, risk fa
 		strings.Join(slices.DeleteFunc(paragraphs, func(text string) bool { return text == "" }), "\n\n"))
 }
 
-// warnOfDelay warns if the plan gives an HA guest a cloud-init drive on a storage that delays its recovery, or
+// warnOfDelay warns if the plan gives an HA guest a cloud-init drive on a storage that delays the guest's failover, or
 // puts a guest with such a drive under HA.
 func warnOfDelay(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage string) {
 	if storage == "" {
@@ -190,7 +194,8 @@ func warnOfDelay(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 			"The drive is on the ZFS storage %s, and is not replicated. Proxmox VE waits for its device before it creates the drive again.", c.Node, plannedName(c), storage))
 }
 
-// plannedHAGroup returns the guest's HA group after the apply. An unknown one gets a name that no group has.
+// plannedHAGroup returns the guest's HA group after the apply. If the group is unknown, it returns a placeholder that
+// matches no group.
 func plannedHAGroup(ctx context.Context, c *guestplan.Change) string {
 	switch group := settings.Fields(c.Config.Values[guestschema.HA.Name])["group"]; {
 	case settings.IsUnknown(group):
@@ -202,8 +207,8 @@ func plannedHAGroup(ctx context.Context, c *guestplan.Change) string {
 	return status.Services[proxmox.HASID(c.Kind.Kind, c.State.VMID())].Group
 }
 
-// plannedTargets returns the nodes that the guest is replicated to after the apply, by any job. PVE
-// reverses the job to a node that the guest migrates to.
+// plannedTargets returns the nodes that the guest is replicated to after the apply, by managed and unmanaged jobs. If
+// the guest migrates to a job's target, PVE reverses the direction of that job.
 func plannedTargets(ctx context.Context, c *guestplan.Change) []string {
 	targets := guests.ReplicaTargets(c.Plan)
 	if c.Creates() {
@@ -226,7 +231,7 @@ func plannedTargets(ctx context.Context, c *guestplan.Change) []string {
 	return targets
 }
 
-// managedJobs returns the jobs that the state's replication stands for, by configured target.
+// managedJobs returns the replication jobs that the state's replication attribute manages, by their keys in it.
 func managedJobs(c *guestplan.Change, jobs []proxmox.ReplicationJob) map[string]proxmox.ReplicationJob {
 	return proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: c.State.VMID(), Node: c.State.Node(), Jobs: c.Jobs}, guests.ReplicaTargets(c.State))
 }

@@ -31,15 +31,16 @@ func MayBePlannedTemplate(c *guestplan.Change, vmid int) bool {
 	return c.Data.Templates != nil && c.Data.Templates.VMIDRange.Contains(vmid)
 }
 
-// ProviderSettings rejects a new guest if the provider has no VMID range. Its error lists all that the provider lacks,
-// so the later checks are skipped.
+// ProviderSettings rejects a new guest if the provider block has no VMID range. The error lists every setting that the
+// provider lacks, so the later checks are skipped.
 func ProviderSettings(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Creates() && c.Client != nil && !c.Data.RequireSetup(ctx, &f.Diagnostics) {
 		f.Halt()
 	}
 }
 
-// warnOfUncheckedTemplate warns of a replacement by a linked clone that only the apply can check.
+// warnOfUncheckedTemplate warns if a guest is replaced by a linked clone whose template another provider block creates.
+// Only the apply can check such a template.
 func warnOfUncheckedTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isReplacedByLinkedClone := c.OldVMID() != 0 && settings.IsTrue(c.Config.Values["linked_clone"])
 	if isReplacedByLinkedClone && handover.PlanOf(ctx).IsTemplateOfOtherAlias(c.Kind.SourceAttribute) {
@@ -85,8 +86,8 @@ func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// Pool checks that the guest can join the planned pool or leave its own, and that the token can still see
-// it afterwards.
+// Pool checks that the guest can join the planned pool or leave its current pool, and that the API token can still see
+// the guest afterwards.
 func Pool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	pool := c.Plan.Pool()
 	if c.Creates() || !settings.IsKnown(c.Plan.Values[guests.PoolName]) || !c.Differs(guests.PoolName) {
@@ -152,7 +153,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		if f.Forecast(forecast.Cluster.CannotRead(settings.At("vmid"), fmt.Sprintf("check whether vmid %d is free", id), err)) {
 			return
 		}
-		free = id != c.Predecessor // Proxmox VE rejects a VMID that is taken.
+		free = id != c.Predecessor // Assume that it is free. Proxmox VE rejects a VMID that is taken.
 	}
 	if free {
 		checkRemains(ctx, c, f, id)
@@ -166,15 +167,15 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// rejectTakenVMID rejects a VMID that another guest has. A guest with a marker is tolerated: it may be
-// the one being replaced, which is destroyed before the VMID is needed. If not, PVE rejects the
+// rejectTakenVMID rejects a configured VMID that another guest has. It tolerates a guest with this provider's marker,
+// because the run may replace that guest, and then destroys it before the VMID is needed. Otherwise PVE rejects the
 // VMID during the apply.
 func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
-	if err == nil && listed { // Otherwise the error below stands without the guest's name.
+	if err == nil && listed { // Otherwise the error below is reported without the guest's name.
 		if holdsLeftovers(ctx, c.Client, guest) {
-			return // The apply deletes that VM first.
+			return // The apply deletes this holder VM before it needs the VMID.
 		}
 		name, marked := guestplan.Identify(ctx, c.Client, guest)
 		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, name, guest.Node)
@@ -196,7 +197,8 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
 }
 
-// warnOfTakenVMID warns of a replacement under the VMID of another guest with a marker, which the run may destroy too.
+// warnOfTakenVMID warns if a replacement is configured with the VMID of another guest that has this provider's marker.
+// It is no error, because the same run may destroy the other guest too.
 func warnOfTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, other string) {
 	if c.OldVMID() != 0 {
 		f.AddAttributeWarning(settings.At("vmid"), "The vmid of a replacement is still in use",
@@ -236,8 +238,9 @@ func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 }
 
-// Version rejects settings that the cluster's version does not support. During a rolling upgrade, the guest's node may
-// have a later minor version than the node that responds. If that cannot be ruled out, it only warns.
+// Version rejects settings that the cluster's PVE version does not support. During a rolling upgrade, the guest's node
+// may have a later minor version than the node that serves the API. If the guest's node may be new enough, it only
+// warns.
 func Version(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	var version proxmox.Version
 	c.EachWritten(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
@@ -278,7 +281,8 @@ func nodeLacks(ctx context.Context, c *guestplan.Change, s *settings.Setting) bo
 	return err == nil && !s.SupportedIn(version)
 }
 
-// holdsLeftovers reports whether a listed guest is the temporary owner of another's leftovers.
+// holdsLeftovers reports whether a listed guest is a holder VM that temporarily owns the volumes which the destroy of
+// another guest could not delete.
 func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	return err == nil && lifecycle.HoldsLeftovers(config)

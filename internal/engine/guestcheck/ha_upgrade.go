@@ -7,15 +7,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// awaitsConversion reports whether a cluster on PVE 9 may still have its HA groups. [checkGroup] reports an error.
+// awaitsConversion reports whether a cluster on PVE 9 may still have HA groups, which the upgrade converts to HA rules.
+// It also returns true if the groups cannot be read, because [checkGroup] reports that error.
 func awaitsConversion(ctx context.Context, c *guestplan.Change) bool {
 	hasGroups, err := c.Client.View.HasHAGroups(ctx)
 	return hasGroups || err != nil
 }
 
-// insteadOfGroup returns the remedy for ha.group on a cluster with HA rules.
-func insteadOfGroup(ctx context.Context, c *guestplan.Change, group string) string {
-	rules, _ := c.Client.View.HARules(ctx) // The general remedy needs neither.
+// remedyForHAGroup returns the remedy for a configured ha.group on a cluster that has HA rules instead of groups.
+func remedyForHAGroup(ctx context.Context, c *guestplan.Change, group string) string {
+	// If the rules or the HA status cannot be read, the general remedy is returned.
+	rules, _ := c.Client.View.HARules(ctx)
 	status, _ := c.Client.View.HA(ctx)
 	rule, _ := rules.Named(proxmox.ConvertedHARule(group))
 	if !c.State.Exists() || !rule.AppliesTo([]int{c.State.VMID()}) {

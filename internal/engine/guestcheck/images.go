@@ -15,9 +15,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// BlockedImages rejects a new guest whose proxmox_image cannot be created, because its file exists. The CLI destroys old
-// guests before it creates the image. That includes those with other keys, and the clones of an earlier template.
-// While the run destroys no guest, it only warns: the image's old address may be in a module that the CLI loads later.
+// BlockedImages rejects a new guest if the proxmox_image that it uses cannot be created, because a file of that name
+// exists. The CLI destroys old guests before it tries to create the image, so they would be lost. These include guests
+// with other for_each keys, and the clones of an earlier template. If the run destroys no guest so far, it only warns:
+// the file may belong to the image's old address, in a module that the CLI loads later.
 func BlockedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.Creates() || c.FollowsDestroy {
 		return
@@ -47,13 +48,13 @@ func rejectBlockedImage(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	f.AddAttributeError(at, "Cannot create the image of a new guest: "+cause, remedy)
 }
 
-// ReplacedImages warns about images that the guest refers to, and whose replacement in this run fails or
-// does not reach the guest.
+// ReplacedImages warns if the run replaces an image that the guest refers to, and the replacement will fail or have no
+// effect on the guest.
 func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.UpdatesInPlace() {
 		return
 	}
-	warnOfDrives(c, f)
+	warnOfReplacedISOs(c, f)
 	if c.RunsReinstall {
 		return
 	}
@@ -64,9 +65,9 @@ func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 }
 
-// warnOfDrives warns of the ISO images that the run replaces under the same name. The old one has to be deleted first, which
-// fails while it is in a drive.
-func warnOfDrives(c *guestplan.Change, f *guestplan.Findings) {
+// warnOfReplacedISOs warns of ISO images in the guest's drives that the run replaces under the same file name. The old
+// image has to be deleted first, which fails while it is in a drive.
+func warnOfReplacedISOs(c *guestplan.Change, f *guestplan.Findings) {
 	drives := c.State.CDROMs()
 	for _, slot := range slices.Sorted(maps.Keys(drives)) {
 		prior := settings.Fields(drives[slot])["volume_id"]
@@ -88,8 +89,7 @@ func warnReplacedSource(c *guestplan.Change, f *guestplan.Findings, at path.Path
 			"To roll out a new image, put its version into the image's file_name, or name the image in the guest's lifecycle { replace_triggered_by }.", volid, c.Kind.Describe(c.State)))
 }
 
-// replacedImage returns the volume that an unchanged attribute names, and whether this run replaces
-// it.
+// replacedImage returns the image that an unchanged attribute names, and whether this run replaces that image.
 func replacedImage(c *guestplan.Change, configured, prior attr.Value) (volid string, replaced bool) {
 	if settings.TextOf(configured) == "" || !configured.Equal(prior) { // A VM's template is a number.
 		return "", false

@@ -21,11 +21,12 @@ import (
 	"terraform-provider-proxmox/internal/rolling"
 )
 
-// Route is what a kind of guest knows of its migration.
+// Route is the part of a migration's plan that differs between VMs and containers.
 type Route struct {
-	// How is [guestplan.Migration.How].
+	// How describes the migration for the plan's warning: see [guestplan.Migration.How].
 	How string
-	// Obstacle is why Proxmox VE will probably reject the migration, and Harm why it must not run. Each may be "".
+	// Obstacle is why Proxmox VE will probably reject the migration. Harm is why the provider must not attempt it. Each
+	// is "" if there is no such reason.
 	Obstacle, Harm string
 }
 
@@ -39,7 +40,8 @@ func Migration(describe Describer) guestplan.Check {
 	}
 }
 
-// checkHAMove returns what the HA rules make of a migration, or why they forbid it.
+// checkHAMove returns the effects that HA rules have on the guest's migration, such as other guests that move too.
+// refusal is why the rules forbid the migration, or "".
 func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move lifecycle.HAMove, refusal string, _ error) {
 	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
 	status, err := c.Client.Status(ctx, guest.Kind, guest.Node, guest.VMID)
@@ -62,15 +64,17 @@ func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move 
 	return move, refusal, err
 }
 
-// ifLeavesHA returns the way out of HA's refusal for a guest whose ha is removed, or else "".
-func ifLeavesHA(c *guestplan.Change) string {
+// remedyIfLeavingHA returns the remedy for a migration that HA forbids, if the same plan removes the guest's ha
+// attribute. Otherwise it returns "".
+func remedyIfLeavingHA(c *guestplan.Change) string {
 	if !c.ServiceChanged(guestschema.HA) || !settings.IsNull(c.Plan.Values[guestschema.HA.Name]) {
 		return ""
 	}
 	return "HA does not allow it, and the guest leaves HA only after the migration. First apply the removal of ha, and change node in a second apply"
 }
 
-// warnOfMovedAlong names the guests that HA migrates together with this one. Their own plans do not show that.
+// warnOfMovedAlong names the other guests that HA migrates together with the planned guest. Their own plans do not show
+// the migration.
 func warnOfMovedAlong(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, move lifecycle.HAMove) {
 	if len(move.Along) == 0 {
 		return
@@ -79,7 +83,7 @@ func warnOfMovedAlong(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 		c.Kind.Describe(c.State), c.Plan.Node())
 	var others []string
 	for _, guest := range move.Along {
-		listed, _, _ := c.Client.View.Guest(ctx, guest.VMID) // The check of the move has just read the list.
+		listed, _, _ := c.Client.View.Guest(ctx, guest.VMID) // checkHAMove has just read the list of guests.
 		if guest.Kind == guestconfig.KindContainer && listed.Status != guests.PowerStopped {
 			name, _ := guestplan.Identify(ctx, c.Client, listed)
 			consequences.WarnOfHAMigration(&f.Diagnostics, proxmox.NameGuest(guest.Kind, guest.VMID, name, ""), "HA migrates it too, which restarts it. "+detail)
@@ -92,8 +96,9 @@ func warnOfMovedAlong(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 }
 
-// checkMovedAlong returns why HA must not migrate guests along with this one, or "": only this one
-// takes a turn. PVE does not record the max_unavailable of another group, so it counts as 1.
+// checkMovedAlong returns why HA must not migrate other guests together with the planned guest, or "". Only the planned
+// guest waits for its turn in a rolling update, so the others could take too many members of a group down. PVE has no
+// record of another group's max_unavailable, so that limit is assumed to be 1.
 func checkMovedAlong(ctx context.Context, c *guestplan.Change, along []proxmox.Guest) (refusal string, _ error) {
 	migrated := []int{c.State.VMID()}
 	for _, guest := range along {
@@ -104,7 +109,7 @@ func checkMovedAlong(ctx context.Context, c *guestplan.Change, along []proxmox.G
 		limit, fields := 1, guests.RollingFields(c.Config)
 		if outage.Group == settings.TextOf(fields["group"]) {
 			if fields["max_unavailable"].IsUnknown() {
-				continue // The apply plans again.
+				continue // The apply repeats the plan when the value is known.
 			}
 			configured, _ := fields["max_unavailable"].(types.Int64)
 			limit = max(1, int(configured.ValueInt64()))
@@ -117,34 +122,36 @@ func checkMovedAlong(ctx context.Context, c *guestplan.Change, along []proxmox.G
 	return "", err
 }
 
-// tiedByVolumes returns why its local volumes keep a guest on its node, or "".
-func tiedByVolumes(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
-	if refusal, err := tiedByLinkedClones(ctx, c); refusal != "" || err != nil {
+// whyVolumesBlockMigration returns why the guest's local volumes prevent its migration, or "".
+func whyVolumesBlockMigration(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+	if refusal, err := whyLinkedClonesBlockMigration(ctx, c); refusal != "" || err != nil {
 		return refusal, err
 	}
-	return tiedByOtherUsers(ctx, c)
+	return whyOtherUsersBlockMigration(ctx, c)
 }
 
-// tiedByOtherUsers returns a refusal if a guest that this run does not destroy has one of the local volumes attached.
-func tiedByOtherUsers(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+// whyOtherUsersBlockMigration returns why the guest cannot migrate if another guest has one of its local volumes
+// attached, or "". It ignores guests that this run destroys.
+func whyOtherUsersBlockMigration(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()})
 	uses = slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return c.Data.Run().Guest(use.User.VMID).IsDestroyed })
 	return lifecycle.TiedByUses(uses), err
 }
 
-// tiedByReplication returns a refusal if a volume fails the replication job to the target.
-func tiedByReplication(ctx context.Context, c *guestplan.Change) string {
-	if c.Recreates() { // It has other volumes by then.
+// whyReplicationBlocksMigration returns why the guest cannot migrate if one of its volumes would fail the replication
+// job to the target node, or "".
+func whyReplicationBlocksMigration(ctx context.Context, c *guestplan.Change) string {
+	if c.Recreates() { // The reinstall replaces the container's volumes before the migration.
 		return ""
 	}
 	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
 	return lifecycle.TiedByReplication(ctx, c.Client, guest, c.Plan.Node())
 }
 
-// tiedByLinkedClones returns why a template cannot leave its node, or "". PVE finds the linked clones of
-// a VM's local volumes only in the migration's task, and those of a container's only when it fails to
-// delete what it has copied.
-func tiedByLinkedClones(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
+// whyLinkedClonesBlockMigration returns why linked clones prevent a template's migration, or "". PVE notices them late:
+// for a VM's local volumes only in the migration's task, and for a container's only when it fails to delete the volumes
+// that it has copied.
+func whyLinkedClonesBlockMigration(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	if !c.Kind.IsTemplate(c.State) {
 		return "", nil
 	}
@@ -162,8 +169,8 @@ func tiedByLinkedClones(ctx context.Context, c *guestplan.Change) (refusal strin
 	return "linked clones depend on its local volumes (" + strings.Join(names, ", ") + "), so move their volumes to another storage first", nil
 }
 
-// withoutMigration returns the remedies for a migration that is not possible.
-func withoutMigration(c *guestplan.Change) string {
+// remedyWithoutMigration returns the remedies for a migration that is not possible.
+func remedyWithoutMigration(c *guestplan.Change) string {
 	remedy := "To leave the guest where it is, " + c.HowToStay() + "."
 	if c.Kind.IsTemplate(c.State) {
 		remedy += " To build the template again on another node, which replaces or reinstalls its clones, set that node and another vmid."
@@ -171,14 +178,15 @@ func withoutMigration(c *guestplan.Change) string {
 	return remedy
 }
 
-// IfAddsNode ends the refusal of a node that lacks a storage or a mapping.
+// IfAddsNode is the last sentence of the error about a target node that lacks a storage or a resource mapping.
 const IfAddsNode = "If this apply provides it on that node, refer to its resource, or name that in depends_on"
 
-// HowToLeaveStorage is [IfAddsNode] for a storage.
+// HowToLeaveStorage is [IfAddsNode] with the further remedies for a missing storage.
 const HowToLeaveStorage = IfAddsNode + ". Otherwise set storage of the volumes to one that the node has, which works in the same apply. " +
 	"A volume that is unused, or that this plan removes, has to be moved or deleted before"
 
-// describeStorageMap names the storages that the migration changes, also for volumes that are not configured.
+// describeStorageMap returns sentences that name the storages between which the migration moves volumes, including
+// volumes that are not in the configuration.
 func describeStorageMap(c *guestplan.Change) string {
 	var how string
 	for _, source := range slices.Sorted(maps.Keys(c.Decided.StorageMap)) {
@@ -189,9 +197,9 @@ func describeStorageMap(c *guestplan.Change) string {
 	return how
 }
 
-// warnOfCarriedVolumes names the volumes of a stopped guest whose new storage the diff does not show. A running guest has
-// the warning of its migration for that.
-func warnOfCarriedVolumes(c *guestplan.Change, f *guestplan.Findings) {
+// warnOfImplicitVolumeMoves names the volumes that a stopped guest's migration moves to another storage although the diff
+// does not show it. For a running guest, the warning about the migration has that information.
+func warnOfImplicitVolumeMoves(c *guestplan.Change, f *guestplan.Findings) {
 	var carried []string
 	for _, v := range c.StoredVolumes() {
 		target := c.Decided.StorageMap[v.Storage()]

@@ -16,10 +16,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// Namesake warns that a new guest gets the name of one that this provider has created, as happens after a killed
-// run, the loss of a state, or a new for_each key. It reads only the guests that are listed with that name or without any.
+// Namesake warns if a new guest gets the name of an existing guest that this provider has created. That happens after a
+// killed run, the loss of a state, or a new for_each key. It reads only the guests that the cluster lists with that
+// name, or without a name.
 //
-// The plan that an apply repeats is silent: with create_before_destroy it is not told which guest the new one replaces.
+// It does not warn in the plan that the apply repeats: with create_before_destroy, that plan does not know which guest
+// the new guest replaces.
 func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	name := c.Config.Text(c.Kind.NameAttribute)
 	if name == "" || !c.Creates() || handover.IsRepeated(ctx) {
@@ -27,7 +29,8 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	isAdditional := c.OldVMID() == 0
 	var finished *guestconfig.Config
-	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx)) // The apply looks for an unfinished guest again.
+	// A failed read is ignored, because the apply searches for an unfinished guest again.
+	listed, _ := c.Client.View.Inventory(proxmox.IgnoringNewGuests(ctx))
 	for other := range listed.MayBeNamed(name) {
 		isCandidate := other.Type == string(c.Kind.Kind) && c.Data.VMIDRange.Contains(other.VMID) && !c.Client.IDs.IsOurs(other.VMID)
 		if !isCandidate || slices.Contains(listed.OfflineNodes, other.Node) {
@@ -53,15 +56,17 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// blocksCreation reports whether an unfinished guest is in no state so far. The apply resumes a template's customization, or
-// builds beside it.
+// blocksCreation reports whether an unfinished guest of the same name makes the creation fail, because no resource that
+// has been planned so far has it in its state. A template's unfinished customization does not: the apply resumes it, or
+// builds another template beside it. Neither does a holder VM.
 func blocksCreation(ctx context.Context, other *guestconfig.Config) bool {
 	_, isCustomization := lifecycle.CustomizationOf(other)
 	return !isCustomization && !lifecycle.HoldsLeftovers(other) && !handover.PlanOf(ctx).InState(claim.Named("guest", strconv.Itoa(other.VMID)))
 }
 
-// warnOfUnfinished is no error for a plain creation, because the CLI may still plan the import or the destroy of that guest.
-// The summary names the guest, so that the CLI prints the import block of each.
+// warnOfUnfinished reports an unfinished guest that has the new guest's name. For a plain creation this is no error,
+// because the CLI may still plan the import or the destroy of the unfinished guest. The summary names that guest, so
+// that the CLI does not merge several such warnings, and prints the import block of each.
 func warnOfUnfinished(c *guestplan.Change, f *guestplan.Findings, other *guestconfig.Config, canImport bool) {
 	remedy := fmt.Sprintf("To start over, destroy %s %d on %s in Proxmox VE before you apply.", other.Kind, other.VMID, other.Node)
 	if canImport { // The CLI ignores an import to an address that is in the state.

@@ -13,7 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// These checks are for enforce in the cluster option next-id, with which PVE forbids VMIDs for new guests.
+// The checks in this file cover the setting enforce of the cluster option next-id, with which PVE forbids some VMIDs
+// for new guests.
 
 // reportNextID reports a finding, except in the plan before a destroy, which creates no guest.
 func reportNextID(c *guestplan.Change, f *guestplan.Findings, finding forecast.Finding) {
@@ -22,14 +23,16 @@ func reportNextID(c *guestplan.Change, f *guestplan.Findings, finding forecast.F
 	}
 }
 
-// AllowedVMIDIsLeft rejects the plan if no VMID can be allocated for a guest that the apply creates. whom names that guest.
+// AllowedVMIDIsLeft rejects the plan if next-id allows no free VMID for a guest that the apply creates. whom is how the
+// error names that guest.
 func AllowedVMIDIsLeft(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, whom string) {
 	if err := c.Client.IDs.CheckAllowed(proxmox.IgnoringNewGuests(ctx)); err != nil {
 		reportNextID(c, f, forecast.Cluster.CannotRead(path.Empty(), "allocate a VMID for "+whom, err))
 	}
 }
 
-// EnoughAllowedVMIDs rejects a plan that has more new guests than VMIDs can be allocated. It must not run for each candidate node.
+// EnoughAllowedVMIDs rejects a plan that has more new guests than next-id allows VMIDs. Each call counts one guest, so
+// it must not run once for each candidate node of a placement.
 func EnoughAllowedVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	allocates := c.Creates() && settings.IsNull(c.Config.Values["vmid"])
 	if !allocates || !c.Client.View.EnforcesNextID(ctx) {
@@ -58,10 +61,10 @@ func VMIDIsReusable(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		fmt.Sprintf("The apply would destroy the guest with that VMID, and then fail to create the new one, because %s. %s", why, remedy)))
 }
 
-// otherVMIDRemedy is the way out of a configured vmid that is forbidden.
+// otherVMIDRemedy is the remedy for a configured vmid that next-id forbids.
 const otherVMIDRemedy = explain.NextIDRemedy + " Or choose another vmid, or omit it."
 
-// rejectForbiddenVMID rejects a configured VMID that no guest has, and that PVE forbids for a reason.
+// rejectForbiddenVMID rejects a configured VMID that is free, but that next-id forbids. reason is PVE's explanation.
 func rejectForbiddenVMID(c *guestplan.Change, f *guestplan.Findings, vmid int, reason string) {
 	reportNextID(c, f, forecast.Cluster.Finds(settings.At("vmid"), fmt.Sprintf("The cluster option next-id forbids VMID %d", vmid),
 		fmt.Sprintf("%s Proxmox VE reports: %s.", otherVMIDRemedy, reason)))

@@ -22,8 +22,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// NodeOfNew requires a node for a new guest that has no source to take one from. It reports
-// whether the node can be queried.
+// NodeOfNew requires a node for a new guest that has no template or other source to take its node from. It reports
+// whether the node is known and can be queried.
 func NodeOfNew(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {
 	switch {
 	case c.NeedsNode():
@@ -35,7 +35,7 @@ func NodeOfNew(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	return c.Node != ""
 }
 
-// CloneTarget rejects a clone from an upgraded node to the guest's node, if that is not upgraded yet.
+// CloneTarget rejects a clone if the source's node has been upgraded to a newer PVE, and the new guest's node has not.
 func CloneTarget(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config) {
 	if outdated := c.Client.View.OutdatedTarget(ctx, source.Node, c.Node); outdated != nil {
 		f.Forecast(forecast.Migration.Finds(settings.At("node"), fmt.Sprintf("Cannot clone %s %d from %s to %s", source.Kind, source.VMID, source.Node, c.Node),
@@ -49,10 +49,10 @@ func canMigrate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	target := c.Plan.Node()
 	use := tfbase.Use{Capability: c.Kind.Capability("migrate"), Action: fmt.Sprintf("migrate the %s to %s", c.Kind, target)}
 	var obstacles diag.Diagnostics
-	can := clustercheck.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && scoped(ctx, c, f, use).Check(ctx, c.Client, &obstacles)
+	can := clustercheck.CheckNode(ctx, c.Client, target, settings.At("node"), &obstacles) && withGuestScope(ctx, c, f, use).Check(ctx, c.Client, &obstacles)
 	f.Append(obstacles.Warnings()...)
 	for _, obstacle := range obstacles.Errors() {
-		f.AddAttributeError(settings.At("node"), obstacle.Summary(), obstacle.Detail()+"\n\n"+withoutMigration(c))
+		f.AddAttributeError(settings.At("node"), obstacle.Summary(), obstacle.Detail()+"\n\n"+remedyWithoutMigration(c))
 	}
 	return can
 }
@@ -67,7 +67,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		return
 	}
 	var route Route
-	obstacle, err := tiedByArchitecture(ctx, c)
+	obstacle, err := whyArchitectureBlocksMigration(ctx, c)
 	if err == nil {
 		route, err = describe(ctx, c)
 	}
@@ -76,23 +76,23 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	here := settings.At("node")
 	var move lifecycle.HAMove
 	if err == nil && refusal == "" {
-		refusal, err = tiedByVolumes(ctx, c)
+		refusal, err = whyVolumesBlockMigration(ctx, c)
 	}
 	if err == nil {
 		var byHA string
 		if move, byHA, err = checkHAMove(ctx, c, target); byHA != "" {
-			refusal = cmp.Or(ifLeavesHA(c), byHA)
+			refusal = cmp.Or(remedyIfLeavingHA(c), byHA)
 		}
 	}
 	if err == nil && refusal == "" {
 		refusal = checkRoom(ctx, c, f)
 	}
 	if err == nil && refusal == "" && obstacle+route.Obstacle == "" {
-		obstacle = tiedByReplication(ctx, c)
+		obstacle = whyReplicationBlocksMigration(ctx, c)
 	}
 	obstacle = cmp.Or(obstacle, route.Obstacle)
 	summary := fmt.Sprintf("Cannot migrate the %s from %s to %s", c.Kind, from, target)
-	detail := fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", cmp.Or(refusal, obstacle), withoutMigration(c))
+	detail := fmt.Sprintf("The migration is not possible: %s. The provider does not recreate the guest on the other node instead. %s", cmp.Or(refusal, obstacle), remedyWithoutMigration(c))
 	switch {
 	case apierrors.IsLocked(err): // The apply waits for the task, and Proxmox VE checks the migration then.
 		return
@@ -115,7 +115,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	default:
 		f.Migration = guestplan.Migration{How: route.How + describeStorageMap(c), IsTied: move.IsTied()}
 		warnOfMovedAlong(ctx, c, f, move)
-		warnOfCarriedVolumes(c, f)
+		warnOfImplicitVolumeMoves(c, f)
 		return
 	}
 	f.Halt()
@@ -127,17 +127,17 @@ func isOnOfflineNode(ctx context.Context, c *guestplan.Change) bool {
 	return err == nil && slices.Contains(inventory.OfflineNodes, c.State.Node())
 }
 
-// ExplainNode reports a check's failed query of the node, with the node's own problem as the cause if it
-// has one.
+// ExplainNode reports that a check could not query the guest's node. If the node is offline or does not exist, it
+// reports that cause instead of err.
 func ExplainNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, check forecast.Check, err error) {
 	if clustercheck.CheckNode(ctx, c.Client, c.Node, settings.At("node"), &f.Diagnostics) {
 		f.Forecast(check.CannotRead(settings.At("node"), "query node "+c.Node, err))
 	}
 }
 
-// Storages checks the storages that volumes will be created on. For a new guest, the cluster
-// list already fetched to find its template suffices if it shows no problem. The node's own list
-// costs another call, in which the node probes every storage.
+// Storages checks the storages on which the apply creates volumes. For a new guest, it first uses the cluster's
+// resource list, which was already read to find the template. Only if that list shows a problem does it read the node's
+// own list, for which the node probes every storage.
 func Storages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	wanted := maps.Clone(c.Storages)
 	if c.Creates() {

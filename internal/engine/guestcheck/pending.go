@@ -18,8 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// RefilledSlots warns of a new device in a slot whose removal is pending. PVE then forgets the removal,
-// also if that was to delete the volume, unless the guest is stopped first.
+// RefilledSlots warns if the plan puts a new device into a slot whose old volume is pending removal. PVE then cancels
+// the removal, even one that was to delete the volume, unless the guest is stopped first.
 func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return
@@ -29,13 +29,14 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	const revert = "To get that volume back instead of a new one, revert the pending change in Proxmox VE."
 	mayDelete := false
 	switch {
-	case c.Kind.Kind == guestconfig.KindContainer: // Its pending removals never delete.
+	case c.Kind.Kind == guestconfig.KindContainer: // A container's pending removal never deletes the volume.
 		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " +
 			"To get that volume back instead of a new one, first apply the entry with its former path, storage and size, without a reinstall or a migration. " +
 			"Once this plan is applied, you first have to remove the entry again, and apply that."
-	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0: // A deletion that failed stays pending.
+	// A stopped guest still has a pending deletion if that deletion has failed.
+	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0:
 		detail = kept + "start the guest once before you apply."
-	case c.State.Status() == guests.PowerStopped: // Another write comes first.
+	case c.State.Status() == guests.PowerStopped: // The apply first sends another write, at which PVE applies pending changes.
 		mayDelete, detail = true, `Updating %s may finish the removal, which deletes %s (%s) if its on_removal was "destroy". `+revert
 	case !c.KeepsRunning() || c.RunsReinstall:
 		mayDelete, detail = true, `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". `+revert
@@ -53,9 +54,9 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	}
 }
 
-// rejectMissingIncoming rejects an update that may put a volume which does not exist in place of a VM's
-// disk, and reports whether it did. Any other update gets a warning. A move in PVE leaves such a pending
-// value if the disk has pending options.
+// rejectMissingIncoming checks for a pending change that would replace a VM's disk with a volume that does not exist.
+// It rejects an update that may apply the change, and reports whether it did. Any other update gets a warning. PVE
+// leaves such a pending change behind when a disk with pending options is moved.
 func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) (rejected bool) {
 	if c.Kind.Kind != guestconfig.KindVM || !c.UpdatesInPlace() || !slices.ContainsFunc(c.State.RebootRequired(), guestconfig.VolumeSlots.Has) {
 		return false
@@ -87,8 +88,9 @@ func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestpla
 	return rejected
 }
 
-// rejectChangeOfIncoming rejects the conversion of an incoming volume, and its growth unless the update may
-// restart the guest. Each kind of guest checks its moves to another storage.
+// rejectChangeOfIncoming checks volumes that are attached only at the guest's next start. It rejects converting such a
+// volume to another format, and growing it unless the update may restart the guest. The checks of VMs and containers
+// cover moves to another storage.
 func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	stopsForVolumes := c.Decided.ReplacesVolumes || c.Decided.StopsToMove
 	if !c.KeepsRunning() || !c.UpdatesInPlace() || stopsForVolumes {
@@ -98,7 +100,8 @@ func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestpl
 		planned, volume := settings.Fields(c.Kind.DeviceIn(c.Plan, slot)), codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}
 		size, format := guestconfig.SizeIn(c.Device(slot)), settings.TextOf(planned["format"])
 		if image := settings.TextOf(planned["import_from"]); image != "" && c.Device(slot) == "" {
-			found, _, _ := c.Client.View.Importable(ctx, cmp.Or(c.Node, c.State.Node()), image) // The apply reports what is not known here.
+			// If the image cannot be read, the apply reports that.
+			found, _, _ := c.Client.View.Importable(ctx, cmp.Or(c.Node, c.State.Node()), image)
 			size = codec.Size(found.Size)
 		}
 		which := fmt.Sprintf("%s of %s: its volume is pending until a reboot", slot, c.Kind.Describe(c.State))

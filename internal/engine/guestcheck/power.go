@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// PowerDrift warns of a guest that somebody has started or stopped against its power attribute, because the plan
-// shows no diff for that. Any value of enforce_power is a choice, and ends the warning.
+// PowerDrift warns if somebody has started or stopped a guest against its power attribute, because the plan shows no
+// diff for that. Setting enforce_power to either value turns the warning off.
 func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if wasConverted(c) {
 		warnOfConversion(c, f)
@@ -46,7 +46,8 @@ func wasConverted(c *guestplan.Change) bool {
 	return wasRead && config.Template()
 }
 
-// warnOfConversion adds no error, because that would also stop the plan of -replace.
+// warnOfConversion warns of a guest that was converted to a template. An error would also stop the plan of -replace,
+// which is the remedy.
 func warnOfConversion(c *guestplan.Change, f *guestplan.Findings) {
 	f.AddWarning("A guest cannot run, because it was converted to a template",
 		fmt.Sprintf("%s is a template now, which Proxmox VE can neither start nor convert back. To get a new %s, which destroys the template, apply with -replace. "+

@@ -18,8 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Privileges returns the check that rejects a plan for which the token lacks a privilege. uses lists what a kind of
-// guest does beyond changing the settings of its table.
+// Privileges returns the check that rejects a plan for which the API token lacks a privilege. uses returns the
+// operations of a VM or container that need privileges, apart from changes of its settings.
 func Privileges(uses func(context.Context, *guestplan.Change) []tfbase.Use) guestplan.Check {
 	return func(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		checkPrivileges(ctx, c, f, uses(ctx, c))
@@ -27,8 +27,8 @@ func Privileges(uses func(context.Context, *guestplan.Change) []tfbase.Use) gues
 	}
 }
 
-// settingUses returns the capabilities that the changed settings require. Provider-side settings count
-// only until the guest is provisioned.
+// settingUses returns the capabilities that the changed settings require. A setting that PVE does not store, such as
+// wait_for, requires its capabilities only until the guest is provisioned.
 func settingUses(c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	visit := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
@@ -53,14 +53,15 @@ func settingUses(c *guestplan.Change) []tfbase.Use {
 	return uses
 }
 
-// addUse adds a device's requirement to uses, merging entries with the same capability.
+// addUse adds the capability that a device requires to uses. Entries with the same capability are merged.
 func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) []tfbase.Use {
 	i := slices.IndexFunc(uses, func(known tfbase.Use) bool { return known.Capability == use.Capability })
 	if i < 0 {
 		i = len(uses)
 		scope := privileges.Scope{}
 		uses = append(uses, tfbase.Use{Capability: use.Capability, Action: use.Action, Scope: scope, Skip: func(need privileges.Need) bool {
-			// An empty drive needs no image, and an unknown value could be anything.
+			// If no object is named, its privilege is not checked: an empty drive needs no image, and an unknown value
+			// could be anything.
 			return use.Object != "" && need.Object() == use.Object && len(scope[use.Object]) == 0
 		}})
 	}
@@ -79,14 +80,15 @@ func CanCreate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	return Can(ctx, c, f, tfbase.Use{Capability: kind.Capability("create"), Action: "create the " + kind.String()})
 }
 
-// Can rejects the plan if the token definitely lacks a privilege for use. The scope of use is added
-// to the plan's scope.
+// Can rejects the plan if the API token definitely lacks a privilege for use, and reports whether the check has passed.
+// It checks the objects that use names, in addition to the guest's VMID, pool and storages.
 func Can(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) bool {
-	return scoped(ctx, c, f, use).Check(ctx, c.Client, &f.Diagnostics)
+	return withGuestScope(ctx, c, f, use).Check(ctx, c.Client, &f.Diagnostics)
 }
 
-// scoped returns a use with the guest's objects, which skips the privileges that were already checked.
-func scoped(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) tfbase.Use {
+// withGuestScope returns use with the guest's VMID, pool and storages added to its scope. The result skips the
+// privileges that were already checked.
+func withGuestScope(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) tfbase.Use {
 	scope, spare := scopeOf(ctx, c), use.Skip
 	maps.Copy(scope, use.Scope)
 	use.Scope = scope
@@ -112,8 +114,8 @@ func canGetVMID(ctx context.Context, c *guestplan.Change, vmid int) bool {
 	return !isTaken
 }
 
-// skipsNeed reports whether the plan does not require need. Bridges are skipped, because PVE lists
-// only those that the token may use.
+// skipsNeed reports whether a privilege need not be checked for this plan. The privilege on bridges is always skipped,
+// because PVE lists only the bridges that the token may use, and the check of the bridges relies on that.
 func skipsNeed(c *guestplan.Change, need privileges.Need) bool {
 	isForUnsetAttribute := need.OnlyFor != "" && settings.IsNull(c.Config.Values[need.OnlyFor])
 	return isForUnsetAttribute || need.Privilege == "SDN.Use"
@@ -124,7 +126,7 @@ func skipsNeed(c *guestplan.Change, need privileges.Need) bool {
 func firstCheck(f *guestplan.Findings, need privileges.Need, scope privileges.Scope) bool {
 	objects := scope[need.Object()]
 	if len(objects) == 0 {
-		objects = []string{""} // Any object of its kind.
+		objects = []string{""} // The privilege is needed on any object of its kind.
 	}
 	isFirst := false
 	for _, object := range objects {
@@ -133,11 +135,12 @@ func firstCheck(f *guestplan.Findings, need privileges.Need, scope privileges.Sc
 	return isFirst
 }
 
-// scopeOf returns the objects that the plan touches, as far as they are known.
+// scopeOf returns the storages, VMID, pool and other objects on which the plan needs privileges, as far as they are
+// known.
 func scopeOf(ctx context.Context, c *guestplan.Change) privileges.Scope {
 	scope := maps.Clone(c.Scope)
 	scope[c.Kind.Content] = slices.DeleteFunc(slices.Sorted(maps.Keys(c.Storages)), func(name string) bool { return !seesStorage(ctx, c, name) })
-	// A new guest in an unknown pool may get the privileges on any pool.
+	// If a new guest's pool is unknown, the privileges on any pool may suffice, so its VMID is not checked.
 	inUnknownPool := c.Creates() && c.Config.Values["pool"].IsUnknown()
 	if settings.IsKnown(c.Plan.Values["vmid"]) && !inUnknownPool {
 		scope["vmid"] = []string{strconv.Itoa(c.Plan.VMID())}

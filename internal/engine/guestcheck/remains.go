@@ -11,11 +11,12 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 )
 
-// checkRemains checks a configured VMID that is free for what an earlier guest has left under it. HA would start
-// or stop the new guest while it is being created, and a job would fail, or delete the earlier guest's replicas.
-// Volumes are only a warning, because the token may not see that they were deleted.
+// checkRemains checks whether a deleted guest has left an HA resource, replication jobs or volumes under the configured
+// VMID. HA would start or stop the new guest while it is being created, and a replication job would fail, or delete the
+// earlier guest's replicas. Volumes cause only a warning, because the token may be unable to see that they were
+// deleted.
 func checkRemains(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
-	if c.Data.Command.Destroys { // It creates nothing.
+	if c.Data.Command.Destroys { // A destroy creates no guest.
 		return
 	}
 	here := settings.At("vmid")

@@ -17,16 +17,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// ReplicaNames rejects a new volume if a replication job would have to run first, and cannot.
-// PVE gives a deleted volume's name out again, and only a run of the job deletes that volume's replica. If a
-// new volume has the name by then, the job fails for good, and a failover attaches the deleted data.
+// ReplicaNames rejects a new volume if a replication job would have to run before the volume is created, but cannot.
+// PVE reuses the name of a deleted volume, and only a run of the job deletes the old volume's replica. If a new volume
+// gets the name before that run, the job fails permanently, and a failover attaches the old data.
 func ReplicaNames(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if rejectReuseWithoutRun(ctx, c, f); !f.HasError() {
 		rejectFailingRun(ctx, c, f)
 	}
 }
 
-// rejectReuseWithoutRun rejects deleting and adding replicated volumes on one storage while a job cannot run in between.
+// rejectReuseWithoutRun rejects a plan that deletes one replicated volume and adds another on the same storage, if a
+// replication job cannot run between the two steps.
 func rejectReuseWithoutRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if len(guests.ReplicaTargets(c.Plan)) == 0 || len(c.Decided.DeletedSlots) == 0 || c.Recreates() {
 		return
@@ -64,8 +65,9 @@ func rejectReuseWithoutRun(ctx context.Context, c *guestplan.Change, f *guestpla
 	}
 }
 
-// rejectFailingRun rejects an update for which the apply would run a job that is certain to fail. It runs a job before
-// its first change if the target has an old replica, and before it adds a volume if it has deleted or moved one.
+// rejectFailingRun rejects an update that adds a volume, if the apply would first run a replication job that is certain
+// to fail. The apply runs a job before its first change if the job's target has an outdated replica. It also runs the
+// job before it adds a volume, if it has deleted or moved another volume.
 func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() || c.Unfinished() || c.Recreates() {
 		return
@@ -110,7 +112,8 @@ func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 }
 
-// slotsThatFailReplication returns the sorted slots whose volumes fail each run of the guest's jobs before the update.
+// slotsThatFailReplication returns the sorted slots whose volumes cannot be replicated, and so make every run of the
+// guest's replication jobs fail before the update.
 func slotsThatFailReplication(c *guestplan.Change, storages proxmox.NodeStorages) (slots []string) {
 	before := c.Before()
 	for slot, device := range before.Current.All() {
@@ -128,7 +131,8 @@ func describeFailing(c *guestplan.Change, slot string) string {
 	return fmt.Sprintf("%s is on %s, and Proxmox VE replicates only volumes on ZFS", slot, c.Before().Current.Get(slot).Storage())
 }
 
-// rejectAddedVolume reports a job that cannot run. key is the job's in the replication attribute, or "".
+// rejectAddedVolume rejects a new volume because a replication job cannot run. key is the job's key in the replication
+// attribute, or "" for an unmanaged job.
 func rejectAddedVolume(c *guestplan.Change, f *guestplan.Findings, job proxmox.ReplicationJob, key, obstacle string) {
 	at, remedy := settings.At(guestschema.Replication.Name), "Delete the job first, and create it again after this apply."
 	if key != "" {

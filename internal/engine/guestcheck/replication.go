@@ -21,9 +21,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// ReplicatedVolumes rejects what would fail a replication job: one volume that cannot be replicated does, and so
-// does having none. For an existing job it checks the volumes that enter replication, move or are unused, and
-// those that get other options, which PVE writes only for a volume that it can replicate.
+// ReplicatedVolumes rejects a plan after which a replication job would fail. A job fails if one of the guest's volumes
+// cannot be replicated, and also if there is no volume to replicate. For an existing job, only these volumes are
+// checked: those that become replicated, move or are unused, and those whose options change, because PVE writes options
+// only for a volume that it can replicate.
 func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
 	addsJob := slices.ContainsFunc(guests.ReplicaTargets(c.Config), func(target string) bool { return prior[target] == nil })
@@ -37,7 +38,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	entering := map[string]predict.Value{}
 	for slot, device := range drivesOf(c) {
 		had := before.Wanted.Get(slot)
-		// PVE would refuse the swap of a reinstall.
+		// A reinstall counts too: PVE would reject swapping in a volume that cannot be replicated.
 		getsOtherVolume := c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage()
 		enters := addsJob || getsOtherVolume || isExcluded(had) != predict.No
 		mayBeReplicated := isExcluded(device) != predict.Yes && !device.IsCDROM()
@@ -46,7 +47,9 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 		}
 	}
 	unused := unusedVolumes(c, addsJob)
-	recreatesJobs := c.Recreates() && c.Decided.ReplacesVolumes // PVE does not destroy a container that has one.
+	// PVE does not destroy a container that has a replication job, so a reinstall deletes the jobs and creates them
+	// again.
+	recreatesJobs := c.Recreates() && c.Decided.ReplacesVolumes
 	hasNothingToCheck := len(entering)+len(unused) == 0 && !recreatesJobs
 	if !addsJob && (hasNothingToCheck || !staysReplicated(ctx, c, f)) {
 		return
@@ -74,7 +77,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// knowsVolumes reports whether it is known in which slots the resulting guest has volumes.
+// knowsVolumes reports whether it is known in which slots the guest has volumes after the apply.
 func knowsVolumes(c *guestplan.Change) bool {
 	slots := guestconfig.VolumeSlots
 	if c.Kind.Kind == guestconfig.KindContainer {
@@ -99,8 +102,8 @@ func rejectEmptyJob(c *guestplan.Change, f *guestplan.Findings, isAdded bool) {
 	f.Forecast(forecast.Replication.Finds(settings.At(guestschema.Replication.Name), "Cannot replicate the guest: there is nothing to replicate", detail+remedy))
 }
 
-// drivesOf returns the drives and mount points of the resulting guest, by slot. The disks of a source that cannot be
-// read yet are under [failover.SourceKey].
+// drivesOf returns the guest's drives and mount points after the apply, by slot. If the guest's template or backup
+// cannot be read yet, one entry with the key [failover.SourceKey] represents its disks.
 func drivesOf(c *guestplan.Change) map[string]predict.Value {
 	drives := map[string]predict.Value{}
 	for slot, device := range c.After().Wanted.All() {
@@ -118,14 +121,15 @@ func hasExcluded(c *guestplan.Change) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(drivesOf(c))), func(device predict.Value) bool { return isExcluded(device) == predict.Yes })
 }
 
-// isExcluded tells whether a device has replicate=0. One whose source cannot be read yet counts as included.
+// isExcluded returns whether a device is excluded from replication by replicate=0. A device whose template or backup
+// cannot be read yet is treated as included.
 func isExcluded(device predict.Value) predict.Fact {
 	flag, _ := settings.Prop{Name: "replicate"}.Get(device.Text)
 	return predict.Known(flag == "0").Unless(isSetToUnknown(device, "replicate"))
 }
 
-// checkReplicatedDevice rejects a device that would fail the replication job. It reports whether the job may have
-// its volume to replicate.
+// checkReplicatedDevice rejects a device that would fail the replication job. It reports whether the job may replicate
+// the device's volume.
 func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, slot string, device predict.Value) bool {
 	name, at := device.Storage(), replicatedAt(c, slot)
 	storage, _ := storages.Lookup(name)
@@ -154,15 +158,16 @@ func checkReplicatedDevice(c *guestplan.Change, f *guestplan.Findings, storages 
 	return true
 }
 
-// failsReplication reports whether a storage is known to have volumes that PVE neither replicates nor skips. It
-// skips those on a shared storage, which all nodes can reach.
+// failsReplication reports whether a volume on the storage is known to fail a replication job: the storage is local,
+// and does not support replication. PVE skips the volumes on a shared storage, which all nodes can reach.
 func failsReplication(storages proxmox.NodeStorages, name string) bool {
 	storage, isListed := storages.Lookup(name)
 	return isListed && !bool(storage.Shared) && !storage.Features().Replicates
 }
 
-// checkForeignWrite rejects attaching another guest's volume that cannot be replicated to a replicated guest, or
-// changing its options. The job skips such a volume, but PVE refuses the write whoever owns it.
+// checkForeignWrite checks a volume that belongs to another guest and cannot be replicated. It rejects attaching that
+// volume to a replicated guest, or changing its options there. The job would skip the volume, but PVE rejects the write
+// regardless of the owner.
 func checkForeignWrite(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, slot string, device predict.Value) {
 	had := c.Before().Wanted.Get(slot)
 	isWritten := had.Volume() != device.Volume() || device.HasOtherOptions(had)
@@ -173,16 +178,18 @@ func checkForeignWrite(c *guestplan.Change, f *guestplan.Findings, storages prox
 	}
 }
 
-// unusedVolume is a volume that a job finds unused. It has no options then, so it cannot be excluded.
+// unusedVolume is a volume that is an unused disk when a replication job runs. An unused disk has no options, so it
+// cannot be excluded from replication.
 type unusedVolume struct {
 	slot, volid, remedy string
-	// predatesPlan is set if the plan brings about neither the unused volume nor the job.
+	// predatesPlan is set if both the unused disk and the replication job exist without this plan.
 	predatesPlan bool
 }
 
-// unusedVolumes returns the guest's own volumes that end up unused, or are when the update creates a job.
+// unusedVolumes returns the guest's own volumes that are unused disks after the apply, or at the time when the update
+// creates a replication job.
 func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
-	if c.Creates() || c.Recreates() || c.ResumesReinstall { // They are destroyed with the container.
+	if c.Creates() || c.Recreates() || c.ResumesReinstall { // A reinstall destroys the container with its unused volumes.
 		return nil
 	}
 	devices := guests.DevicesIn(c.State)
@@ -212,7 +219,8 @@ func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
 	return unused
 }
 
-// isOldDisk reports whether a VM's reinstall is certain to have the volume in a slot as unused until its end.
+// isOldDisk reports whether the volume in a slot is certain to be an old disk of a VM's reinstall. The VM keeps such a
+// disk as an unused disk until the reinstall ends.
 func isOldDisk(c *guestplan.Change, slot string) bool {
 	volid := c.OwnVolume(slot)
 	return c.RunsReinstall && !slices.Contains(c.Known.Leftovers, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
@@ -221,8 +229,8 @@ func isOldDisk(c *guestplan.Change, slot string) bool {
 	})
 }
 
-// checkReplicatedUnused is like [checkReplicatedDevice] for an unused volume. It only warns of a job
-// that fails without the plan too, so that the guest can still be repaired.
+// checkReplicatedUnused is like [checkReplicatedDevice] for an unused disk. If the job already fails without this plan,
+// it only warns, so that the guest can still be repaired.
 func checkReplicatedUnused(c *guestplan.Change, f *guestplan.Findings, storages proxmox.NodeStorages, v unusedVolume) bool {
 	name := codec.Disk{Volume: v.volid}.Storage()
 	if failsReplication(storages, name) {
@@ -239,7 +247,8 @@ func checkReplicatedUnused(c *guestplan.Change, f *guestplan.Findings, storages 
 	return !bool(storage.Shared)
 }
 
-// replicatedAt returns the attribute that configures a slot, or else replication.
+// replicatedAt returns the attribute that configures a slot, or the replication attribute if the slot is not
+// configured.
 func replicatedAt(c *guestplan.Change, slot string) path.Path {
 	for _, g := range c.Kind.Table.Groups {
 		if g.Has(slot) && g.Devices(c.Config.Values[g.Name])[slot] != nil {
@@ -249,8 +258,8 @@ func replicatedAt(c *guestplan.Change, slot string) path.Path {
 	return settings.At(guestschema.Replication.Name)
 }
 
-// staysReplicated reports whether an existing guest is replicated after the apply: by its own
-// replication, or by a job that is configured elsewhere.
+// staysReplicated reports whether an existing guest is replicated after the apply, either by its replication attribute
+// or by a job that this resource does not manage.
 func staysReplicated(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) bool {
 	if len(guests.ReplicaTargets(c.Plan)) > 0 {
 		return true

@@ -26,8 +26,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// WarnOfUnusedSource warns of a change of the attributes that name a restored guest's other source. It would
-// replace any other guest.
+// WarnOfUnusedSource warns if one of the named attributes, such as template, changes for a guest that was restored from
+// a backup. The change would replace any other guest, but has no effect on a restored guest.
 func WarnOfUnusedSource(c *guestplan.Change, f *guestplan.Findings, names ...string) {
 	if !c.UpdatesInPlace() || !guests.IsRestored(c.State) || c.RunsReinstall {
 		return
@@ -40,8 +40,9 @@ func WarnOfUnusedSource(c *guestplan.Change, f *guestplan.Findings, names ...str
 	}
 }
 
-// checkAccessAfterDestroy rejects a restore to the same VMID that relies on privileges which end with the replaced
-// guest. A restore to another VMID works with create_before_destroy, which a plan cannot see, so the destroy checks that one.
+// checkAccessAfterDestroy rejects a restore to the VMID of the replaced guest if it needs privileges that the token
+// loses when that guest is destroyed. A restore to another VMID works with create_before_destroy, which a plan cannot
+// see, so the old guest's destroy checks that case.
 func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) {
 	old := c.OldVMID()
 	granted, err := c.Client.View.Permissions(ctx)
@@ -65,8 +66,9 @@ func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestp
 		guests.ExplainLostPrivilege(privilege, old, remedy))
 }
 
-// warnOfDropped names what a new guest does not use of its backup.
-func warnOfDropped(c *guestplan.Change, diags *diag.Diagnostics) {
+// warnOfUnusedBackupParts warns of the parts of a backup that the restored guest does not use: a container's lxc.*
+// lines, and the copies of volumes for which an existing volume is configured.
+func warnOfUnusedBackupParts(c *guestplan.Change, diags *diag.Diagnostics) {
 	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
 	if lines := c.Source.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
 		diags.AddAttributeWarning(here, "The restore drops the container's lxc.* lines",
@@ -134,7 +136,7 @@ func Backup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, sto
 		checkOriginalStorages(ctx, c, f, backup)
 	}
 	checkAccessAfterDestroy(ctx, c, f, volid)
-	warnOfDropped(c, &f.Diagnostics)
+	warnOfUnusedBackupParts(c, &f.Diagnostics)
 	warnOfEmptyVolumes(c, f)
 	warnOfRestoredAddresses(ctx, c, &f.Diagnostics)
 	f.Backup = guests.BackupPlace{Node: c.Node, VolID: volid, VMID: c.Config.VMID()}
@@ -158,12 +160,13 @@ func checkOriginalStorages(ctx context.Context, c *guestplan.Change, f *guestpla
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		_, found := clustercheck.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, settings.At(guestschema.RestoreFromName), &f.Diagnostics)
 		if found && !storageIsUnknown(c) {
-			require(ctx, c, f, "restore the backup", []privileges.Need{needSpace(name, "restore volumes to their original storage")}, nil)
+			requirePrivileges(ctx, c, f, "restore the backup", []privileges.Need{needSpace(name, "restore volumes to their original storage")}, nil)
 		}
 	}
 }
 
-// warnOfEmptyVolumes warns of the volumes that a restored guest gets without data. A recovery names them as its losses.
+// warnOfEmptyVolumes warns of the volumes that a restored guest gets without data. It is silent if the guest is
+// replaced from its own backup, because the warning about the old guest's destroy names those volumes.
 func warnOfEmptyVolumes(c *guestplan.Change, f *guestplan.Findings) {
 	if _, isUnread := c.UnreadVolume(); isUnread || c.RestoresPredecessor() {
 		return

@@ -15,14 +15,15 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// Reverts warns where an update leaves a guest that differs from a new one with the same configuration, and of the
-// tags that it deletes without showing them.
+// Reverts warns of the surprising results of removing lines from the configuration, where the updated guest differs
+// from a new guest with the same configuration. It also warns of tags that the update deletes although the diff does
+// not show them.
 func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return
 	}
 	warnOfKeptValues(c, f)
-	warnOfResults(c, f)
+	warnOfRevertedValues(c, f)
 	warnOfDeletedTags(c, f)
 	warnOfOtherNetworks(c, f)
 	guest := c.Kind.Describe(c.State)
@@ -58,7 +59,8 @@ func bootDiskRemedy(disk guestplan.Revert) string {
 	return remedy + "To use its data in another slot, see " + SlotRecipe + "."
 }
 
-// warnOfKeptValues names the removed settings that do not change for lack of a template.
+// warnOfKeptValues names the removed settings that keep their current values, because the template that they would
+// return to is not available or was rebuilt.
 func warnOfKeptValues(c *guestplan.Change, f *guestplan.Findings) {
 	var lines []string
 	cause := ""
@@ -74,15 +76,17 @@ func warnOfKeptValues(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// warnOfResults names, in one warning, the values of removed settings that do not come from the guest's record, and
-// those that may keep the guest from booting or move it to another network.
-func warnOfResults(c *guestplan.Change, f *guestplan.Findings) {
+// warnOfRevertedValues names, in one warning, the new values of some settings that were removed from the configuration.
+// These are the values that do not come from the record in the guest's private state, and the values that may keep the
+// guest from booting or move it to another network.
+func warnOfRevertedValues(c *guestplan.Change, f *guestplan.Findings) {
 	var results, remedies []string
 	var origin *guestplan.Origin
 	hasRecorded := false
 	for _, r := range c.Reverts().Changed() {
 		switch {
-		case r.Result.IsUnknown(), r.IsKept(), r.Row.ByName, r.Row.BootHardware && isInEffect(c, r): // The diff shows which items go.
+		// For a row with ByName, the diff already shows which items are removed.
+		case r.Result.IsUnknown(), r.IsKept(), r.Row.ByName, r.Row.BootHardware && isInEffect(c, r):
 			continue
 		case r.Origin.Source != "":
 			origin = r.Origin
@@ -108,8 +112,9 @@ func warnOfResults(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// mayCutOff reports whether a removed setting changes the boot hardware or the network. A network
-// device that stays without its entry has its own warning, and a new guest that has yet to start depends on neither.
+// mayCutOff reports whether a removed setting changes the guest's boot hardware or network. Two cases do not count: a
+// network device that stays although its entry is deleted, which has its own warning, and a new guest that has not
+// started yet.
 func mayCutOff(c *guestplan.Change, r guestplan.Revert) bool {
 	isStillBeingCreated := c.Unfinished() && (c.IsAsCopied() || c.Kind.OnlyTemplates)
 	if isStillBeingCreated && !guests.WasSeenUp(c.State) {
@@ -119,8 +124,8 @@ func mayCutOff(c *guestplan.Change, r guestplan.Revert) bool {
 	return r.Row.BootHardware || (isNetwork && !isInEffect(c, r))
 }
 
-// isInEffect reports whether the guest already has the result of a removed setting: its line is still pending, or only
-// spells out a default.
+// isInEffect reports whether the guest already runs with the value that a removed setting returns to. That is so if the
+// configured value was still pending, or only spelled out a default.
 func isInEffect(c *guestplan.Change, r guestplan.Revert) bool {
 	current := c.Before().Current
 	around := settings.Surroundings{Get: func(key string) string { return current.Get(key).Text }}
@@ -128,8 +133,8 @@ func isInEffect(c *guestplan.Change, r guestplan.Revert) bool {
 	return isDefault || r.Result.Equal(r.Row.Predicted(current.Get(r.Key)))
 }
 
-// warnOfOtherNetworks says where a network device ends up that stays although its entry is deleted. The diff shows it
-// as removed.
+// warnOfOtherNetworks warns of a network device that stays although its entry is deleted, and names the network that
+// the device joins. The diff shows the device as removed.
 func warnOfOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
 	lost := map[string][]string{}
 	for _, r := range c.Reverts().Changed() {

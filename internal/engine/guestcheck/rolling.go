@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// plannedGroups contains what the plans of one run have shown of each rolling update group.
+// plannedGroups contains what the plans of one run have recorded about each rolling update group, by group name.
 type plannedGroups struct {
 	mu     sync.Mutex
 	groups map[string]*plannedGroup
@@ -31,9 +31,11 @@ type plannedGroup struct {
 	shared map[string]sharedSetting
 	// replaced is the set of running members that the run replaces.
 	replaced map[int]bool
-	// restarted names the running members that updates may take down, by VMID.
+	// restarted has the running members that an update may take down. It maps each VMID to the guest's name in
+	// messages.
 	restarted map[int]string
-	// roster is read once, before an apply gives the first turn. It is nil until then.
+	// roster has the group's members and their state. It is read once, before the apply takes the first member down,
+	// and is nil until then.
 	roster *rolling.Roster
 	// tried has the VMIDs of the members whose ready_url was requested.
 	tried []int
@@ -41,7 +43,8 @@ type plannedGroup struct {
 
 type sharedSetting struct{ value, member string }
 
-// Groups checks a guest against the other members of its groups. It runs for plans without changes too.
+// Groups checks a guest against the other members of its anti-affinity group and its rolling update group. It also runs
+// for plans without changes.
 func Groups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	checkReservedTags(c, f)
 	if c.Client == nil {
@@ -72,15 +75,15 @@ func Groups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		checkReplaced(ctx, c, f, group, planned)
 	case mayGoDown(c):
 		planned.restarted[c.State.VMID()] = c.Kind.Describe(c.State)
-		warnOfOthers(ctx, c, f, group, planned)
-		warnOfUncheckable(ctx, c, f, planned)
-		checkMixed(f, group, planned)
+		warnOfOtherMembers(ctx, c, f, group, planned)
+		warnOfTLSFailure(ctx, c, f, planned)
+		rejectReplacementBesideUpdate(f, group, planned)
 	default:
 		delete(planned.restarted, c.State.VMID())
 	}
 }
 
-// checkReservedTags rejects a tag that the provider would mistake for one of its own.
+// checkReservedTags rejects a configured tag that looks like one of the tags in which the provider records a group.
 func checkReservedTags(c *guestplan.Change, f *guestplan.Findings) {
 	for _, tag := range c.Config.List(guests.TagsName) {
 		if records.IsGroupTag(tag) {
@@ -89,7 +92,8 @@ func checkReservedTags(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// checkAgreement rejects a member whose settings for the group differ from another's.
+// checkAgreement rejects a member of a rolling update group whose max_unavailable, pause or allow_replace differs from
+// that of another member.
 func checkAgreement(c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
 	running := c.Config.Clone()
 	running.SetNullAt("power")
@@ -122,13 +126,13 @@ func mayGoDown(c *guestplan.Change) bool {
 	return runs && goesDown
 }
 
-// warnOfOthers warns of members that keep this one from going down already, and of those whose
-// checks it cannot run.
-func warnOfOthers(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
+// warnOfOtherMembers warns if other members of the group are already unavailable, and so block this guest's update. It
+// also warns of members whose ready checks this guest's update cannot run.
+func warnOfOtherMembers(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
 	if planned.roster == nil {
 		roster, err := rolling.RosterOf(ctx, c.Client, group)
 		if err != nil {
-			return // The apply reads the group again, and reports it.
+			return // The apply reads the group again, and reports the error.
 		}
 		planned.roster = &roster
 	}
@@ -153,8 +157,8 @@ const replaceRemedy = "Terraform destroys all guests that it replaces before it 
 	"Set reinstall, which rolls a new template or image out in place, or replace fewer members in one apply, with -target. " +
 	"With create_before_destroy, or to accept the downtime, set rolling_update.allow_replace = true."
 
-// checkReplaced rejects a replacement that takes more members down than the group allows. It runs
-// in the plan of the successor, which -replace has too.
+// checkReplaced rejects a replacement that takes more members down than the rolling update group allows. It runs in the
+// plan of the new guest, because -replace causes that plan too.
 func checkReplaced(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, group string, planned *plannedGroup) {
 	delete(planned.restarted, c.Predecessor)
 	if allowed := guests.RollingFields(c.Config)["allow_replace"]; settings.IsTrue(allowed) || allowed.IsUnknown() {
@@ -175,12 +179,12 @@ func checkReplaced(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		f.AddAttributeError(settings.At(guestschema.RollingName), fmt.Sprintf("The plan replaces too many members of the group %q", group), detail+"\n\n"+replaceRemedy)
 		return
 	}
-	checkMixed(f, group, planned)
+	rejectReplacementBesideUpdate(f, group, planned)
 }
 
-// checkMixed rejects a plan that replaces one running member and takes another down in an update,
-// which would not know that the first is missing.
-func checkMixed(f *guestplan.Findings, group string, planned *plannedGroup) {
+// rejectReplacementBesideUpdate rejects a plan that replaces one running member of a group and takes another member
+// down for an update. The update would not know that the replaced member is missing.
+func rejectReplacementBesideUpdate(f *guestplan.Findings, group string, planned *plannedGroup) {
 	for replaced := range planned.replaced {
 		for _, restarted := range planned.restarted {
 			f.AddAttributeError(settings.At(guestschema.RollingName), fmt.Sprintf("The plan replaces a member of the group %q while it takes others down", group),

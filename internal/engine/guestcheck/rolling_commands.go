@@ -20,7 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// checkCommands rejects a command of rolling_update that no agent can run.
+// checkCommands rejects a command of rolling_update if there is no guest agent to run it.
 func checkCommands(c *guestplan.Change, f *guestplan.Findings) {
 	fields := guests.RollingFields(c.Config)
 	const elsewhere = "set hook_vmid to a VM that runs it"
@@ -59,12 +59,12 @@ func warnOfExpiry(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// warnOfUncheckable warns if ready_url fails for a certificate. It tries more than one member of a group,
-// because the first may be the one that is down.
-func warnOfUncheckable(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, planned *plannedGroup) {
+// warnOfTLSFailure warns if a request to ready_url fails because of a certificate. It tries two members of each group,
+// because the first member may be down.
+func warnOfTLSFailure(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, planned *plannedGroup) {
 	const tries = 2
 	checks := guests.PolicyOf(c.Plan).Checks
-	wasTried := slices.Contains(planned.tried, c.State.VMID()) // The CLI has then discarded that plan.
+	wasTried := slices.Contains(planned.tried, c.State.VMID()) // The CLI may plan a guest twice, and discards the first plan.
 	hasTriedEnough := !wasTried && len(planned.tried) == tries
 	if hasTriedEnough || !settings.IsFullyKnown(c.Config.Values[guestschema.RollingName]) || checks.CheckValidity() != nil { //nolint:contextcheck // It makes no call.
 		return
@@ -80,7 +80,7 @@ func warnOfUncheckable(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// rollingUses returns the capabilities that the commands which run in the guest itself require.
+// rollingUses returns the capabilities that are needed to run the commands of rolling_update in the guest itself.
 func rollingUses(c *guestplan.Change) (uses []tfbase.Use) {
 	if c.Kind.Kind != guestconfig.KindVM {
 		return nil
@@ -99,8 +99,8 @@ func hookUse() tfbase.Use {
 	return tfbase.Use{Capability: "guest.command", Action: "run rolling_update.before_command and after_command"}
 }
 
-// checkHookVM rejects a hook_vmid in which the provider may not run commands. A VM that does not exist
-// may still be created before the member's turn.
+// checkHookVM rejects a hook_vmid if the provider may not run commands in that VM. A VM that does not exist is accepted
+// unless this plan takes the member down, because the VM may still be created in time.
 func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	hooks, use := guests.PolicyOf(c.Plan).Hooks, hookUse()
 	if !hooks.Exist() || settings.IsNull(guests.RollingFields(c.Plan)["hook_vmid"]) || !c.Changes() {
@@ -114,9 +114,10 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		switch _, err := agent.FindVM(ctx, c.Client, hooks.VMID, ""); {
 		case err == nil:
 			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}
-		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.Run().IsChanging(hooks.VMID): // The change may adopt it.
+		// The run's change of the hook VM may adopt it.
+		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.Run().IsChanging(hooks.VMID):
 		case proxmox.HasOwnership(err, proxmox.Unreachable) && !mayGoDown(c):
-		default: // The gate checks the VM again before each command.
+		default: // The apply checks the VM's ownership again before each command.
 			f.Forecast(forecast.Cluster.FailsAgain(here, fmt.Sprintf("run before_command and after_command in VM %d", hooks.VMID), err))
 			return
 		}

@@ -21,8 +21,8 @@ import (
 
 const roomToCheck = "whether the storages that its volumes pass through have room"
 
-// Shortage describes a storage of a node that the volumes which pass through it are certain to overfill, or returns "".
-// It warns of one that they may overfill.
+// Shortage checks the storages of a node on which a clone or migration places volumes only temporarily. It describes a
+// storage that is certain to overflow, or returns "". If a storage only may overflow, it adds a warning.
 func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, node string, arrivals []proxmox.Arrival) string {
 	if !slices.ContainsFunc(arrivals, func(each proxmox.Arrival) bool { return !each.IsWanted }) {
 		return ""
@@ -47,7 +47,8 @@ func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, n
 	return ""
 }
 
-// lastingShortage returns a shortage that the run does not end by itself.
+// lastingShortage returns a lack of space on a node's storages. For a new guest, it allows for the space that the run
+// frees by itself, by destroying the old guest or by finishing other clones.
 func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string, arrivals []proxmox.Arrival) proxmox.Shortage {
 	gauge := c.Client.View.Written(ctx)
 	shortage := storages.Shortage(node, arrivals, gauge)
@@ -56,15 +57,16 @@ func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.
 	}
 	storages, _ = c.Client.View.FreshStorages(ctx, node) // The apply may just have destroyed the old guest.
 	if c.Client.HasPassingClones() {
-		return proxmox.Shortage{} // The apply waits for them, and judges the room then.
+		return proxmox.Shortage{} // The apply waits until those clones have left, and checks the space then.
 	}
 	shortage = storages.Shortage(node, arrivals, gauge)
-	shortage.IsCertain = shortage.IsCertain && withoutPredecessor(ctx, c, storages, node).Shortage(node, arrivals, gauge).IsCertain
+	shortage.IsCertain = shortage.IsCertain && storagesAfterOldGuestIsDestroyed(ctx, c, storages, node).Shortage(node, arrivals, gauge).IsCertain
 	return shortage
 }
 
-// withoutPredecessor returns a node's storages with the most that the destroy of a replaced guest frees, or nil if that is unknown.
-func withoutPredecessor(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string) proxmox.NodeStorages {
+// storagesAfterOldGuestIsDestroyed returns a node's storages with the largest free space that they can have once the
+// replaced guest is destroyed. It returns nil if the old guest cannot be read.
+func storagesAfterOldGuestIsDestroyed(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string) proxmox.NodeStorages {
 	old, exists, err := c.Client.View.Guest(ctx, c.OldVMID())
 	if err == nil && (!exists || old.Node != node) {
 		return storages
@@ -83,7 +85,8 @@ func withoutPredecessor(ctx context.Context, c *guestplan.Change, storages proxm
 	return storages
 }
 
-// checkRoom returns a refusal if the migration puts volumes on a storage that is not configured for them, and has no room.
+// checkRoom returns why the migration is not possible if it puts volumes on an intermediate storage that lacks the
+// space for them. Otherwise it returns "".
 func checkRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) (refusal string) {
 	arrivals, err := c.Arrivals(ctx)
 	f.CouldNotCheck(roomToCheck, err)
@@ -100,8 +103,9 @@ func checkRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	return refusal
 }
 
-// passages has what the largest guests of the run pass through each storage, by VMID.
-type passages struct {
+// transitSizes records how much data the run's migrations place temporarily on each storage, by VMID. It keeps only the
+// largest guests, as many as the CLI applies at a time.
+type transitSizes struct {
 	mu    sync.Mutex
 	sizes map[nodeStorage]map[int]codec.Size
 }
@@ -111,8 +115,8 @@ type nodeStorage struct{ node, storage string }
 // defaultParallelism is how many resources the CLI applies at a time.
 const defaultParallelism = 10
 
-// add records a guest, and returns the most that passes through the storage at a time.
-func (p *passages) add(at nodeStorage, vmid int, size codec.Size) (peak codec.Size) {
+// add records the size of a guest's volumes, and returns the most data that can be on the storage at the same time.
+func (p *transitSizes) add(at nodeStorage, vmid int, size codec.Size) (peak codec.Size) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.sizes == nil {
@@ -131,20 +135,20 @@ func (p *passages) add(at nodeStorage, vmid int, size codec.Size) (peak codec.Si
 	return peak
 }
 
-// warnOfSharedRoom warns of a storage that has room for the volumes of each migration, but not of all at once. A plan
-// cannot tell which of them overlap.
+// warnOfSharedRoom warns of a storage that has space for the volumes of each migration, but not for those of all
+// migrations at once. A plan cannot know which migrations run at the same time.
 func warnOfSharedRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, arrivals []proxmox.Arrival) {
 	passing, node := map[string]codec.Size{}, c.Plan.Node()
 	for _, each := range arrivals {
 		if !each.IsWanted {
-			storages, _ := c.Client.View.Storages(ctx, node) // The check of the room has reported an error.
+			storages, _ := c.Client.View.Storages(ctx, node) // Shortage has reported any error.
 			_, most := c.Client.View.Written(ctx)(each, storages.Named(each.Storage))
 			passing[each.Storage] += most
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(passing)) {
-		storages, _ := c.Client.View.Storages(ctx, node) // The check of the room has reported an error.
-		peak := runfacts.Of[passages](c.Client.Facts).add(nodeStorage{node, name}, c.State.VMID(), passing[name])
+		storages, _ := c.Client.View.Storages(ctx, node) // Shortage has reported any error.
+		peak := runfacts.Of[transitSizes](c.Client.Facts).add(nodeStorage{node, name}, c.State.VMID(), passing[name])
 		if storage := storages.Named(name); storage.Total == 0 || peak == passing[name] || peak <= codec.Size(storage.Avail) {
 			continue
 		}
@@ -155,16 +159,18 @@ func warnOfSharedRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 }
 
-// CloneWay is the way of a full clone that is created on its source's node, and then migrated to the node that is checked.
+// CloneWay describes the storages that a full clone passes through when it is created on its source's node, and then
+// migrated to the node that is being checked.
 type CloneWay struct {
 	Source *guestconfig.Config
-	// Beside is the clone's storage on the source's node, and Landing that after the migration. "" keeps each volume's.
+	// Beside is the clone's storage on the source's node. Landing is its storage after the migration. With "", each
+	// volume keeps its storage.
 	Beside, Landing string
-	// Stays reports whether a slot's volume is to stay on the storage that it lands on.
+	// Stays reports whether a slot's volume remains on the storage to which the migration brings it.
 	Stays func(slot, storage string) bool
 }
 
-// Shortage describes a storage on the way that has no room, or returns "".
+// Shortage describes a storage that the clone passes through and that lacks the space for it, or returns "".
 func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) string {
 	storages, err := c.Client.View.Storages(ctx, w.Source.Node)
 	if f.CouldNotCheck(roomToCheck, err) {
@@ -184,8 +190,9 @@ func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestpla
 	return cmp.Or(Shortage(ctx, c, f, w.Source.Node, beside), Shortage(ctx, c, f, c.Node, landed))
 }
 
-// RoomBesideSource keeps placement from choosing the source's node for a full clone that is certain to overfill a storage
-// there. That same shortage excludes all other nodes.
+// RoomBesideSource keeps placement from choosing the source's node for a full clone that is certain to overfill a
+// storage there. A clone for any other node is created on the source's node first, so the same lack of space rules out
+// those nodes too.
 func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage, attribute string) {
 	isOnSourceNode := c.Source != nil && c.Node == c.Source.Node
 	if !isOnSourceNode || !c.IsForCandidate() || len(c.Config.AllowedNodes()) < 2 {
@@ -199,7 +206,8 @@ func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 }
 
-// RoomForClone rejects a new guest whose clone passes through a storage that has no room. attribute names the clone's storage.
+// RoomForClone rejects a new guest whose clone passes through a storage that lacks the space for it. attribute is the
+// name of the attribute that sets the clone's storage.
 func RoomForClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, beside, landing, attribute string) {
 	way := CloneWay{Source: c.Source, Beside: beside, Landing: landing, Stays: c.MayStayOn}
 	if shortage := way.Shortage(ctx, c, f); shortage != "" {

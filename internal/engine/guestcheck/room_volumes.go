@@ -23,16 +23,17 @@ import (
 // leastRoom is the free space below which a thin storage counts as full.
 const leastRoom codec.Size = 64 << 20
 
-// demand is what an apply asks of one storage.
+// demand is the space that an apply needs on one storage.
 type demand struct {
-	// slots have the volumes that are created there, move there or grow.
+	// slots are the slots of the volumes that are created on the storage, move to it, or grow on it.
 	slots []string
-	// size is the size of those volumes together, and growth the part of it that they do not have there yet.
+	// size is the total size of those volumes. growth is the part of size that is not on the storage yet.
 	size, growth codec.Size
 }
 
-// RoomForVolumes rejects volumes that are larger than their whole thick storage. It only warns of too little free space,
-// which may change before the apply. A thin storage may be overcommitted, so only data counts there.
+// RoomForVolumes rejects volumes that are larger than the total size of their thick-provisioned storage. Too little
+// free space causes only a warning, because it may change before the apply. A thin-provisioned storage may be
+// overcommitted, so only the written data counts there.
 func RoomForVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isRepeated := handover.IsRepeated(ctx)
 	migrates := c.Moves() && !c.Recreates()
@@ -94,7 +95,7 @@ func isLinked(c *guestplan.Change, slot string) bool {
 	return strings.HasPrefix(c.After().Volume(slot), c.Before().Volume(slot)+"/")
 }
 
-// demandsOf returns the demands of the resulting guest's volumes, by storage.
+// demandsOf returns the space that the guest's new, moved and grown volumes need, by storage.
 func demandsOf(c *guestplan.Change) map[string]demand {
 	demands, after := map[string]demand{}, c.After()
 	for slot, volume := range after.Wanted.All() {
@@ -127,8 +128,8 @@ func demandsOf(c *guestplan.Change) map[string]demand {
 	return demands
 }
 
-// freedOn returns the most that the apply frees on a storage by destroying the guest that a new one replaces, or
-// by deleting volumes.
+// freedOn returns the most space that the apply can free on a storage, by destroying the replaced guest or by deleting
+// volumes.
 func freedOn(ctx context.Context, c *guestplan.Change, storage proxmox.NodeStorage) (freed codec.Size) {
 	if !c.Creates() {
 		for _, volume := range c.Before().Wanted.All() {
@@ -151,7 +152,8 @@ func freedOn(ctx context.Context, c *guestplan.Change, storage proxmox.NodeStora
 	return freed
 }
 
-// riskOfDestroy returns a sentence that starts with a space if a lack of room would cost a guest, and otherwise "".
+// riskOfDestroy returns a sentence, with a leading space, that warns that the old guest is destroyed before the new one
+// can fail for lack of space. It returns "" if the apply destroys no guest.
 func riskOfDestroy(c *guestplan.Change) string {
 	if c.OldVMID() == 0 && !c.Recreates() {
 		return ""

@@ -23,7 +23,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// keptJobs returns the managed jobs that the apply keeps, by their planned keys.
+// keptJobs returns the managed replication jobs that the apply keeps, by their planned keys in the replication
+// attribute.
 func keptJobs(c *guestplan.Change, jobs []proxmox.ReplicationJob) map[string]proxmox.ReplicationJob {
 	kept, wanted := managedJobs(c, jobs), guests.ReplicaTargets(c.Plan)
 	for key, old := range guests.RenamedJobs(jobs, kept, proxmox.Guest{VMID: c.State.VMID(), Node: c.Node, Jobs: c.Jobs}, wanted) {
@@ -33,8 +34,8 @@ func keptJobs(c *guestplan.Change, jobs []proxmox.ReplicationJob) map[string]pro
 	return kept
 }
 
-// checkExistingJobs rejects removing a job whose replicas may be the last copy. It warns of a reversed job
-// whose target the configuration no longer names.
+// checkExistingJobs rejects removing a replication job whose replicas may be the last copy of the data. It warns of a
+// job that PVE has reversed, if the configuration no longer names the job's target node.
 func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At(guestschema.Replication.Name)
 	if !c.UpdatesInPlace() || len(guests.ReplicaTargets(c.State)) == 0 || c.HasUnknown(guestschema.Replication.Name) {
@@ -87,10 +88,11 @@ func Services(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// haRulesSince is the major version of PVE that has replaced HA groups with rules.
+// haRulesSince is the major version in which PVE replaced HA groups with HA rules.
 const haRulesSince = 9
 
-// warnOfBalancing warns if HA's automatic balancing works against the guest's node or its rolling updates.
+// warnOfBalancing warns if HA's automatic load balancing may migrate the guest away from its configured node, or
+// restart it outside its rolling update.
 func warnOfBalancing(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	ha := settings.Fields(c.Config.Values[guestschema.HA.Name])
 	var effect string
@@ -124,7 +126,7 @@ func checkHA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	group := settings.TextOf(config["group"])
 	switch hasRules := version.Major >= haRulesSince; {
 	case hasRules && group != "" && !awaitsConversion(ctx, c):
-		f.Forecast(forecast.Settings.Finds(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release), insteadOfGroup(ctx, c, group)))
+		f.Forecast(forecast.Settings.Finds(here.AtName("group"), fmt.Sprintf("PVE %s has no HA groups", version.Release), remedyForHAGroup(ctx, c, group)))
 	case !hasRules && settings.IsKnown(config["failback"]):
 		f.Forecast(forecast.Settings.Finds(here.AtName("failback"), fmt.Sprintf("PVE %s does not support %s", version.Release, here.AtName("failback")),
 			"It requires PVE 9. Remove it here, and set nofailback on the HA group instead."))
@@ -161,8 +163,8 @@ func checkGroup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	f.AddAttributeWarning(here, "The HA manager moves the guest once this plan is applied", detail)
 }
 
-// checkTarget checks the node of a new replication job, and reports whether the plan goes on. Proxmox VE creates a job
-// for any member of the cluster, also an offline one.
+// checkTarget checks the target node of a new replication job, and reports whether the plan can continue. An offline
+// node causes only a warning, because Proxmox VE creates a job for any member of the cluster.
 func checkTarget(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, target string) bool {
 	nodes, _ := c.Client.View.Nodes(ctx) // The check of the node reports the error.
 	if !slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return node.Node == target && !node.Online() }) {
@@ -175,7 +177,8 @@ func checkTarget(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	return true
 }
 
-// checkReplication rejects invalid replication targets. The apply takes an existing job over.
+// checkReplication rejects invalid replication targets. A job that already exists for a target is no error, because the
+// apply adopts it.
 func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At(guestschema.Replication.Name)
 	prior := settings.Entries(c.State.Values[guestschema.Replication.Name])
@@ -186,7 +189,8 @@ func checkReplication(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 	targets, kept := guests.ReplicaTargets(c.Config), keptJobs(c, jobs)
 	there := proxmox.ReplicationsTo(jobs, proxmox.Guest{VMID: c.State.VMID(), Node: c.Node}, targets)
-	// The holder of an interrupted reinstall may have a reversed job: see [guestapply.Services.Release].
+	// After an interrupted reinstall, the temporary container that holds the volumes may have a reversed job: see
+	// [guestapply.Services.Release].
 	mayResumeReinstall := c.Unfinished() && (c.HasUnknown("template") || c.HasUnknown("reinstall"))
 	mayBeReversed := c.HasHolder || mayResumeReinstall
 	for _, target := range targets {

@@ -18,7 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Texts rejects strings that would break out of their field in the guest's configuration.
+// Texts rejects strings with characters that would end their field in PVE's configuration syntax.
 func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	c.Kind.Table.CheckTexts(c.Config, c.State, &f.Diagnostics)
 	if guests.HasServices(c.Config) {
@@ -26,10 +26,10 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// SwappedSlots warns if new, empty volumes are added while others are removed, because a volume
-// does not follow its settings to another slot. It is an error if a destroyed volume has the same
-// settings as a new one. name is the map attribute, fresh lists the slots of the new volumes, and
-// again shows how to configure an existing volume.
+// SwappedSlots warns if new, empty volumes are added while other volumes are removed, because moving an entry to
+// another slot does not move its volume. It is an error if a destroyed volume has the same settings as a new volume.
+// name is the map attribute, and fresh has the slots of the new volumes. again is an example for the warning that shows
+// how to configure an existing volume.
 func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
 	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
 	reinstalls := c.RunsReinstall || c.ResumesReinstall
@@ -74,8 +74,8 @@ func looksLike(configured, prior attr.Value) bool {
 	return true
 }
 
-// Description rejects a description that leaves no room for the marker. progress is what the
-// marker records during creation.
+// Description rejects a description that is too long to fit into the guest's notes together with the provider's marker.
+// progress is the text that the marker also contains while the guest is created.
 func Description(c *guestplan.Change, f *guestplan.Findings, progress string) {
 	description := c.Config.Values["description"]
 	if !settings.IsKnown(description) {
@@ -101,8 +101,8 @@ func Address(c *guestplan.Change, f *guestplan.Findings, at path.Path, config at
 	}
 }
 
-// Dropped rejects what drop_inherited cannot remove, and warns that a change does not affect an
-// existing guest.
+// Dropped rejects the items of drop_inherited that cannot be removed. It warns that a change of drop_inherited does not
+// affect an existing guest.
 func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At(guestschema.DropName)
 	var groups []string
@@ -115,7 +115,7 @@ func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for _, item := range c.Config.List(guestschema.DropName) {
 		isSlot := slices.ContainsFunc(c.Kind.Table.Groups, func(g *settings.Group) bool { return g.Has(item) && !g.NeverRemoved })
 		switch {
-		case item == "": // It is unknown.
+		case item == "": // The item is unknown.
 		case !isSlot && !slices.Contains(groups, item):
 			f.AddAttributeError(here, fmt.Sprintf("Cannot drop %q", item),
 				"Name a device by its slot, such as net1, or use one of these: "+strings.Join(groups, ", ")+". Volumes are dropped only by their slots, and the root volume never.")
@@ -160,7 +160,7 @@ func DroppedBootDisk(_ context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 }
 
-// KeptSettings warns of removed settings whose values the guest keeps.
+// KeptSettings warns of settings that were removed from the configuration, but whose values the guest keeps.
 func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return
@@ -175,7 +175,8 @@ func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings)
 	}
 }
 
-// Protection rejects the changes of drives that PVE does not allow, if the guest stays protected.
+// Protection rejects the changes of drives that PVE forbids for a protected guest, unless the plan may turn the
+// protection off.
 func Protection(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if len(c.Decided.NeedsUnprotected) == 0 {
 		return

@@ -12,8 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// LacksSnippet reports whether a storage's list proves that a snippet is missing. PVE omits all snippets
-// from the list for a token without Datastore.Allocate, and on a storage without that content type, but still uses them.
+// LacksSnippet reports whether a storage's list of files proves that a snippet is missing. The list proves nothing if
+// the token lacks Datastore.Allocate, or if the storage lacks the content type snippets: PVE then lists no snippets,
+// but still uses them.
 func LacksSnippet(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, listed []proxmox.Volume, volid string) bool {
 	if slices.ContainsFunc(listed, func(v proxmox.Volume) bool { return v.VolID == volid }) {
 		return false

@@ -11,8 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// SourceStorages rejects a move of volumes or a migration if the guest's node has lost a storage that it needs for that.
-// The apply repeats the check before it shuts the guest down, which then could neither move nor start again.
+// SourceStorages rejects a move of volumes or a migration if a storage that it needs is no longer available on the
+// guest's current node. The apply repeats this check before it shuts the guest down, because the guest could then
+// neither move nor start again.
 func SourceStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() || c.RunsReinstall || c.Kind.IsTemplate(c.State) {
 		return

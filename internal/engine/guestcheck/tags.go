@@ -13,7 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// checkTags reports a tag that the token may not give to a new guest, or may not take from what that inherits.
+// checkTags reports a tag that the API token may not add to a new guest, or may not remove from the tags that the guest
+// inherits.
 func checkTags(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isNew := c.Creates() || c.Recreates()
 	if !isNew || handover.IsRepeated(ctx) {
@@ -39,7 +40,7 @@ func checkTags(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// changedTags returns the tags that a new guest has and its source lacks, and the reverse.
+// changedTags returns the tags that a new guest has and its source lacks, and the tags that only the source has.
 func changedTags(c *guestplan.Change) (changed []string) {
 	wanted, isKnown := c.After().Wanted.Get("tags").Plain()
 	hasUnknownSource := c.Creates() && c.Source == nil && !settings.IsNull(c.Config.Values[c.Kind.SourceName(c.Config, c.Plan)])

@@ -19,14 +19,16 @@ import (
 // vmidDemand counts the run's new guests without vmid.
 type vmidDemand struct {
 	mu sync.Mutex
-	// added has those that replace no guest. replaced has the old VMIDs of the others, which are planned more than once.
+	// added has the new guests that replace no guest. replaced has the old VMIDs of the replacements, so that a
+	// replacement counts once although it is planned more than once.
 	added    []handover.Resource
 	replaced map[int]bool
 	// freed counts the old VMIDs that can be allocated again.
 	freed int
 }
 
-// count adds a new guest. It returns the number of all guests, of the replacements among them, and of the VMIDs that those free.
+// count records a new guest. It returns the number of all new guests without vmid, the number of replacements among
+// them, and the number of VMIDs that the replacements free.
 func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource, frees bool) (all, replacements, freed int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -38,7 +40,7 @@ func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource, free
 	case c.OldVMID() == 0:
 		d.added = append(d.added, resource)
 	case !d.replaced[c.OldVMID()]:
-		// Before its refresh, a tainted guest has counted as a new one.
+		// A plan before the refresh has counted a tainted guest as an added guest.
 		if i := slices.IndexFunc(d.added, resource.Is); i >= 0 && c.Tainted != 0 {
 			d.added = slices.Delete(d.added, i, i+1)
 		}
@@ -50,21 +52,24 @@ func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource, free
 	return len(d.added) + len(d.replaced), len(d.replaced), d.freed
 }
 
-// freesVMID reports whether a replacement makes the old guest's VMID available. With create_before_destroy it does so
-// too late, but then the failed creation costs no guest.
+// freesVMID reports whether a replacement makes the old guest's VMID available for allocation. With
+// create_before_destroy the VMID becomes free too late, but then a failed creation leaves the old guest in place.
 func freesVMID(ctx context.Context, c *guestplan.Change) bool {
 	old := c.OldVMID()
 	if old == 0 || !c.Client.IDs.Reuses(proxmox.IgnoringNewGuests(ctx), old) {
 		return false
 	}
-	whyNot, _ := c.Client.View.WhyVMIDIsNotReusable(ctx, old) // An option that cannot be read proves nothing.
+	// If the cluster option next-id cannot be read, the VMID is treated as reusable.
+	whyNot, _ := c.Client.View.WhyVMIDIsNotReusable(ctx, old)
 	return whyNot == ""
 }
 
-// EnoughVMIDsInRange rejects a plan that replaces a guest, and exhausts vmid_range. It also runs for a guest with a
-// configured vmid, because automatic VMIDs continue above that. It must not run for each candidate node.
+// EnoughVMIDsInRange rejects a plan that replaces a guest and needs more VMIDs than vmid_range has left. It also runs
+// for a guest with a configured vmid, because automatic VMIDs continue above the highest configured one. Each call
+// counts one guest, so it must not run once for each candidate node of a placement.
 //
-// A plan without a replacement loses nothing, and its guests may still have their VMIDs from a killed run.
+// A plan without a replacement is accepted: a failed creation then loses no guest, and its guests may still have VMIDs
+// reserved from a killed run.
 func EnoughVMIDsInRange(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.Creates() || c.Data.Command.Destroys {
 		return

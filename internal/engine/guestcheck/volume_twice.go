@@ -15,8 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VolumesInTwoSlots checks the changes of a volume that the guest has in several slots, which Proxmox VE permits.
-// It rejects a move: that fails for a VM, and deletes the volume of a container's other mount point.
+// VolumesInTwoSlots checks the changes of a volume that the guest has attached in several slots, which Proxmox VE
+// permits. It rejects moving such a volume: for a VM the move fails, and for a container it deletes the volume that the
+// other mount point still uses.
 func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() || c.Recreates() {
 		return
@@ -40,7 +41,8 @@ func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Find
 	}
 }
 
-// warnOfSecondSlot warns if the update puts a slot's volume into a later slot too. A subvolume can be mounted twice.
+// warnOfSecondSlot warns if the update attaches a slot's volume in a second slot. It warns only for the first of these
+// slots, and not for a subvolume, which can safely be mounted twice.
 func warnOfSecondSlot(c *guestplan.Change, f *guestplan.Findings, slot string) {
 	after := c.After()
 	volid, others := after.Volume(slot), otherSlotsOf(after.Guest, after.Wanted, slot)
@@ -53,7 +55,8 @@ func warnOfSecondSlot(c *guestplan.Change, f *guestplan.Findings, slot string) {
 	}
 }
 
-// otherSlotsOf returns the sorted other slots that have the volume of a slot, if that is the guest's own.
+// otherSlotsOf returns the other slots that have the same volume as slot, sorted. It returns none unless the guest owns
+// the volume.
 func otherSlotsOf(g predict.Guest, values predict.Values, slot string) (others []string) {
 	volid := values.Get(slot).Volume()
 	hasName := volid != "" && !predict.IsUnnamed(volid) && !codec.RequestsVolume(volid)
@@ -69,7 +72,8 @@ func otherSlotsOf(g predict.Guest, values predict.Values, slot string) (others [
 	return others
 }
 
-// movesVolume reports whether the update moves the volume in a slot to another storage or format, other than by a migration.
+// movesVolume reports whether the update moves the volume in a slot to another storage or format, other than by a
+// migration.
 func movesVolume(c *guestplan.Change, slot string) bool {
 	disk, configured := codec.Disk{Volume: c.OwnVolume(slot)}, c.Kind.DeviceIn(c.Config, slot)
 	storage, format := settings.TextOf(settings.Field(configured, "storage")), settings.TextOf(settings.Field(configured, "format"))

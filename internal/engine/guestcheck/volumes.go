@@ -56,8 +56,9 @@ func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// RecordVolumes records a guest's planned volumes, and a new one's pool, for the plans of its clones and snapshots. It is
-// in the list of checks because it needs each node that the guest may be created on.
+// RecordVolumes records a guest's planned volumes, and a new guest's pool, for the plans of its clones and snapshots.
+// It checks nothing, but is listed among the checks because it has to run for each node on which the guest may be
+// created.
 func RecordVolumes(_ context.Context, c *guestplan.Change, _ *guestplan.Findings) {
 	if !c.Creates() {
 		recordChangedVolumes(c)
@@ -110,8 +111,9 @@ func diskVolume(c *guestplan.Change, slot string, device predict.Value) (run.Pla
 	return plannedVolume(c, slot, device)
 }
 
-// plannedVolume returns the storage and format of a guest's volume, and whether its storage is known. That of a
-// proxmox_volume which this run creates is known if all of those are alike.
+// plannedVolume returns the storage and format of a guest's volume, and whether the storage is known. The ID of a
+// proxmox_volume that this run creates is unknown, so its storage is known only if all new proxmox_volume resources
+// have the same storage and format.
 func plannedVolume(c *guestplan.Change, slot string, device predict.Value) (run.PlannedVolume, bool) {
 	volume := run.PlannedVolume{Storage: device.Storage()}
 	switch size, _ := device.Property("size"); {
@@ -139,8 +141,8 @@ func ReplicationTargets(ctx context.Context, c *guestplan.Change) ([]string, err
 	return targets, err
 }
 
-// RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has
-// attached. slots are those that it replaces or moves; it adds those that on_removal destroys.
+// RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has attached. slots has the
+// volumes that the update replaces or moves. The volumes that on_removal destroys are checked too.
 func RejectUsedElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slots []string) {
 	var volids []string
 	for _, slot := range slices.Concat(slots, c.Decided.DeletedSlots) {
@@ -162,8 +164,8 @@ func SnapshottedRemovals(ctx context.Context, c *guestplan.Change, f *guestplan.
 	RejectSnapshottedDeletions(ctx, c, f, c.Decided.DeletedSlots, `To keep the volume instead, apply on_removal = "detach" for it first.`)
 }
 
-// RejectSnapshottedDeletions rejects deleting the volumes in the slots if a snapshot refers to them. PVE fails for a VM,
-// and silently keeps the volume of a container. The error ends with the note.
+// RejectSnapshottedDeletions rejects deleting the volumes in the slots if a snapshot refers to them. For a VM the
+// deletion would fail, and for a container PVE would silently keep the volume. note is appended to the error.
 func RejectSnapshottedDeletions(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slots []string, note string) {
 	if len(slots) == 0 {
 		return
@@ -182,13 +184,14 @@ func RejectSnapshottedDeletions(ctx context.Context, c *guestplan.Change, f *gue
 	}
 }
 
-// RejectShrinking rejects a size below that of a volume or its source. A rebuilt template may show its size only after
-// the old guest's destroy, and a guest with a larger volume is then better than none.
+// RejectShrinking rejects a configured size that is smaller than the volume, or than the volume's source. It only warns
+// if the apply has already destroyed the old guest, because a guest with a larger volume is better than no guest. That
+// case occurs when a rebuilt template's size becomes known during the apply.
 func RejectShrinking(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot, summary, detail string) {
 	switch {
 	case c.FollowsDestroy:
 		f.AddAttributeWarning(at, "A new guest gets a larger volume than configured", detail+" The next plan fails until you do.")
-	case c.Device(slot) == "" || c.RunsReinstall: // A replacement would get the same source.
+	case c.Device(slot) == "" || c.RunsReinstall: // Replacing the guest would not help: it would get the same source.
 		f.AddAttributeError(at, summary, detail)
 	default:
 		f.AddAttributeError(at, summary, detail+explain.TaintRemedy(c.Kind.String()))
