@@ -13,25 +13,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A slot is an address: by the time of a write it may contain another device than the plan showed. So
-// the gate compares what the update touches with the plan at every permission. Drift in anything else
-// stays for the next plan.
+// A slot does not identify a device: at the time of a write, it may contain another device than the plan showed. So
+// before each write, the ownership check (the gate) also compares the slots that the update touches with the plan.
+// Drift in anything else is left for the next plan.
 
-// ChangedError reports that a guest is not as the plan showed it.
+// ChangedError reports that a guest has changed since the plan, in a way that affects the apply.
 type ChangedError struct{ Changes []string }
 
 func (e *ChangedError) Error() string {
 	return "it has changed since the plan: " + strings.Join(e.Changes, "; ")
 }
 
-// Report adds the error for an action that it prevents.
+// Report adds e to the diagnostics as the reason why an action, such as an update, cannot be carried out.
 func (e *ChangedError) Report(action string, diags *diag.Diagnostics) {
 	diags.AddError("Cannot "+action+": it has changed since the plan",
 		losses.Bullets(e.Changes)+"\n\nPlan again, without -refresh=false or -minimal-refresh, and check that the new plan does what you want. "+
 			"If you need that flag, run `terraform apply -refresh-only` first.")
 }
 
-// ReportOthers adds the errors that are joined with e in all, such as that of a restart after the refusal.
+// ReportOthers reports the other errors that are joined with e in all, such as the error of a restart that followed the
+// rejected change.
 func (e *ChangedError) ReportOthers(action string, all error, diags *diag.Diagnostics) {
 	if others := e.othersIn(all); others != nil {
 		diags.AddError("Cannot "+action+": another step failed too", others.Error())
@@ -62,7 +63,8 @@ func NewChangedError(changes []string) error {
 	return &ChangedError{changes}
 }
 
-// Comparing returns a [proxmox.Journal.Compare] that fails with the changes that find describes.
+// Comparing returns a function for [proxmox.Journal.Compare]. That function fails with a [ChangedError] if find returns
+// any changes for the guest's current configuration.
 func (e *Expected) Comparing(find func(*guestconfig.Config, proxmox.Writes) []string) func(*guestconfig.Config, proxmox.Writes) error {
 	return func(config *guestconfig.Config, writes proxmox.Writes) error {
 		if config.VMID != e.vmid || config.Kind != e.kind.Kind || lifecycle.HoldsLeftovers(config) {

@@ -21,12 +21,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// cloud-init reads its drive only at boot. PVE lists the changes until the drive is regenerated, which
-// the apply does at once, and knows nothing about seeds. So the provider records them itself, together
-// with the VM's process, and reports them until another process runs the VM. The same record has the
-// network devices that a failed change has left disconnected, and what a running container has yet to read.
+// cloud-init reads its drive only at boot. PVE lists cloud-init changes as pending only until the drive is regenerated,
+// which the apply does at once, and PVE knows nothing about seed images. So the provider records these changes itself,
+// together with the VM's QEMU process, and reports them as pending until the VM runs in another process. The same
+// record has the network devices that a failed change has left disconnected, and the changes that a running container
+// has not read yet.
 
-// SeedKey stands for a changed seed in reboot_required.
+// SeedKey is the element of reboot_required that represents a changed seed image.
 const SeedKey = "seed"
 
 // CloudInitKey matches the keys whose values PVE writes into the cloud-init drive's image.
@@ -48,7 +49,8 @@ type CloudInitChange struct{ Before, After string }
 
 // CloudInitChanges are the inputs of cloud-init that an update has written.
 type CloudInitChanges struct {
-	// Keys are by PVE's key, or [SeedKey]. Addresses are by the slot of the network device.
+	// Keys has the changes by PVE's key, or by [SeedKey]. Addresses has the changes of IP addresses, by the slot of the
+	// network device.
 	Keys, Addresses map[string]CloudInitChange
 }
 
@@ -66,7 +68,7 @@ type PendingCloudInit struct {
 	// reverted is no longer pending.
 	Keys      map[string]string `json:"keys"`
 	Addresses map[string]string `json:"addresses,omitempty"`
-	// Stale is what a container still runs with, although its configuration has changed.
+	// Stale has the old values that a container still runs with, although its configuration has changed.
 	Stale predict.Stale `json:"stale,omitempty"`
 }
 
@@ -84,20 +86,21 @@ func (p *PendingCloudInit) IsEmpty() bool { return len(p.Keys) == 0 && len(p.Sta
 
 // SortedKeys returns the pending keys, sorted.
 func (p *PendingCloudInit) SortedKeys() []string {
-	return append(slices.Sorted(maps.Keys(p.Keys)), p.Stale.Keys()...) // No guest has both.
+	return append(slices.Sorted(maps.Keys(p.Keys)), p.Stale.Keys()...) // Only a VM has Keys, and only a container has Stale.
 }
 
-// BootedWith reports whether a key is pending, and had a value when the VM booted.
+// BootedWith reports whether a key has a pending change, and the VM booted with the given value of that key.
 func (p *PendingCloudInit) BootedWith(key, value string) bool {
 	return p.Keys[key] == hashOfInput(key, value)
 }
 
-// Add records changes, and forgets those that they revert.
+// Add records changes as pending. A change back to the value that the VM booted with removes the pending entry.
 func (p *PendingCloudInit) Add(changes CloudInitChanges) {
 	p.Keys, p.Addresses = withChanges(p.Keys, changes.Keys), withChanges(p.Addresses, changes.Addresses)
 }
 
-// withChanges returns the hashes of the booted values that still differ after changes.
+// withChanges applies changes to booted, which has the hashes of the values that the VM booted with. The result has
+// only the keys whose values still differ from those.
 func withChanges(booted map[string]string, changes map[string]CloudInitChange) map[string]string {
 	pending := map[string]string{}
 	maps.Copy(pending, booted)
@@ -121,8 +124,9 @@ func hashOfInput(key, value string) string {
 	return hex.EncodeToString(sum[:enough])
 }
 
-// Observe forgets the changes if the VM was stopped or restarted since. A process on another node proves
-// nothing, because a live migration starts one too. A container has no live migration.
+// Observe forgets the pending changes if the guest was stopped or restarted since they were recorded. A VM's new
+// process on another node does not prove a restart, because a live migration also starts a new process. A container on
+// another node has restarted, because containers have no live migration.
 func (p *PendingCloudInit) Observe(node string, status proxmox.GuestStatus) {
 	isOtherProcess := int64(status.PID) != p.PID || int64(status.Uptime) < p.Uptime
 	restarted := p.PID != 0 && node == p.Node && isOtherProcess
@@ -135,8 +139,8 @@ func (p *PendingCloudInit) Observe(node string, status proxmox.GuestStatus) {
 	}
 }
 
-// observeAddresses forgets the changes if the agent reports a pending static address that the VM did
-// not have in the last state. That is the only sign of a reboot from inside the VM.
+// observeAddresses forgets the pending changes if the guest agent reports a pending static address that the VM did not
+// have in the last state. Such an address is the only sign of a reboot from inside the VM.
 func (p *PendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last settings.Document) {
 	for slot := range p.Addresses {
 		prior := settings.Fields(last.Addresses()[slot])
@@ -152,8 +156,8 @@ func (p *PendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last 
 	}
 }
 
-// Withhold removes the configured addresses that the VM does not have yet, so that its last known ones
-// are reported as stale.
+// Withhold removes from found the configured addresses that are still pending, so that the state keeps the VM's last
+// known addresses and marks them as stale.
 func (p *PendingCloudInit) Withhold(found guestnet.FoundAddresses) guestnet.FoundAddresses {
 	if found.FromAgent {
 		return found

@@ -6,12 +6,13 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// CreationSlots lists the slots in which an unfinished guest gets volumes from its source or its
-// configuration. Days may pass until an apply finishes the guest, and a disk in another slot is an operator's.
-// The list is nil if no create has recorded it, as after an import. All volumes then count as the creation's.
+// CreationSlots lists the slots in which an unfinished guest gets volumes from its source or its configuration. Days
+// may pass until an apply finishes the guest, so a disk in any other slot was added by an operator. The list is nil if
+// no create has recorded it, as after an import. All volumes are then treated as coming from the creation.
 type CreationSlots []string
 
-// OrKnown replaces a missing list with the known slots of a guest that was configured before, as in an unfinished reinstall.
+// OrKnown returns c, unless c is nil and an earlier apply has configured the guest, as in an unfinished reinstall. It
+// then returns the slots that the state records as known.
 func (c CreationSlots) OrKnown(b settings.Bookkeeping) CreationSlots {
 	if c == nil && b.WasConfigured {
 		return append(CreationSlots{}, b.Known.Slots...)
@@ -29,7 +30,7 @@ func (c CreationSlots) With(slots []string) CreationSlots {
 	return slices.Compact(all)
 }
 
-// Excludes reports whether the volume in a slot is attached, and known not to come from the creation.
+// Excludes reports whether the volume in a slot is attached, and is known not to come from the guest's creation.
 func (c CreationSlots) Excludes(slot string) bool {
 	return c != nil && !IsDetached(slot) && !slices.Contains(c, slot)
 }

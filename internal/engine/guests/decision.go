@@ -9,86 +9,91 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// Decision is what a plan decided beyond its planned state. The apply carries it out, and decides
-// nothing again: its configuration differs from the plan's, which has ignore_changes applied.
+// Decision is what a plan has decided beyond its planned state, such as which volumes to delete and whether to reboot.
+// The apply carries it out, and decides nothing again, because the apply gets the configuration without ignore_changes
+// applied.
 type Decision struct {
-	// Configured tells which planned values the configuration sets.
+	// Configured records which of the planned values are set in the configuration.
 	Configured settings.Shape
 	// Applied is the set of paths that the apply records as applied.
 	Applied settings.Applied
-	// Removed is the set of devices that the apply removes, and of settings that it reverts. Baseline has what they
-	// return to, and the devices that stay.
+	// Removed is the set of devices that the apply removes, and of settings that it reverts. Baseline has the values
+	// that those settings return to, and the devices that stay although their entries are deleted.
 	Removed  settings.Applied
 	Baseline settings.Baseline `json:",omitzero"`
-	// Touches lists the slots whose devices the apply compares with the prior state, because it adds,
-	// changes or removes them. NeedsUnprotected lists the drives whose change protection prevents.
+	// Touches lists the slots that the apply adds, changes or removes, and so first compares with the prior state.
+	// NeedsUnprotected lists the drives whose change PVE rejects while the guest is protected.
 	Touches, NeedsUnprotected []string
-	// Deletes is the one list of the volumes that the apply may delete, apart from those that it creates
-	// itself. The plan's warning shows it. It follows from the prior state and private state alone, so
-	// that the plan that the apply repeats has the same.
+	// Deletes lists all volumes that the apply may delete, apart from volumes that the apply itself creates. The plan's
+	// warning shows this list. It is derived only from the prior state and the private state, so that the plan that the
+	// apply repeats gets the same list.
 	Deletes proxmox.Deletions
 	// DeletedSlots are the removed devices whose volumes are in Deletes because of on_removal.
 	DeletedSlots []string
-	// TakenBack has, by slot, the mount points that a container keeps because the update takes back their pending removal.
+	// TakenBack has the mount points that a container keeps because the update cancels their pending removal, by slot.
 	TakenBack map[string]string `json:",omitempty"`
-	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume
-	// could get the name of one. The update then fails before its first change.
+	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume could get one of
+	// their names. The update then fails before its first change.
 	Missing []string
 	// RunsReinstall is set if the update reinstalls the guest, or finishes an earlier reinstall.
 	RunsReinstall bool `json:"Rebuilds"`
-	// ReplacesVolumes is set if that reinstall replaces volumes.
+	// ReplacesVolumes is set if the reinstall of RunsReinstall replaces volumes.
 	ReplacesVolumes bool `json:"Reinstalls"`
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
 	// reinstall.
 	UndoesReinstall bool
-	// ChecksNewDisks is set if a running VM has to become ready before the disks that it has now are deleted, and
-	// no change of power would start it if somebody stopped it after the plan.
+	// ChecksNewDisks is set if a running VM has to become ready before its current disks are deleted, and the plan has
+	// no change of power that would start the VM if somebody stopped it after the plan.
 	ChecksNewDisks bool `json:",omitempty"`
 	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
 	CopiesEFIDisk bool
-	// Steps are the operations that the update is certain to run, for the table of states.
+	// Steps are the operations that the update is certain to run. Package gueststate checks them against the guest's
+	// state, such as a lock or hibernation.
 	Steps gueststate.Steps `json:",omitzero"`
 	// Resumes is set if the VM is hibernated, and is resumed before any other change.
 	Resumes bool `json:",omitempty"`
-	// Restarts is set if the apply may reboot the guest for changes that are pending. RestartsFor has their keys, so
-	// that a change which somebody makes after the plan causes no reboot.
+	// Restarts is set if the apply may reboot the guest to apply pending changes. RestartsFor has the keys of these
+	// changes, so that a change which somebody else makes after the plan causes no reboot.
 	Restarts    bool
 	RestartsFor []string
 	// StandardBridges are those of a container's bridges that are known to have the MTU 1500.
 	StandardBridges []string `json:",omitempty"`
-	// DiskStorages is [settings.Writer.Storages].
+	// DiskStorages is the value for [settings.Writer.Storages]. The defaults of a disk's options depend on its storage.
 	DiskStorages map[string]settings.DiskStorage `json:",omitempty"`
 	// ARMNodes are the ARM nodes of the cluster, on which a VM has other defaults.
 	ARMNodes []string `json:",omitempty"`
-	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not.
+	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not warn again.
 	WarnsOfPending bool
-	// NeedsRestart is set if a change is certain to be pending, and Restarts too.
+	// NeedsRestart is set if Restarts is set, and a change is certain to be pending.
 	NeedsRestart bool
-	// Disconnects is set if the update of a member removes or reconnects a network device.
+	// Disconnects is set if the guest is in a rolling update group, and the update removes or reconnects a network
+	// device.
 	Disconnects bool
-	// SourceDigest identifies what a VM is reinstalled from.
+	// SourceDigest identifies the template or images that a VM is reinstalled from.
 	SourceDigest string `json:"Source"`
-	// RestoresOldDisks is set if it gets its old disks back instead, because they are from that source.
+	// RestoresOldDisks is set if the VM gets its old disks back instead of new ones, because the old disks come from
+	// the source in SourceDigest.
 	RestoresOldDisks bool `json:"Returns"`
-	// OldDisks is when a VM's reinstall may be finished, which deletes its old disks.
+	// OldDisks is the condition under which the apply finishes a VM's reinstall, and so deletes the old disks.
 	OldDisks OldDisks
-	// SparedDisks are the volumes that it then leaves unused instead.
+	// SparedDisks are the old disks that finishing the reinstall keeps as unused disks, instead of deleting them.
 	SparedDisks []string `json:",omitempty"`
-	// StopsToMove is set if a running guest is stopped while its volumes move, or a container while one is deleted.
+	// StopsToMove is set if a running guest is stopped while its volumes move, or a running container is stopped while
+	// one of its volumes is deleted.
 	StopsToMove bool
-	// StorageMap has the changes of storage that the migration makes itself.
+	// StorageMap maps source storages to target storages, for the volumes that the migration itself moves.
 	StorageMap proxmox.StorageMap `json:",omitempty"`
-	// Ejects are the drives whose local images a VM gives up before its migration, and Unplugs the devices of its
-	// node that it does. The update would change or remove them afterwards anyway.
+	// Ejects are the drives whose local images are ejected before a VM's migration. Unplugs are the devices of the
+	// current node that are removed before it. The update would change or remove both afterwards anyway.
 	Ejects, Unplugs []string
 	// KeepsPassword is set if the configured password is treated as the one that an imported VM
 	// already has.
 	KeepsPassword bool
-	// DeletedTags are the tags that were not configured, and of whose deletion the plan has warned.
+	// DeletedTags are the tags that the apply deletes although they were never configured. The plan has warned of them.
 	DeletedTags []string `json:",omitempty"`
 	// FollowsDestroy is set if this apply has already destroyed the guest that the new one replaces.
 	FollowsDestroy bool `json:",omitempty"`
-	// Nodes are the candidates for a new guest with placement, and Memory is its memory in bytes.
+	// Nodes are the nodes among which placement chooses for a new guest. Memory is the guest's memory in bytes.
 	Nodes  []string
 	Memory int64
 }
@@ -97,11 +102,11 @@ type Decision struct {
 type OldDisks int
 
 const (
-	// DeleteOldDisks deletes them after whatever the apply waits for, which may be nothing.
+	// DeleteOldDisks deletes the old disks once the apply's waits have ended, or at once if it waits for nothing.
 	DeleteOldDisks OldDisks = iota
-	// DeleteOldDisksOnceReady deletes them only if the VM runs and passes all its checks.
+	// DeleteOldDisksOnceReady deletes the old disks only if the VM runs and passes all its ready checks.
 	DeleteOldDisksOnceReady
-	// KeepOldDisks deletes none.
+	// KeepOldDisks deletes none of the old disks.
 	KeepOldDisks
 )
 
@@ -119,5 +124,6 @@ func (d Decision) Clone() Decision {
 // IsARMNode reports whether a node is one of [Decision.ARMNodes].
 func (d Decision) IsARMNode(node string) bool { return slices.Contains(d.ARMNodes, node) }
 
-// StaysProtected reports whether a guest whose protection attribute is removed inherits protection.
+// StaysProtected reports whether the guest stays protected although its protection attribute is removed, because the
+// value that it inherits is also true.
 func (d Decision) StaysProtected() bool { return d.Baseline.Values[ProtectionName].Text == "1" }

@@ -23,8 +23,8 @@ func MacsIn(addresses map[string]attr.Value) attr.Value {
 	return types.MapValueMust(types.StringType, macs)
 }
 
-// ReportDeprecated copies "addresses" into a state's deprecated attributes. After an apply, planned
-// is the plan of "network", whose known values are kept. A refresh passes nil.
+// ReportDeprecated copies "addresses" into a state's deprecated attributes. After an apply, planned is the planned
+// value of "network", whose known values are kept. A refresh passes nil for planned.
 func (k *Kind) ReportDeprecated(state settings.Document, planned attr.Value) {
 	settle := planned != nil
 	addresses := state.Addresses()

@@ -1,19 +1,19 @@
-// Package guests has what the plan and the apply of VMs, containers and templates share, and reads such a guest
-// into the state. Its settings are in a table, which a [Kind] names.
+// Package guests has what the plan and the apply of VMs, containers and templates share, and reads these guests into
+// the state. A [Kind] describes one type of guest, and has the table of its settings.
 //
 // # From plan to apply
 //
-// The plan passes a [Decision] to the apply in private state. Private state also connects the two plans
-// of a replacement, the second of which gets nothing else of the old guest. A killed apply loses it,
-// and the destroy of a tainted guest gets none: see recognize.go.
+// The plan passes a [Decision] to the apply in private state. Private state also connects the two plans of a
+// replacement: the second plan learns nothing else about the old guest. A killed apply loses the private state, and the
+// destroy of a tainted guest gets none: see recognize.go.
 //
 // # Restored guests
 //
-// recovery.go explains the replacement of a guest by one from its backup, earlier_uids.go the uids in
-// its older backups, and backup_copies.go the unused disks that a restore leaves.
+// recovery.go explains how a guest is replaced by a restore of its own backup. earlier_uids.go explains the uids in the
+// guest's older backups, and fingerprints.go the unused disks that a restore leaves.
 //
 // # HA and replication
 //
-// ha_replication.go has what plan and apply share. Their own parts are in services.go of guestplan and
-// guestapply, and the calls in ha.go and replicate.go of package lifecycle.
+// ha_replication.go has what plan and apply share. The rest is in services.go of guestcheck, guestplan and guestapply.
+// The API calls are in ha.go and replicate.go of package lifecycle.
 package guests

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// DropCloudInit stands for the cloud-init drive, whatever its slot.
+// DropCloudInit is the item of drop_inherited that names the cloud-init drive, whatever its slot is.
 const DropCloudInit = "cloud_init"
 
 // ConfiguresSlot reports whether a document configures a device in a slot.

@@ -14,19 +14,22 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// A recovery gives a guest a new uid, so that no other state takes it for the guest that it had, and what depends on
-// the guest sees a new one. The backups keep the old uids. So the state lists those, and if an operator restores such
-// a backup under the guest's VMID, the refresh continues with that uid. The gate only ever accepts the state's own.
+// A guest that is replaced by a restore of its own backup gets a new uid. So no other state mistakes it for the old
+// guest, and the resources that depend on it see a new guest. The backups keep the old uids, so the state lists them in
+// earlier_uids. If an operator restores such a backup under the guest's VMID, the refresh switches the state to the
+// backup's uid. The ownership check (the gate) accepts only the state's current uid.
 
 // destroyedUIDs has the current and earlier uids of the guests that the run has destroyed, by VMID.
 var destroyedUIDs runfacts.Map[int, []string]
 
-// RecordDestroyed passes the uids of a destroyed guest to its recovery. The CLI gives a create no prior state.
+// RecordDestroyed records the uids of a destroyed guest for the guest that is restored from its backup. The CLI passes
+// no prior state to a create.
 func RecordDestroyed(client *proxmox.Client, state settings.Document) {
 	destroyedUIDs.Put(client.Facts, state.VMID(), uidsOf(state))
 }
 
-// EarlierUIDs returns the attribute earlier_uids of a guest that is restored to vmid from a backup with these notes.
+// EarlierUIDs returns the value of earlier_uids for a guest that is restored to vmid. notes are the guest's notes in
+// the backup.
 func EarlierUIDs(client *proxmox.Client, vmid int, notes string) attr.Value {
 	uids, _ := destroyedUIDs.Get(client.Facts, vmid)
 	if marker, isOfVMID := records.ParseMarker(notes, vmid); isOfVMID {
@@ -48,7 +51,7 @@ func uidSet(uids []string, current string) attr.Value {
 	return types.SetValueMust(types.StringType, settings.Texts(uids))
 }
 
-// IsRecovered reports whether a state's guest has had other uids.
+// IsRecovered reports whether the guest of a state has had other uids before, which a restore from its backup causes.
 func IsRecovered(state settings.Document) bool {
 	return len(state.List(guestschema.EarlierUIDsName)) > 0
 }
@@ -58,7 +61,7 @@ func IsFromOwnBackup(d settings.Document, vmid int) bool {
 	return IsRecovered(d) && proxmox.BackupVMID(d.Text(guestschema.RestoreFromName)) == strconv.Itoa(vmid)
 }
 
-// HasEarlierUID reports whether the guest that has a state's VMID has one of its earlier uids.
+// HasEarlierUID reports whether the guest that now has the state's VMID has one of the uids in earlier_uids.
 func HasEarlierUID(state settings.Document, inspection proxmox.Inspection) bool {
 	if inspection.Ownership != proxmox.Unmanaged || inspection.Config == nil {
 		return false
@@ -67,8 +70,8 @@ func HasEarlierUID(state settings.Document, inspection proxmox.Inspection) bool 
 	return marked && slices.Contains(state.List(guestschema.EarlierUIDsName), marker.UID)
 }
 
-// returnToEarlierUID changes the state's uid if the guest that has its VMID has one of its earlier uids, and reports
-// whether it did.
+// returnToEarlierUID switches the state to the uid of the guest that now has its VMID, if that uid is in earlier_uids.
+// It reports whether it changed the state.
 func returnToEarlierUID(state settings.Document, inspection proxmox.Inspection) bool {
 	if !HasEarlierUID(state, inspection) {
 		return false

@@ -14,23 +14,25 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Expected is what a guest's slots contain unless somebody else has changed them: the devices of the
-// prior state, which the plan showed, advanced by the apply's own writes.
+// Expected is what a guest's slots contain unless somebody else has changed them. It starts with the devices of the
+// prior state, which the plan showed, and is updated with the apply's own writes.
 type Expected struct {
 	kind *Kind
 	vmid int
 	// Devices is nil if nothing is expected: the state has no devices, or the guest was created again.
 	Devices map[string]string
-	// Deletes are the volumes that the apply deletes. With destroys, it deletes all.
+	// Deletes are the volumes that the apply deletes. Destroys is set if the apply destroys the guest with all its
+	// volumes.
 	Deletes  proxmox.Deletions
 	Destroys bool
 
-	// due has, by slot, the writes whose result has not been seen yet. taken counts all writes so far.
+	// due has the writes whose results have not been seen in the configuration yet, by slot. Taken is the number of the
+	// apply's writes that have been processed so far.
 	due   map[string]proxmox.Writes
 	Taken int
 }
 
-// Expect returns what the plan showed of a guest with a prior state.
+// Expect returns the devices that the plan showed for a guest, taken from its prior state.
 func (k *Kind) Expect(state settings.Document) *Expected {
 	return &Expected{kind: k, vmid: state.VMID(), Devices: DevicesIn(state), due: map[string]proxmox.Writes{}}
 }
@@ -47,8 +49,9 @@ func DevicesIn(state settings.Document) map[string]string {
 	return devices
 }
 
-// IsSame is the one comparison of devices. The guest's own volume must also have the same size, because
-// PVE gives its name out again. A migration or a rescan rounds size=, which only a deletion does not accept.
+// IsSame reports whether two values of a slot are the same device. All comparisons of devices use it. A volume that the
+// guest owns must also have the same size, because PVE reuses the names of deleted volumes. A migration or a rescan may
+// round the size, which is tolerated unless the apply deletes the volume.
 func (e *Expected) IsSame(slot, was, is string) bool {
 	if guestconfig.Identity(slot, was) != guestconfig.Identity(slot, is) {
 		return false
@@ -63,8 +66,8 @@ func (e *Expected) IsSame(slot, was, is string) bool {
 	return now.Satisfies(before) || before.Satisfies(now)
 }
 
-// Differences describes the slots that contain another device than expected: those of slots and, if the
-// guest is destroyed, those with a volume that the plan did not show.
+// Differences describes the slots that contain another device than expected. It checks the given slots and, if the
+// apply destroys the guest, each slot with a volume that the plan did not show.
 func (e *Expected) Differences(config *guestconfig.Config, slots []string) (changes []string) {
 	if e.Devices == nil {
 		return nil
@@ -83,13 +86,14 @@ func (e *Expected) Differences(config *guestconfig.Config, slots []string) (chan
 	return changes
 }
 
-// DescribeChangedSlot returns one of the changes of a [ChangedError].
+// DescribeChangedSlot describes a slot whose device has changed, for the list in a [ChangedError].
 func DescribeChangedSlot(slot, was, is string) string {
 	return fmt.Sprintf("%s contained %s, and now contains %s", slot, guestconfig.DescribeDevice(slot, was), guestconfig.DescribeDevice(slot, is))
 }
 
-// isFromAnotherSlot reports whether the plan showed a volume elsewhere. The state has no size of an unused
-// volume, so nothing tells it from a new disk that has got its name.
+// isFromAnotherSlot reports whether the plan showed a device's volume in another slot. A volume that was unused and is
+// now attached does not count: the state has no size for it, so it cannot be distinguished from a new disk with the
+// same name.
 func (e *Expected) isFromAnotherSlot(slot, device string) bool {
 	for other, was := range e.Devices {
 		if codec.VolumeIn(was) != codec.VolumeIn(device) {
@@ -109,8 +113,8 @@ func (e *Expected) SlotsOf(config *guestconfig.Config) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slots)))
 }
 
-// advance takes over from a configuration what the apply's own writes have changed. A write stays due
-// until its slot changes, because its task may still run after a lost response.
+// advance updates the expected devices with the results of the apply's own writes, as config shows them. A write stays
+// in due until its slot changes, because its task may still be running after a lost response.
 func (e *Expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 	if writes.Has(proxmox.OpCreate) {
 		e.Devices = nil
@@ -167,16 +171,16 @@ func (e *Expected) isResultOf(w proxmox.Write, slot, device string) bool {
 	return w.Before.Pending[slot] != "" && e.fulfils(slot, before, device)
 }
 
-// wasElsewhere reports whether a volume was in another slot before a write. Unused slots do not count:
-// one may name a volume that is gone, and whose name PVE has given out again.
+// wasElsewhere reports whether a volume was attached in another slot before a write. Unused slots do not count, because
+// an unused entry may name a deleted volume whose name PVE has reused.
 func (e *Expected) wasElsewhere(w proxmox.Write, slot, device string) bool {
 	return slices.ContainsFunc(e.kind.Attached(w.Before.WantedValues()), func(other string) bool {
 		return other != slot && !slices.Contains(w.Update.Delete, other) && e.IsSame(slot, w.Before.Wanted(other), device)
 	})
 }
 
-// fulfils reports whether a device is what PVE stores for a requested value. It names a new volume, reads
-// the size of an existing one, and completes other devices, for example with a MAC address.
+// fulfils reports whether a device can be what PVE stores for a requested value. The two may differ: PVE names a new
+// volume, adds the size of an existing volume, and completes other devices, for example with a MAC address.
 func (e *Expected) fulfils(slot, requested, device string) bool {
 	wanted, found := codec.Disk{Volume: codec.VolumeIn(requested)}, codec.Disk{Volume: codec.VolumeIn(device)}
 	switch {
@@ -188,7 +192,8 @@ func (e *Expected) fulfils(slot, requested, device string) bool {
 	return found.Volume == wanted.Volume
 }
 
-// isSmallerThanRequested reports whether a disk or mount point lacks the whole GiB of a request such as local:2.
+// isSmallerThanRequested reports whether a disk or mount point is smaller than the whole number of GiB in a request
+// such as local:2.
 func isSmallerThanRequested(slot, requested, device string) bool {
 	_, number, _ := strings.Cut(codec.VolumeIn(requested), ":")
 	gib, err := strconv.ParseFloat(number, 64)

@@ -16,28 +16,30 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// Recovers reports whether a document's ha lets HA recover the guest on another node.
+// Recovers reports whether the ha attribute of a plan or state lets HA restart the guest on another node.
 func Recovers(d settings.Document) bool {
 	ha := settings.Fields(d.Values[guestschema.HA.Name])
 	return ha != nil && !slices.Contains([]string{proxmox.HADisabled, proxmox.HAIgnored}, settings.TextOf(ha["state"]))
 }
 
-// ChecksFailover reports whether a document wants the warnings about a failover. An unknown choice does not.
+// ChecksFailover reports whether the warnings about a failover are turned on in a plan or state. They are off while
+// ha.check_failover is unknown.
 func ChecksFailover(d settings.Document) bool {
 	choice := settings.Field(d.Values[guestschema.HA.Name], guestschema.CheckFailoverName)
 	return Recovers(d) && !settings.IsFalse(choice) && !settings.IsUnknown(choice)
 }
 
-// RecordUnchecked tells the plans of HA rules if a planned HA guest wants no warnings about its failover. The new
-// guests whose VMID is unknown share VMID 0.
+// RecordUnchecked records, for the plans of HA rules, that a planned HA guest has its failover warnings turned off. All
+// new guests whose VMID is unknown are recorded under VMID 0.
 func RecordUnchecked(client *proxmox.Client, plan settings.Document, vmid int) {
 	if !settings.IsNull(plan.Values[guestschema.HA.Name]) && !ChecksFailover(plan) {
 		runfacts.UncheckedGuests.Add(client.Facts, strconv.Itoa(vmid))
 	}
 }
 
-// recordStanding finds out for the plan whether the guest would survive its node, and whether its jobs work.
-func (f *Refresh) recordStanding(ctx context.Context, state settings.Document, guest proxmox.Guest) {
+// recordFailoverProblems reads whether the guest could start elsewhere if its node failed, and whether its replication
+// jobs work. It records any problems for the plan.
+func (f *Refresh) recordFailoverProblems(ctx context.Context, state settings.Document, guest proxmox.Guest) {
 	var standing failover.Standing
 	if f.readErr != nil || f.Importing || f.Inspection.Ownership == proxmox.Unfinished {
 		return
@@ -53,10 +55,10 @@ func (f *Refresh) recordStanding(ctx context.Context, state settings.Document, g
 	}
 }
 
-// warnOfHAState warns of a guest that HA does not keep running, which its plan would not show. It reports
-// whether HA manages the guest.
+// warnOfHAState warns if the guest is in HA's error, recovery or freeze state, which its plan would not show. It
+// reports whether HA manages the guest.
 func (f *Refresh) warnOfHAState(ctx context.Context, state settings.Document) bool {
-	listed, _, _ := f.Client.View.Guest(ctx, f.Guest.VMID) // What cannot be read has no state.
+	listed, _, _ := f.Client.View.Guest(ctx, f.Guest.VMID) // If the list cannot be read, the guest has no HA state.
 	switch who := f.kind.Describe(state); listed.HAState {
 	case proxmox.HAError:
 		f.Diags.AddWarning("A guest is in HA's error state",
@@ -72,7 +74,8 @@ func (f *Refresh) warnOfHAState(ctx context.Context, state settings.Document) bo
 	return listed.HAState != ""
 }
 
-// warnOfFailedRecovery warns of an HA guest that stays down.
+// warnOfFailedRecovery warns of an HA guest that stays down, because of its HA state or because HA has moved it to a
+// node without its replicas.
 func (f *Refresh) warnOfFailedRecovery(ctx context.Context, state settings.Document) {
 	if !f.warnOfHAState(ctx, state) || len(ReplicaTargets(state)) == 0 || state.Status() != PowerStopped {
 		return
@@ -82,6 +85,6 @@ func (f *Refresh) warnOfFailedRecovery(ctx context.Context, state settings.Docum
 		f.Diags.AddWarning("A replicated guest is on a node without its volumes",
 			fmt.Sprintf("%s cannot start, because %s does not have %s. That happens when HA recovers a guest on a node without its replicas.\n\n%s",
 				f.kind.Describe(state), state.Node(), strings.Join(missing, ", "), lifecycle.DescribeMoveToReplicas(config)))
-		failover.Standings.Delete(f.Client.Facts, f.Guest.VMID) // Its jobs fail for that reason.
+		failover.Standings.Delete(f.Client.Facts, f.Guest.VMID) // The missing volumes also explain its failing jobs.
 	}
 }

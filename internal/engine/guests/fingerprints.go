@@ -16,14 +16,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// PVE gives a deleted volume's name to the guest's next one. So the state's known volumes have a record with the
-// [lifecycle.Fingerprint] of each idle volume that a later run may delete:
-//   - a leftover;
-//   - a copy from a backup. A restore turns each volume in a backup into one of the guest's own. Where the
-//     configuration has an existing volume instead, the copy ends as an unused disk, which is deleted with the guest
-//     and by no update.
+// PVE gives the name of a deleted volume to the guest's next volume, so a name does not identify a volume. The state
+// therefore records a [lifecycle.Fingerprint] for each idle volume that a later run may delete:
+//   - a leftover, which is a volume that an apply should have deleted but could not;
+//   - a copy from a backup. A restore turns each volume in a backup into a volume that the guest owns. If the
+//     configuration attaches an existing volume in that slot instead, the copy ends up as an unused disk. It is deleted
+//     with the guest, but never by an update.
 
-// ExistingVolumeAttribute returns the attribute by which a configured device gets a volume that exists already, or "".
+// ExistingVolumeAttribute returns the attribute, lun or volume, with which a configured device attaches an existing
+// volume. It returns "" if neither is set.
 func ExistingVolumeAttribute(device attr.Value) string {
 	for _, name := range []string{"lun", "volume"} {
 		if !settings.IsNull(settings.Field(device, name)) {
@@ -33,14 +34,16 @@ func ExistingVolumeAttribute(device attr.Value) string {
 	return ""
 }
 
-// FingerprintRecord returns the record of one of a guest's volumes as it is now. Its value is "" if it has no fingerprint.
+// FingerprintRecord returns the current fingerprint of one of a guest's volumes, in the form that the state records.
+// The record's Value is "" if the volume has no fingerprint.
 func FingerprintRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (proxmox.VolumeFingerprint, error) {
 	fingerprint, err := lifecycle.Fingerprint(ctx, client, config, volid)
 	return proxmox.VolumeFingerprint{IDDigest: records.Fingerprint(volid), Value: fingerprint}, err
 }
 
-// CopyRecord is [FingerprintRecord] for a copy from a backup. The used space of a volume that was just written is
-// not settled, so a copy on ZFS or RBD gets no record, and blocks the destroy like any unused disk.
+// CopyRecord is [FingerprintRecord] for a volume that a restore has copied from a backup. On ZFS and RBD the
+// fingerprint depends on the used space, which still changes shortly after a write. A copy there gets no record, and so
+// blocks the destroy like any other unused disk.
 func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, volid string) (proxmox.VolumeFingerprint, error) {
 	listed, err := lifecycle.LookUpVolume(ctx, client, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, volid)
 	if listed.CTime == 0 {
@@ -49,8 +52,8 @@ func CopyRecord(ctx context.Context, client *proxmox.Client, config *guestconfig
 	return FingerprintRecord(ctx, client, config, volid)
 }
 
-// isAsRecorded reports whether a volume has the fingerprint that the known volumes record for its name.
-func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, known proxmox.KnownVolumes, volid string) (bool, error) {
+// matchesRecordedFingerprint reports whether a volume still has the fingerprint that the state records for its name.
+func matchesRecordedFingerprint(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, known proxmox.KnownVolumes, volid string) (bool, error) {
 	if !known.HasFingerprint(volid) {
 		return false, nil
 	}
@@ -58,9 +61,10 @@ func isAsRecorded(ctx context.Context, client *proxmox.Client, config *guestconf
 	return slices.Contains(known.Fingerprints, record), err
 }
 
-// WithProvenVolumes returns a guest whose Proven has the unused disks that its destroy may delete:
-// the leftovers, copies from a backup and old disks of a reinstall that are proven to be the recorded ones. One that
-// cannot be read stays unknown. Without a client only the names are compared, which leaves the rest to the apply.
+// WithProvenVolumes returns guest with Proven set to the unused disks that its destroy may delete. These are the
+// leftovers, the copies from a backup and the old disks of a reinstall whose fingerprints still match their records. A
+// volume that cannot be read is not included. If client is nil, only the names are compared, and the apply compares the
+// fingerprints later.
 func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, config *guestconfig.Config) run.ManagedGuest {
 	if guest.AnyDisks {
 		return guest
@@ -70,7 +74,7 @@ func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.Ma
 	for _, disk := range config.Unused() {
 		isProven := known.HasFingerprint(disk.Volume)
 		if client != nil {
-			isProven, _ = isAsRecorded(ctx, client, config, known, disk.Volume)
+			isProven, _ = matchesRecordedFingerprint(ctx, client, config, known, disk.Volume)
 		}
 		if isProven {
 			guest.Proven = append(guest.Proven, disk.Volume)
@@ -88,7 +92,8 @@ func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.Ma
 	return guest
 }
 
-// forgetUsedCopies drops from a refreshed state the records of the copies that are no longer unused disks.
+// forgetUsedCopies removes from a refreshed state the fingerprints of volumes that are neither unused disks nor
+// leftovers any more.
 func (f *Refresh) forgetUsedCopies(state settings.Document, b settings.Bookkeeping) {
 	count, idle := len(b.Known.Fingerprints), slices.Clone(b.Known.Leftovers)
 	if count == 0 {

@@ -44,7 +44,7 @@ func ReadServices(ctx context.Context, client *proxmox.Client, state settings.Do
 	return readServices(ctx, client, state, guest, guestschema.HA, r)
 }
 
-// storedHA is the ha of a data source, which has only the settings that PVE stores.
+// storedHA is the ha attribute of a data source, which has only the settings that PVE stores.
 var storedHA = guestschema.HA.Effective()
 
 func readServices(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, ha *settings.Group, r *settings.Reader) error {
@@ -101,15 +101,16 @@ func readReplication(ctx context.Context, client *proxmox.Client, state settings
 	return nil
 }
 
-// isStuck reports whether PVE cannot finish the removal of a job, because its target is down. It stays
-// in the state, so that the next apply or destroy abandons its replicas.
+// isStuck reports whether PVE cannot finish removing a replication job, because the job's target node is down. Such a
+// job stays in the state, so that the next apply or destroy removes it without deleting its replicas.
 func isStuck(ctx context.Context, client *proxmox.Client, job proxmox.ReplicationJob) bool {
 	nodes, err := client.View.Nodes(ctx)
 	return err == nil && proxmox.AbsenceOf(nodes, job.Target) != ""
 }
 
-// RenamedJobs maps each new key of replication to the removed key whose job it stands for, as when a guest's
-// node and target are swapped. Such a job and its replicas stay. prior has the jobs by their keys so far.
+// RenamedJobs maps each new key of the replication attribute to a removed key that refers to the same job. That happens
+// when a guest's node and its replication target are swapped. Such a job and its replicas are kept. prior has the jobs
+// by their keys before the change.
 func RenamedJobs(jobs []proxmox.ReplicationJob, prior map[string]proxmox.ReplicationJob, guest proxmox.Guest, wanted []string) map[string]string {
 	renamed := map[string]string{}
 	for key, job := range proxmox.ReplicationsTo(jobs, guest, wanted) {
@@ -122,7 +123,7 @@ func RenamedJobs(jobs []proxmox.ReplicationJob, prior map[string]proxmox.Replica
 	return renamed
 }
 
-// recordJobs saves the jobs that a refresh has found for a state's replication.
+// recordJobs saves in private state which replication jobs the state's replication attribute manages.
 func (f *Refresh) recordJobs(ctx context.Context, state settings.Document, guest proxmox.Guest) {
 	targets := ReplicaTargets(state)
 	if len(targets) == 0 {

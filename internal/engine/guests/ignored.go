@@ -9,8 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// WrittenPaths returns the paths that the user has configured, without those at which the plan has kept the state's
-// value instead. Only the configuration of an apply tells that, because the CLI does not apply ignore_changes to it.
+// WrittenPaths returns the paths that the user has configured, except where ignore_changes has made the plan keep the
+// state's value. Only the configuration that an apply gets reveals those paths, because the CLI does not apply
+// ignore_changes to it.
 func (k *Kind) WrittenPaths(ctx context.Context, from tfsdk.Config, plan, state settings.Document, diags *diag.Diagnostics) settings.Applied {
 	config := settings.Load(ctx, from, diags)
 	paths := k.ConfiguredPaths(config)

@@ -92,19 +92,19 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 	}
 }
 
-// AwaitsMarker reports whether a guest that has no marker is one whose adoption is not applied yet.
+// AwaitsMarker reports whether a guest lacks its marker only because the apply that adopts it has not run yet.
 func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {
 	return inspection.Ownership == proxmox.Damaged && IsAdopting(state)
 }
 
-// ReadImported records the volumes that an imported guest is destroyed with.
+// ReadImported records in the state which volumes may be destroyed together with an imported guest.
 func (k *Kind) ReadImported(state settings.Document, config *guestconfig.Config) {
 	b := settings.BookkeepingIn(state)
 	b.Known.Slots = k.importedVolumes(state, config)
 	state.Values[settings.AppliedName] = b.Value()
 }
 
-// IsAdopting reports whether a state is of a guest whose first marker is not written yet.
+// IsAdopting reports whether a state belongs to an adopted guest whose marker has not been written yet.
 func IsAdopting(state settings.Document) bool {
 	return settings.IsNull(state.Values["uid"]) && settings.BookkeepingIn(state).AdoptedUID != ""
 }

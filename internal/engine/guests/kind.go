@@ -17,11 +17,11 @@ import (
 // Kind describes what differs between the VM and the container resource.
 type Kind struct {
 	guestconfig.Kind
-	// OnlyTemplates is set if each guest of the kind is a template, which has no status, groups or
-	// addresses. Otherwise TemplateAttribute names the flag that makes one a template, if there is one.
+	// OnlyTemplates is set if every guest of this kind is a template, which has no status, groups or addresses.
+	// Otherwise TemplateAttribute is the boolean attribute that makes a guest a template, or "" if there is none.
 	OnlyTemplates     bool
 	TemplateAttribute string
-	// RenewClones tells, for messages, how the clones of a template get its new disks.
+	// RenewClones is a text for messages that explains how the clones of a template get the template's new disks.
 	RenewClones string
 	// NameAttribute is the attribute that contains the guest's name.
 	NameAttribute string
@@ -29,7 +29,7 @@ type Kind struct {
 	SourceAttribute string
 	// FallbackIdentity describes, for messages, what identifies a guest that has no marker.
 	FallbackIdentity string
-	// Table contains the settings.
+	// Table declares the settings of this kind of guest.
 	Table *settings.Group
 	// Network is the group of network devices. MAC extracts a device's MAC address.
 	Network *settings.Group
@@ -38,11 +38,12 @@ type Kind struct {
 	Clones func(config settings.Document) bool
 	// Content is the content type that a storage must allow for the guest's volumes.
 	Content string
-	// Addresses returns the addresses of a guest's network devices. If asks is set, it queries the
-	// guest once, without waiting. d is the guest's plan or state.
+	// Addresses returns the IP addresses of a guest's network devices. If asks is set, it queries the guest once,
+	// without waiting. d is the guest's plan or state.
 	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guestnet.FoundAddresses
-	// Awaited tests a value of wait_for once. d is the guest's plan, or empty if that is not known. unmet is a clause on
-	// what the guest still lacks. The condition holds if that is "" and there is no error.
+	// Awaited checks once whether the condition what, a value of wait_for, is met. d is the guest's plan, or empty if
+	// the plan is not known. unmet describes what the guest still lacks. The condition is met if unmet is "" and there
+	// is no error.
 	Awaited func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (unmet string, err error)
 	// AddressInputs returns the values that a network device's addresses depend on, apart from
 	// cloud-init's.
@@ -65,7 +66,7 @@ func (k *Kind) IsTemplate(d settings.Document) bool {
 	return settings.IsTrue(d.Values[k.TemplateAttribute])
 }
 
-// Capability returns the name of the kind's capability for an action.
+// Capability returns the name under which package privileges lists an action for this kind, such as "vm.create".
 func (k *Kind) Capability(action string) string { return strings.ToLower(k.String()) + "." + action }
 
 // IsDevice reports whether a configuration key appears in "devices".
@@ -85,7 +86,7 @@ func (k *Kind) AllSettings(values map[string]string) attr.Value {
 	return k.AllSettingsOn(values, false)
 }
 
-// AllSettingsOn is [Kind.AllSettings] with the defaults of the guest's node.
+// AllSettingsOn is like [Kind.AllSettings], but uses the defaults of an ARM node if isOnARMNode is set.
 func (k *Kind) AllSettingsOn(values map[string]string, isOnARMNode bool) attr.Value {
 	return (&settings.Reader{Values: values, Purpose: settings.Importing, IsOnARMNode: isOnARMNode}).Object(k.Table, "", nil)
 }
@@ -95,14 +96,14 @@ func (k *Kind) Describe(state settings.Document) string {
 	return proxmox.NameGuest(k.Kind, state.VMID(), state.Text(k.NameAttribute), "")
 }
 
-// PVE removes no drive from a protected guest, and writes no mount of a protected container. It
-// checks that against the configuration from before the request. So an update turns protection off in
-// a request of its own, then deletes volumes, and turns it on in the main write.
+// PVE removes no drive from a protected guest, and changes no mount point of a protected container. It checks the
+// protection that the guest had before the request. So an update turns protection off in a separate request, then
+// deletes volumes, and turns protection on in the main write.
 
 // ProtectionName is the attribute, and PVE's key, that protects a guest and its volumes from removal.
 const ProtectionName = "protection"
 
-// DeviceIn returns what a document has for the device in a slot, or nil.
+// DeviceIn returns the value that a configuration, plan or state has for the device in a slot, or nil.
 func (k *Kind) DeviceIn(d settings.Document, slot string) attr.Value {
 	for _, g := range k.Table.Groups {
 		value := d.Values[g.Name]

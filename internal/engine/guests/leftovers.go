@@ -20,12 +20,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Volumes that an apply could not delete are deleted by the next one. If their guest is gone, PVE
-// has the record, and the refresh keeps the guest in the state. Otherwise their IDs are among the
-// state's known volumes, which the plan and a destroy get even without a refresh or private state.
-// Such a volume is deleted only if it still has its recorded fingerprint.
+// A leftover is a volume that an apply could not delete. The next apply deletes it. If its guest is gone, the leftover
+// is recorded in PVE, and the refresh keeps the guest in the state. Otherwise its ID is recorded in the state, where
+// the plan and a destroy find it even without a refresh or private state. A leftover is deleted only if it still has
+// its recorded fingerprint.
 
-// LeftoversOf returns the volumes that a state has as leftovers.
+// LeftoversOf returns the volumes that a state records as leftovers, which an earlier apply could not delete.
 func LeftoversOf(state settings.Document) []string {
 	return settings.BookkeepingIn(state).Known.Leftovers
 }
@@ -48,8 +48,9 @@ func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document,
 	state.Values[settings.AppliedName] = b.Value()
 }
 
-// HasLeftovers reports, with a warning, whether a guest that no longer exists must stay in the
-// state because its destroy is not finished. If not, it names the volumes that still have its VMID.
+// HasLeftovers reports whether a guest that no longer exists must stay in the state, because its destroy has left
+// volumes that the next apply deletes. It then adds a warning. Otherwise it warns of any volumes that still have the
+// guest's VMID in their names.
 func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 	who := f.kind.Describe(f.State)
 	left, err := lifecycle.Leftovers(ctx, f.Client, f.Guest, f.Inspection.Ownership, f.Inspection.Config)
@@ -68,8 +69,8 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 	return err != nil || len(left) > 0
 }
 
-// leftoversUnderTakenVMID returns the state's leftovers that still exist, and that the guest which now has
-// the VMID does not refer to.
+// leftoversUnderTakenVMID returns the state's leftovers that still exist, for a guest whose VMID another guest has
+// taken. It omits the volumes that the other guest refers to.
 func (f *Refresh) leftoversUnderTakenVMID(ctx context.Context) []string {
 	left := slices.DeleteFunc(LeftoversOf(f.State), f.Inspection.Config.RefersTo)
 	listed := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.StoragesIn(f.State, f.resource.Data.Defaults))
@@ -110,8 +111,9 @@ func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
 	return true
 }
 
-// SaveOwnership records a guest's ownership state for the plan, unless it is ours: the CLI rewrites
-// every byte of a state after each change. See [guestplan.Draft.IsLost].
+// SaveOwnership records in private state, for the plan, what the ownership check has found. It records nothing in the
+// usual case that the guest is ours, because the CLI rewrites the whole state after each change. See
+// [guestplan.Draft.IsLost].
 func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxmox.Ownership, diags *diag.Diagnostics) {
 	if ownership == proxmox.Ours {
 		PrivateOwnership.Drop(ctx, to, diags)
@@ -120,8 +122,9 @@ func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxm
 	PrivateOwnership.Set(ctx, to, ownership.String(), diags)
 }
 
-// warnOfUndeleted names a volume with on_removal = "destroy" that has become unused since the last read. An apply
-// detaches a mount point or a pending disk before it deletes it, and a kill in between looks like an operator's detach.
+// warnOfUndeleted warns of a volume with on_removal = "destroy" that has become an unused disk since the last read. An
+// apply detaches a mount point or a pending disk before it deletes it. If the apply is killed in between, the result
+// looks as if an operator had detached the volume, so the provider keeps it.
 func (f *Refresh) warnOfUndeleted() {
 	config := f.Inspection.Config
 	if len(config.Unused()) == 0 {

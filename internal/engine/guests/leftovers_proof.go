@@ -19,17 +19,17 @@ import (
 // formerNodeTimeout limits the reads on a node that the guest has left, and that may be down.
 const formerNodeTimeout = 10 * time.Second
 
-// DeletableLeftovers returns the leftovers that an apply deletes if they pass the [LeftoverCheck]. The others are
-// only named. A cloud-init volume needs no fingerprint: its name is that of no other volume, and PVE generates its
-// contents.
+// DeletableLeftovers returns the leftovers that an apply deletes if they pass the [LeftoverCheck]: those with a
+// fingerprint, and cloud-init volumes. The other leftovers only cause a warning. A cloud-init volume needs no
+// fingerprint, because no other volume can get its name, and PVE generates its contents.
 func DeletableLeftovers(known proxmox.KnownVolumes) []string {
 	return slices.DeleteFunc(slices.Clone(known.Leftovers), func(volid string) bool {
 		return !known.HasFingerprint(volid) && !codec.Disk{Volume: volid}.IsCloudInit()
 	})
 }
 
-// SlotWith returns the slot that has a volume attached, now or after a pending change, or "". It passes over a
-// cloud-init drive, which stays current while its replacement is pending.
+// SlotWith returns the slot in which a volume is attached, now or after a pending change, or "". It ignores a
+// cloud-init drive, because the old drive stays in the current configuration while its replacement is pending.
 func SlotWith(config *guestconfig.Config, volid string) string {
 	for _, values := range []map[string]string{config.Current, config.Pending} {
 		for slot, device := range values {
@@ -44,7 +44,7 @@ func SlotWith(config *guestconfig.Config, volid string) string {
 	return ""
 }
 
-// LeftoverCheck compares a guest's leftovers with its storages.
+// LeftoverCheck checks whether the volumes that a state records as leftovers still exist, and may be deleted.
 type LeftoverCheck struct {
 	Client *proxmox.Client
 	Kind   *Kind
@@ -54,8 +54,8 @@ type LeftoverCheck struct {
 	Diags  *diag.Diagnostics
 }
 
-// Prune returns the known volumes without the leftovers that are gone, in use, or not proven to be the recorded
-// volumes. It warns of what remains of them.
+// Prune returns known without the leftovers that are gone, are in use, or do not match their recorded fingerprints. It
+// warns of the removed leftovers that may still take space on a storage.
 func (c LeftoverCheck) Prune(ctx context.Context, known proxmox.KnownVolumes) (proxmox.KnownVolumes, error) {
 	for _, volid := range known.Leftovers {
 		c.warnIfOnFormerNode(ctx, volid)
@@ -73,9 +73,9 @@ func (c LeftoverCheck) Prune(ctx context.Context, known proxmox.KnownVolumes) (p
 func (c LeftoverCheck) isStillLeftover(ctx context.Context, known proxmox.KnownVolumes, volid string) (bool, error) {
 	slot, isDeletable := SlotWith(c.Config, volid), slices.Contains(DeletableLeftovers(known), volid)
 	switch {
-	case slot != "" && isDeletable: // Somebody has put it to use.
+	case slot != "" && isDeletable: // Somebody has attached the volume again.
 		return false, nil
-	case slot != "" && (slices.Contains(known.Slots, slot) || slot == RootSlot): // Its move may still be running.
+	case slot != "" && (slices.Contains(known.Slots, slot) || slot == RootSlot): // The move of this volume may still be running.
 		return true, nil
 	}
 	listed, err := c.lookUp(ctx, c.Config.Node, volid)
@@ -88,16 +88,18 @@ func (c LeftoverCheck) isStillLeftover(ctx context.Context, known proxmox.KnownV
 	case isDeletable && codec.Disk{Volume: volid}.IsCloudInit():
 		return true, nil
 	}
-	if isProven, err := isAsRecorded(ctx, c.Client, c.Config, known, volid); isProven || err != nil {
+	if isProven, err := matchesRecordedFingerprint(ctx, c.Client, c.Config, known, volid); isProven || err != nil {
 		return isProven, err
 	}
-	if swap, _ := vmreinstall.SwapOf(c.Config); !slices.Contains(swap.Old, volid) { // The reinstall has a proof of its own.
+	// A reinstall checks the fingerprints of its old disks by itself.
+	if swap, _ := vmreinstall.SwapOf(c.Config); !slices.Contains(swap.Old, volid) {
 		c.warnOfUnproven(ctx, volid, append(unused, slot)[0])
 	}
 	return false, nil
 }
 
-// warnOfUnproven names a volume that has the name of a leftover. slot is "" if the guest does not refer to it.
+// warnOfUnproven warns of a volume that has the name of a leftover, but cannot be proven to be the same volume. slot is
+// "" if the guest does not refer to the volume.
 func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 	remedy := "delete it on " + c.Config.Node + ":\n  pvesm free " + volid
 	if slot != "" {
@@ -113,8 +115,8 @@ func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 			"If nothing needs its data, %s", volid, c.Kind.Describe(c.State), remedy))
 }
 
-// warnIfOnFormerNode names a leftover on a node that its guest has left, unless it is proven gone. A migration
-// takes only the volumes along that the guest refers to.
+// warnIfOnFormerNode warns of a leftover that stays on the node from which its guest has migrated, unless the volume is
+// proven to be gone. A migration moves only the volumes that the guest refers to.
 func (c LeftoverCheck) warnIfOnFormerNode(ctx context.Context, volid string) {
 	former, mayBeReplica := c.State.Node(), c.Config.RefersTo(volid) && len(ReplicaTargets(c.State)) > 0
 	hasMigrated := former != "" && former != c.Config.Node

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// LinkedClonesOf returns the guests visible to the token whose volumes depend on a template's volumes
-// on the storages that count. On LVM-thin there are none.
+// LinkedClonesOf returns the guests that the token can see and whose volumes depend on a template's volumes. It checks
+// only the storages for which counts returns true. Clones on LVM-thin never depend on their template.
 func LinkedClonesOf(ctx context.Context, k *Kind, client *proxmox.Client, vmid int, counts func(storage string) bool) ([]proxmox.Resource, error) {
 	listed, exists, err := client.View.Guest(ctx, vmid)
 	if err != nil || !exists {

@@ -12,19 +12,20 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// A volume is outgoing while a pending change takes it out of its slot. The guest still has it, and it
-// is destroyed with the guest, so the devices attribute lists it under a key of its own.
+// A volume is outgoing while a pending change removes it from its slot, and incoming while a pending change adds it.
+// The guest still has an outgoing volume, which is destroyed with the guest, so the devices attribute lists that volume
+// under a separate key.
 
-// UntilReboot follows the slot in the key of an outgoing volume.
+// UntilReboot is appended to the slot to form the key of an outgoing volume in the devices attribute.
 const UntilReboot = "_until_reboot"
 
 // PrivatePendingVolumes contains the volumes that are deleted, attached or unmounted at the guest's next
 // start, if there are any. It is written when the guest is read, for the plan.
 const PrivatePendingVolumes tfbase.PrivateKey[PendingVolumes] = "pending_volumes"
 
-// PendingVolumes is what the devices attribute does not tell of pending changes.
+// PendingVolumes has the facts about pending changes of volumes that the devices attribute does not show.
 type PendingVolumes struct {
-	// Deleted are the slots whose outgoing volumes are deleted, and not detached.
+	// Deleted are the slots whose volumes a pending change deletes, rather than detaches.
 	Deleted []string `json:"deleted,omitempty"`
 	// Incoming are the slots whose volumes are not attached yet.
 	Incoming []string `json:"incoming,omitempty"`
@@ -32,16 +33,17 @@ type PendingVolumes struct {
 	Foreign []string `json:"foreign,omitempty"`
 }
 
-// PrivateHotplugInputs contains the current values of the [HotplugInputs] that the guest has, and those of its pending keys
-// unless they are confidential. With them, the plan that an apply repeats without a refresh decides on a restart like the
-// first one, also if the values are inherited, or the update takes a pending change back.
+// PrivateHotplugInputs contains the guest's current values of the [HotplugInputs], and of all keys with pending changes
+// that are not confidential. The plan that an apply repeats has no refresh. These values let it reach the same decision
+// about a restart as the first plan, even if the values are inherited, or the update cancels a pending change.
 const PrivateHotplugInputs tfbase.PrivateKey[map[string]string] = "hotplug_inputs"
 
-// HotplugInputs are the keys whose old values most often decide whether a change stays pending.
+// HotplugInputs are the PVE keys whose current values most often decide whether a change is hotplugged or stays
+// pending.
 var HotplugInputs = []string{"agent", "balloon", "boot", "cores", "features", "hotplug", "machine", "memory", "ostype", "sockets", "vcpus"}
 
-// PrivateArchitecture contains the key arch of a VM that has one. The state lacks an inherited architecture, on which
-// the planned slot of a new seed or cloud-init drive depends.
+// PrivateArchitecture contains the value of PVE's key arch, if the VM has that key. The state omits an inherited
+// architecture, but the plan needs it to choose the slot of a new seed image or cloud-init drive.
 const PrivateArchitecture tfbase.PrivateKey[string] = "architecture"
 
 // SavePending writes [PrivateHotplugInputs], [PrivateArchitecture] and [PrivatePendingVolumes].
@@ -90,8 +92,8 @@ func (k *Kind) outgoingDevices(config *guestconfig.Config) map[string]string {
 	return devices
 }
 
-// IsOutgoing reports whether a pending change takes the volume out of a slot. The size and storage that
-// are configured for the slot are then those of its successor.
+// IsOutgoing reports whether a pending change takes the current volume out of a slot. The size and storage that are
+// configured for the slot then describe the volume that replaces it.
 func IsOutgoing(config *guestconfig.Config, slot string) bool {
 	return config.Get(slot) != "" && codec.VolumeIn(config.Get(slot)) != codec.VolumeIn(config.Wanted(slot))
 }
@@ -111,5 +113,5 @@ func IsIncoming(config *guestconfig.Config, slot string) bool {
 	return config.Wanted(slot) != "" && codec.VolumeIn(config.Wanted(slot)) != codec.VolumeIn(config.Get(slot))
 }
 
-// IncomingRemedy is how to get an incoming volume grown.
+// IncomingRemedy explains how to grow a volume that is attached only at the guest's next start.
 const IncomingRemedy = `Set reboot = "auto" or power = "stopped" for this apply, or keep the volume's size until the guest has been rebooted`

@@ -27,21 +27,23 @@ func (k *Kind) SizePaths(d settings.Document) (paths path.Paths) {
 	return paths
 }
 
-// RecordOutgrown records the sizes that volumes have outgrown: see [tfbase.Outgrown].
+// RecordOutgrown records in private state the former sizes of volumes that have grown outside Terraform: see
+// [tfbase.Outgrown].
 func (f *Refresh) RecordOutgrown(ctx context.Context, state settings.Document) {
 	before, after := tfbase.PrivateOutgrown.Get(ctx, f.Private, f.Diags), tfbase.Outgrown{}
 	for _, at := range f.kind.SizePaths(state) {
 		prior, slot := settings.BytesOf(f.State.At(at)), f.kind.SlotAt(at)
 		if f.hasOtherVolume(slot) {
-			prior = 0 // That was the size of another volume.
+			prior = 0 // The state's size belongs to the volume that was in the slot before.
 		}
 		after[at.String()] = before.Refreshed(at, prior, settings.BytesOf(state.At(at)))
 	}
 	after.Save(ctx, f.Private, f.Diags)
 }
 
-// hasOtherVolume reports whether a slot's volume was exchanged since the last refresh. A move to another
-// storage, format or node renames a volume, which then counts as the same. A template's state names no volumes.
+// hasOtherVolume reports whether a slot has another volume than at the last refresh. A move to another storage, format
+// or node renames a volume, so the renamed volume is treated as the same. It returns false for a template, whose state
+// names no volumes.
 func (f *Refresh) hasOtherVolume(slot string) bool {
 	before := codec.Disk{Volume: codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))}
 	after := codec.Disk{Volume: codec.VolumeIn(f.Inspection.Config.Wanted(slot))}

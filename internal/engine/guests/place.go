@@ -15,7 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Spreads reports whether the apply chooses the node of a guest that is new, or has to leave its node.
+// Spreads reports whether placement is configured. The apply then chooses the node of a guest that is new, or that has
+// to leave its node.
 func Spreads(config settings.Document) bool {
 	return !settings.IsNull(config.Values[guestschema.PlacementName])
 }
@@ -26,24 +27,25 @@ func MemoryOf(values map[string]attr.Value) int64 {
 	return mib.ValueInt64() << 20
 }
 
-// saveOfflineNodes records the offline nodes for the plan. A saved plan contains that record, so the
-// plan that its apply repeats chooses the same node, whichever are offline by then. For an HA guest,
-// a node in maintenance mode counts as offline, and so do the [nodesOfPartners].
+// saveOfflineNodes records the offline nodes in private state. A saved plan contains this record, so the plan that the
+// apply repeats chooses the same node, even if other nodes are offline by then. For an HA guest, the nodes in
+// maintenance mode and the [nodesBlockedByAffinity] are also treated as offline.
 func saveOfflineNodes(ctx context.Context, client *proxmox.Client, state settings.Document, to PrivateState, diags *diag.Diagnostics) {
 	inventory, _ := client.View.Inventory(ctx) // The migration check reports any error.
 	offline := inventory.OfflineNodes
 	if listed, _ := inventory.Guest(state.VMID()); listed.HAState != "" {
 		offline = slices.Concat(offline, client.View.NodesInMaintenance(ctx))
 		if !slices.Contains(inventory.OfflineNodes, listed.Node) {
-			offline = append(offline, nodesOfPartners(ctx, client, listed, state.AllowedNodes())...)
+			offline = append(offline, nodesBlockedByAffinity(ctx, client, listed, state.AllowedNodes())...)
 		}
 	}
 	PrivateOfflineNodes.SetOrDrop(ctx, to, offline, diags)
 }
 
-// nodesOfPartners returns the allowed nodes to which a negative HA rule does not let a guest return after a failover.
-// If that is all of them, it returns none, so that the check of the migration reports the conflict.
-func nodesOfPartners(ctx context.Context, client *proxmox.Client, guest proxmox.Resource, allowed []string) []string {
+// nodesBlockedByAffinity returns the allowed nodes to which a guest cannot return after a failover, because a negative HA
+// affinity rule keeps it apart from a guest there. If all allowed nodes are blocked, it returns none, so that the check
+// of the migration reports the conflict.
+func nodesBlockedByAffinity(ctx context.Context, client *proxmox.Client, guest proxmox.Resource, allowed []string) []string {
 	if len(allowed) < 2 || slices.Contains(allowed, guest.Node) {
 		return nil
 	}
@@ -55,8 +57,8 @@ func nodesOfPartners(ctx context.Context, client *proxmox.Client, guest proxmox.
 	return taken
 }
 
-// NodeOfClone returns the node of a clone that has none from its configuration or the provider's
-// defaults: its source's node or, if that is not allowed, another allowed node.
+// NodeOfClone returns the node of a clone for which neither the configuration nor the provider's defaults set a node.
+// That is the source's node or, if allowed_nodes excludes it, the first allowed node.
 func NodeOfClone(config settings.Document, sourceNode string) string {
 	if allowed := config.AllowedNodes(); len(allowed) > 0 && !slices.Contains(allowed, sourceNode) {
 		return slices.Min(allowed)
@@ -64,7 +66,7 @@ func NodeOfClone(config settings.Document, sourceNode string) string {
 	return sourceNode
 }
 
-// PoolName is the attribute for a guest's pool. The value "" stands for no pool.
+// PoolName is the attribute for a guest's pool. The value "" means that the guest is in no pool.
 const PoolName = "pool"
 
 // PoolOf returns the pool that a new guest is created in, or "" if there is none or it is unknown.

@@ -24,7 +24,8 @@ func HAPower(d settings.Document) string {
 	return ""
 }
 
-// WasSeenUp reports whether a state shows a guest that is not stopped. One that was never read has no status.
+// WasSeenUp reports whether a state shows its guest as running or paused. It returns false for a guest that was never
+// read, and so has no status.
 func WasSeenUp(state settings.Document) bool {
 	return !slices.Contains([]string{"", PowerStopped, StatusGone}, state.Status())
 }
@@ -47,7 +48,8 @@ func RebootsForCloudInit(plan settings.Document) bool {
 	return plan.Text("reboot") == guestschema.RebootCloudInit || plan.Values["reboot"].IsUnknown()
 }
 
-// RebootsFor returns the pending keys that count for the plan's reboot setting.
+// RebootsFor returns those of the pending keys for which the plan's reboot setting may cause a reboot. Keys of
+// cloud-init count only with "auto-cloud-init".
 func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
 	if RebootsForCloudInit(plan) {
 		return pending
@@ -58,10 +60,11 @@ func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
 // BootKey is the key of a VM's boot order, which Proxmox VE adapts to the devices by itself.
 const BootKey = "boot"
 
-// PendingChanges returns the statement about changes that are pending until the next start of a state's guest. power
-// is its power state after the apply, and waiting has attributes or PVE's keys.
+// PendingChanges returns the warning about changes that are pending until the guest's next start. power is the guest's
+// power state after the apply. waiting names the changes, by attribute or by PVE's key.
 func (k *Kind) PendingChanges(state settings.Document, power string, waiting []string) consequences.Statement {
-	// A configured boot order is named by its attribute. What Proxmox VE does to it by itself needs no reboot.
+	// A configured boot order appears in waiting as its attribute. The key boot is a change that Proxmox VE has made by
+	// itself, which needs no reboot.
 	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == BootKey })
 	mode := guestschema.RebootAuto
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// NewGuest identifies a new guest by its configuration, which is all that the plan that an apply repeats gets from the CLI.
-// A value that the first plan does not know matches any.
+// NewGuest identifies a new guest by its configuration, because the CLI passes nothing else to the plan that an apply
+// repeats. AnyName and AnyVMID are set for a value that is unknown in the first plan, and so matches any value.
 type NewGuest struct {
 	Kind             guestconfig.Kind
 	IsTemplate       bool
@@ -28,11 +28,13 @@ func (k *Kind) NewGuestOf(config settings.Document) NewGuest {
 	}
 }
 
-// withoutPredecessor has the planned successors of the guests that this apply has destroyed.
-var withoutPredecessor runfacts.Set[NewGuest]
+// newGuestsAfterDestroy has the planned replacement guests whose old guests this apply has already destroyed.
+var newGuestsAfterDestroy runfacts.Set[NewGuest]
 
 // RecordPredecessorDestroyed records that the guest which g replaces is gone.
-func (g NewGuest) RecordPredecessorDestroyed(facts *runfacts.Store) { withoutPredecessor.Add(facts, g) }
+func (g NewGuest) RecordPredecessorDestroyed(facts *runfacts.Store) {
+	newGuestsAfterDestroy.Add(facts, g)
+}
 
 // FollowsDestroy reports whether this apply has destroyed the guest that g replaces.
 func (g NewGuest) FollowsDestroy(facts *runfacts.Store) bool {
@@ -40,11 +42,12 @@ func (g NewGuest) FollowsDestroy(facts *runfacts.Store) bool {
 	anyName.Name, anyName.AnyName = "", true
 	anyVMID.VMID, anyVMID.AnyVMID = 0, true
 	anyGuest := NewGuest{Kind: g.Kind, IsTemplate: g.IsTemplate, AnyName: true, AnyVMID: true}
-	return slices.ContainsFunc([]NewGuest{g, anyName, anyVMID, anyGuest}, func(planned NewGuest) bool { return withoutPredecessor.Has(facts, planned) })
+	return slices.ContainsFunc([]NewGuest{g, anyName, anyVMID, anyGuest}, func(planned NewGuest) bool { return newGuestsAfterDestroy.Has(facts, planned) })
 }
 
-// AfterDestroy returns the context for the plan or creation of a guest whose predecessor is gone. It waits for
-// the nodes of the guest and of its source: see [proxmox.WhileDown].
+// AfterDestroy returns the context for planning or creating a guest whose old guest is already destroyed. With this
+// context, API calls to the nodes of the guest and of its source are retried until the deadline: see
+// [proxmox.WhileDown].
 func (k *Kind) AfterDestroy(ctx context.Context, client *proxmox.Client, d settings.Document) context.Context {
 	ctx = proxmox.WhileDown(ctx, d.Node())
 	if vmid := d.Integer(k.SourceAttribute); vmid != 0 {

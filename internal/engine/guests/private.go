@@ -25,8 +25,8 @@ const (
 	// PrivateAdopting contains the uid assigned to an unmarked guest, from its import until the marker is
 	// written. The plan and [Kind.GuestOf] read it.
 	PrivateAdopting tfbase.PrivateKey[string] = "adopting"
-	// PrivateOwnership passes the ownership state that the gate last found to the plan, unless the guest was
-	// ours. See [SaveOwnership].
+	// PrivateOwnership passes the result of the last ownership check to the plan. It is absent if the guest was ours.
+	// See [SaveOwnership].
 	PrivateOwnership tfbase.PrivateKey[string] = "standing"
 	// privateFallbackIdentity identifies the guest if its marker is lost. [SaveFallbackIdentity] writes it,
 	// and [Kind.GuestOf] reads it.
@@ -39,19 +39,20 @@ const (
 	// PrivateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
 	// The apply writes it, and [KnowsVolumes] reads it.
 	PrivateVolumesKnown tfbase.PrivateKey[bool] = "volumes_known"
-	// PrivateCreationSlots contains, until then, the slots in which an unfinished guest's source has volumes.
-	// Earlier releases included the configured slots. The apply writes it for the steps that follow an unfinished creation.
+	// PrivateCreationSlots contains the slots in which an unfinished guest's source has volumes, until
+	// PrivateVolumesKnown is set. Earlier releases also included the configured slots. The apply writes it for the
+	// steps that follow an unfinished creation.
 	PrivateCreationSlots tfbase.PrivateKey[CreationSlots] = "creation_slots"
-	// PrivateReturns tells the plan that the last apply had the [settings.RevertIfKnown] settings in its
-	// configuration. Early releases planned nothing for the removal of one, so their states may list a bridge as
-	// applied that has not been configured for a long time.
+	// PrivateReturns is set if the last apply's configuration had settings, such as a bridge, that return to their
+	// inherited value when they are removed. Early releases planned nothing for the removal of such a setting, so their
+	// states may list a bridge as applied that has not been configured for a long time.
 	PrivateReturns tfbase.PrivateKey[bool] = "returns"
-	// PrivateDiskStorages contains [Decision.DiskStorages] of the last apply, so that the refresh and the plan know
-	// without a call which configured defaults it has left out.
+	// PrivateDiskStorages contains [Decision.DiskStorages] of the last apply. From it, the refresh and the plan know
+	// without an API call which configured disk options the apply did not write because they are the defaults.
 	PrivateDiskStorages tfbase.PrivateKey[map[string]settings.DiskStorage] = "disk_storages"
-	// PrivateInheritance has what the guest's lines have replaced, for the plan that deletes one. An import and each
-	// apply write it. No other refresh does, because the CLI would report that as drift. Without it, the plan reads
-	// the guest's [Source].
+	// PrivateInheritance has the values that the guest had before its settings were configured. The plan reverts a
+	// removed setting to its value here. An import and each apply write this key. No other refresh does, because the
+	// CLI would report that as drift. Without this key, the plan reads the guest's [Source].
 	PrivateInheritance tfbase.PrivateKey[*settings.Inheritance] = "inherited"
 	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
 	// Nothing writes them, and [BookkeepingIn] reads them.
@@ -71,14 +72,15 @@ func BookkeepingIn(ctx context.Context, state settings.Document, from tfbase.Pri
 	return b
 }
 
-// KnowsVolumes reports whether a state lists the volumes from the guest's creation. Until then, see [CreationSlots].
+// KnowsVolumes reports whether a state already lists the volumes that the guest got at its creation. Until it does,
+// [CreationSlots] identifies them.
 func KnowsVolumes(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) bool {
 	known := PrivateVolumesKnown.Get(ctx, from, diags)
 	return known || state.Provisioned()
 }
 
-// fallbackIdentity is a guest's fallback identity: for a VM, values that PVE assigns at creation and never
-// changes; for a container, its MAC addresses.
+// fallbackIdentity identifies a guest that has no marker. For a VM, it has values that PVE assigns at creation and
+// never changes. For a container, it has the MAC addresses.
 type fallbackIdentity struct {
 	SMBIOSUUID string `json:"smbios_uuid,omitempty"`
 	CTime      int64  `json:"ctime,omitempty"`

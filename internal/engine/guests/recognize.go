@@ -13,11 +13,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Inspect reads the guest of a state.
+// Inspect reads the guest of a state from PVE, and checks who owns it.
 //
-// The CLI drops the private state when the provider is killed during an apply, and when it replaces
-// a tainted guest. A guest without a marker then lacks its fallback identity, so it is recognized by
-// its network devices, and its private state is restored.
+// The CLI drops the private state when the provider is killed during an apply, and when it replaces a tainted guest.
+// The fallback identity of a guest without a marker is then lost. Inspect recognizes such a guest by the MAC addresses
+// in the state, and saves its fallback identity again.
 func (k *Kind) Inspect(
 	ctx context.Context, client *proxmox.Client, state settings.Document, private PrivateState, diags *diag.Diagnostics,
 ) (proxmox.Guest, proxmox.Inspection, error) {

@@ -15,15 +15,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// A recovery replaces a guest by one from its backup. PVE deletes the guest's ACL entries and its place
-// in a pool with it, and so perhaps the privilege to read the backup. A restore to the same VMID needs no
-// such privilege. So the destroy reads the backup first, and the restore uses what it has read.
+// A recovery replaces a guest with a restore of its own backup. When PVE destroys the old guest, it also deletes the
+// guest's ACL entries and pool membership, so the token may lose the privilege to read the backup. A restore to the
+// same VMID does not need that privilege. So the destroy reads the configuration in the backup first, and the restore
+// uses that copy.
 
 // PlannedBackup passes a [BackupPlace] from the plan of a restored guest to the destroy of the guest that
 // it replaces.
 const PlannedBackup tfbase.PlanField[BackupPlace] = "backup"
 
-// BackupPlace is empty if the plan could not check the restore, because the backup or the node was unknown.
+// BackupPlace identifies the backup that a new guest is restored from. It is empty if the plan could not check the
+// restore, because the backup or the node was unknown.
 type BackupPlace struct {
 	Node  string `json:"node"`
 	VolID string `json:"volume_id"`
@@ -39,13 +41,14 @@ func (p BackupPlace) NeedsGuest(granted proxmox.Permissions, vmid int) bool {
 	return restoresToOtherVMID && !readsAnyBackup
 }
 
-// ExplainNeededGuest explains [BackupPlace.NeedsGuest].
+// ExplainNeededGuest returns the cause and the remedies for the error if [BackupPlace.NeedsGuest] is true.
 func ExplainNeededGuest(vmid int) string {
 	return ExplainLostPrivilege("VM.Backup", vmid, fmt.Sprintf("Set vmid = %d, without create_before_destroy: a restore to the same VMID does not need the privilege. "+
 		"Or set create_before_destroy, which restores the backup while the old guest exists", vmid))
 }
 
-// ExplainLostPrivilege says that a privilege which the restore needs ends with the old guest.
+// ExplainLostPrivilege explains that the token loses a privilege that the restore needs when the old guest is
+// destroyed.
 func ExplainLostPrivilege(privilege string, vmid int, remedy string) string {
 	return fmt.Sprintf("The API token has %s on /vms/%d only through the guest's pool or its own ACL entries, and both end with the guest. Nothing was destroyed.\n\n"+
 		"%s. Or grant %[1]s on /vms with propagation, which applies to every guest.", privilege, vmid, remedy)
@@ -69,7 +72,7 @@ func ReadBackup(ctx context.Context, client *proxmox.Client, node, volid string)
 	return config, err
 }
 
-// UncheckedRestoreRemedy is the way out if a guest would be destroyed before its backup can be checked.
+// UncheckedRestoreRemedy is the remedy if a guest would be destroyed before its backup can be checked.
 const UncheckedRestoreRemedy = "Set restore_from, and node or allowed_nodes, to values that are known in the plan, or first apply what they depend on with -target. " +
 	"Or set create_before_destroy without vmid, which restores the backup while the old guest exists"
 

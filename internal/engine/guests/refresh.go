@@ -22,11 +22,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Refresh is the refresh of one guest.
+// Refresh has the inputs and intermediate results of one guest's refresh.
 type Refresh struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
-	// State is the prior state. Inspection is the result of inspecting the guest.
+	// State is the prior state, and Guest identifies the guest in it. Inspection is what was just read from PVE.
 	State      settings.Document
 	Guest      proxmox.Guest
 	Inspection proxmox.Inspection
@@ -41,12 +41,12 @@ type Refresh struct {
 	resp     *resource.ReadResponse
 	// readErr is the error for settings that could not be read.
 	readErr error
-	// runsUnpaused is set if QEMU was asked, and the VM is not paused.
+	// runsUnpaused is set if the refresh has read QEMU's status, and the VM is not paused.
 	runsUnpaused bool
 }
 
-// BeginRead is [Resource.BeginInspection], and also returns no Refresh if the state is to be kept: the
-// guest is still being created, has lost its marker or, with a warning, is unreachable.
+// BeginRead is like [Resource.BeginInspection], but also returns a nil Refresh if the prior state is to be kept. That
+// is so if the guest is still being created, has lost its marker, or is unreachable, which adds a warning.
 func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	ctx, f, cancel := r.BeginInspection(ctx, req, resp)
 	if f == nil || !f.canContinue(ctx) {
@@ -55,8 +55,9 @@ func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp
 	return ctx, f, cancel
 }
 
-// BeginInspection inspects the guest within the resource's read timeout. The caller must call the
-// cancel function when done. The Refresh is nil on error, if the cluster cannot be read, and while a task configures a new VM.
+// BeginInspection reads the guest and checks its ownership, within the resource's read timeout. The caller must call
+// the cancel function when done. The Refresh is nil after an error, if the cluster cannot be read, and while a task is
+// still configuring a new VM.
 func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	diags := &resp.Diagnostics
 	state := settings.Load(ctx, req.State, diags)
@@ -73,7 +74,8 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	isConfiguring := r.Kind.isBeingConfigured(ctx, client, state) // The task may end right after the inspection.
+	// This is read before the inspection, because the task may end right after the inspection.
+	isConfiguring := r.Kind.isBeingConfigured(ctx, client, state)
 	guest, inspection, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
 	if err == nil && returnToEarlierUID(state, inspection) {
 		state.Save(ctx, &resp.State.Raw, diags)
@@ -101,8 +103,9 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	return ctx, f, cancel
 }
 
-// isBeingConfigured reports whether the task of an interrupted creation is still writing a VM's settings, which no lock
-// shows. A refresh would drop them from the state, so that deleting their lines would not remove them.
+// isBeingConfigured reports whether the task of an interrupted creation is still writing a VM's settings. PVE sets no
+// lock for that task. A refresh would drop the unwritten settings from the state, and removing them from the
+// configuration would then not revert them.
 func (k *Kind) isBeingConfigured(ctx context.Context, client *proxmox.Client, state settings.Document) bool {
 	if k.Kind != guestconfig.KindVM || !settings.IsFalse(state.Values["provisioned"]) || !settings.BookkeepingIn(state).IsAsCopied() {
 		return false
@@ -111,7 +114,8 @@ func (k *Kind) isBeingConfigured(ctx context.Context, client *proxmox.Client, st
 	return slices.ContainsFunc(tasks, func(task codec.UPID) bool { return task.ID == strconv.Itoa(state.VMID()) })
 }
 
-// canContinue reports whether the guest can be read or is gone, and otherwise reports why not.
+// canContinue reports whether the refresh can continue, because the guest can be read or is gone. Otherwise it adds any
+// warning or error, or records the lost marker in the state.
 func (f *Refresh) canContinue(ctx context.Context) bool {
 	state, inspection, diags := f.State, f.Inspection, f.Diags
 	who, problem := f.kind.Describe(state), inspection.Err(f.Guest)
@@ -148,7 +152,7 @@ func (f *Refresh) Gone() bool {
 	return f.Inspection.Ownership == proxmox.Gone || f.Inspection.Ownership == proxmox.Unmanaged
 }
 
-// RestoreRemedy follows the [Refresh.GoneReason] of a VM or container.
+// RestoreRemedy is appended to the [Refresh.GoneReason] of a VM or container.
 const RestoreRemedy = " If it is still configured, the apply creates a new one without its data, unless restore_from names a backup."
 
 // GoneReason describes what happened to a guest that is gone, in sentences that name it.
@@ -184,7 +188,8 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.refreshLeftovers(ctx, state, &recorded)
 	f.warnOfUndeleted()
 	f.forgetUsedCopies(state, recorded)
-	// Imported slots leave a configured map here, because a plan would show them as removed.
+	// Imported devices that a configured map does not list are dropped from the state here, because a plan would show
+	// them as removed.
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(recorded.Applied, f.State).Object()))
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
@@ -201,12 +206,13 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
 	state.SetStatus(status)
-	f.recordStanding(ctx, state, found)
+	f.recordFailoverProblems(ctx, state, found)
 	f.warnOfFailedRecovery(ctx, state)
 	f.readMarker(ctx, state)
 	f.readGroups(state)
 	if f.Importing {
-		if f.Inspection.Ownership != proxmox.Unfinished { // Such a guest is down only because its run has not started it yet.
+		// An unfinished guest is stopped only because its apply has not started it yet, so its power is not imported.
+		if f.Inspection.Ownership != proxmox.Unfinished {
 			state.Values["power"] = types.StringValue(status)
 		}
 		f.kind.ReadImported(state, config)
@@ -227,8 +233,8 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	return state
 }
 
-// OmitStaleIPConfigs drops the cloud-init addresses that PVE has kept of removed network devices. They have
-// no effect, and a plan would reject a configuration that is generated with them.
+// OmitStaleIPConfigs drops the ipconfig values that PVE has kept for removed network devices. They have no effect, and
+// a plan would reject a generated configuration that contains them.
 func OmitStaleIPConfigs(values map[string]string) {
 	maps.DeleteFunc(values, func(key, _ string) bool {
 		number, isIPConfig := strings.CutPrefix(key, "ipconfig")
@@ -242,7 +248,8 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 	f.kind.Identify(state)
 	state.Save(ctx, &f.resp.State.Raw, f.Diags)
 	saveIdentityOf(ctx, f.Private, f.Inspection.Config, f.Diags)
-	if f.Importing && f.Inspection.Ownership != proxmox.Unfinished { // Such a guest may already have the values of its lines.
+	// An unfinished guest may already have some configured values, so its values are not recorded as inherited.
+	if f.Importing && f.Inspection.Ownership != proxmox.Unfinished {
 		imported := f.kind.Table.NewInheritance(settings.AtImport, EffectiveValues(f.Inspection.Config), settings.Omissions{})
 		PrivateInheritance.Set(ctx, f.Private, &imported, f.Diags)
 	}
@@ -275,7 +282,8 @@ func (f *Refresh) power(ctx context.Context) string {
 	return PowerPaused
 }
 
-// reportsPause reports whether the status shows a pause: if power is "paused", or was when the pause began.
+// reportsPause reports whether the status attribute distinguishes a paused VM from a running one. It does if power is
+// "paused", or was "paused" when the pause began.
 func (f *Refresh) reportsPause() bool {
 	return f.State.Power() == PowerPaused || f.State.Status() == PowerPaused
 }
@@ -297,8 +305,8 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 	}
 }
 
-// ReadReported reads a guest's HA, replication, devices and addresses into a state that has its settings.
-// The error is about what could not be read.
+// ReadReported adds a guest's HA settings, replication jobs, devices and addresses to a state that already has the
+// guest's other settings. The error names what could not be read.
 func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, status proxmox.GuestStatus) error {
 	k.Report(state, config, nil, false)
 	k.ReportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)

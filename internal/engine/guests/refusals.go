@@ -22,12 +22,12 @@ type Refusal struct{ Cause, Remedy string }
 
 func (r Refusal) Error() string { return r.Cause + ". " + r.Remedy }
 
-// Report adds the refusal as an error, with more advice.
+// Report adds the refusal to the diagnostics as an error. who names the guest, and more is appended to the remedy.
 func (r Refusal) Report(who, more string, diags *diag.Diagnostics) {
 	diags.AddError("Cannot destroy "+who+": "+r.Cause, r.Remedy+more)
 }
 
-// Unmarked returns the refusal for a guest without a marker, which the gate never lets be destroyed.
+// Unmarked returns why a guest without a marker cannot be destroyed. The ownership check never permits that.
 func (k *Kind) Unmarked(guest run.ManagedGuest) Refusal {
 	if guest.Adopting {
 		return Refusal{"it is not adopted yet", fmt.Sprintf("Nothing was stopped or destroyed. The provider destroys only guests that have its marker, which the first apply after a move or "+
@@ -45,13 +45,14 @@ func (k *Kind) NoTemplate() Refusal {
 
 // ListedHA returns a guest's HA state from the cluster's list, or "".
 func ListedHA(ctx context.Context, client *proxmox.Client, vmid int) string {
-	listed, _, _ := client.View.Guest(ctx, vmid) // PVE rejects the destroy as well.
+	// A failed read is ignored, because PVE itself rejects the destroy of a guest under HA.
+	listed, _, _ := client.View.Guest(ctx, vmid)
 	return listed.HAState
 }
 
-// UnmanagedServices returns the refusal for a guest's HA resource and replication jobs that are not
-// in its state. ha is its HA state, or "". Read errors are ignored, because PVE rejects the destroy
-// as well.
+// UnmanagedServices returns a refusal, and true, if the guest has an HA resource or replication jobs that are not in
+// its state. ha is the guest's HA state, or "". Read errors are ignored, because PVE itself rejects the destroy of such
+// a guest.
 func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, ha string) (Refusal, bool) {
 	if guest.Purge {
 		return Refusal{}, false
@@ -66,7 +67,7 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.Ma
 		isOwn := slices.ContainsFunc(own, func(each proxmox.ReplicationJob) bool { return each.ID == job.ID })
 		switch {
 		case int(job.Guest) != guest.VMID || isOwn:
-		case job.Removing != "": // The destroy waits for it.
+		case job.Removing != "": // The destroy waits until this job is removed.
 		default:
 			reasons = append(reasons, fmt.Sprintf("It is replicated (job %s).", job.ID))
 		}
@@ -79,14 +80,14 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.Ma
 // for each guest of the cluster, once for each run.
 
 const (
-	// PlannedUsesChecked passes the time of a destroy's plan to its apply, in Unix seconds.
+	// PlannedUsesChecked passes to a destroy the time at which its plan checked for such guests, in Unix seconds.
 	PlannedUsesChecked tfbase.PlanField[int64] = "uses_checked"
 	// UsesCheckedFor is how long the apply relies on the plan's check.
 	UsesCheckedFor = 2 * time.Minute
 )
 
-// UsersOf describes where guests that this run does not destroy have a guest's volumes attached.
-// selected may be nil for all volumes.
+// UsersOf describes each use of a guest's volumes by another guest, except by guests that this run destroys. selected
+// limits the search to some volumes, and is nil for all of them.
 func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected []string, diags *diag.Diagnostics) []string {
 	uses, err := data.Client.View.ForeignUses(ctx, vmid)
 	explain.AddWarning(diags, "check whether other guests use the volumes that are deleted", err)
@@ -100,11 +101,11 @@ func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected 
 	return kept
 }
 
-// DetachFirst is the way out if another guest uses a volume that would be deleted.
+// DetachFirst is the remedy if another guest uses a volume that would be deleted.
 const DetachFirst = "Detach the volume from the other guest, or destroy that guest, in a separate apply first. " +
 	"To keep the data, reassign the volume in Proxmox VE (Reassign Owner)."
 
-// ForeignUses refuses to destroy a guest while another guest has one of its volumes attached.
+// ForeignUses returns a refusal to destroy a guest if another guest has one of its volumes attached.
 func (r *Resource) ForeignUses(ctx context.Context, vmid int, diags *diag.Diagnostics) []Refusal {
 	users := UsersOf(ctx, r.Data, vmid, nil, diags)
 	if len(users) == 0 {

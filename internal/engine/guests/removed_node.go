@@ -19,15 +19,18 @@ import (
 var (
 	// Stranded has the volumes that the guests of removed nodes have left on shared storages, by VMID.
 	Stranded runfacts.Map[int, []string]
-	// StrandedReplicas has their [lifecycle.Remains.Replicas].
+	// StrandedReplicas has the replicas that the guests of removed nodes have left, by VMID: see
+	// [lifecycle.Remains.Replicas].
 	StrandedReplicas runfacts.Map[int, []string]
 )
 
-// WarnOfRemovedNode warns of a guest whose file is still in the directory of a removed node. It names all guests
-// there, because the state may lack some, and deleting the directory deletes them too.
+// WarnOfRemovedNode warns of a guest whose configuration file is still in the directory of a node that was removed from
+// the cluster. It names all guests in that directory, because deleting the directory also deletes the guests that are
+// not in the state.
 func (f *Refresh) WarnOfRemovedNode(ctx context.Context) {
 	node := f.Inspection.Node
-	listed, _ := f.Client.View.Guests(ctx) // The remedy begins with listing the directory.
+	// A failed read is ignored, because the remedy begins with listing the directory.
+	listed, _ := f.Client.View.Guests(ctx)
 	var others []string
 	for _, guest := range listed {
 		if guest.Node != node || guest.VMID == f.Guest.VMID {
@@ -46,8 +49,8 @@ func (f *Refresh) WarnOfRemovedNode(ctx context.Context) {
 	f.Diags.AddWarning("The node of a guest was removed from the cluster", detail)
 }
 
-// reportStranded reports and records what a guest has left that was deleted with the directory of a removed
-// node. listed are the shared volumes that the token sees. The others are named from the state.
+// reportStranded reports and records the shared volumes of a guest whose configuration was deleted with the directory
+// of a removed node. listed are the volumes that the token can see. The other volumes are taken from the state.
 func (f *Refresh) reportStranded(ctx context.Context, listed []string) {
 	view, node, vmid := f.Client.View, f.State.Node(), f.State.VMID()
 	if !view.IsRemoved(ctx, node) {
@@ -71,8 +74,9 @@ func (f *Refresh) reportStranded(ctx context.Context, listed []string) {
 	f.reportRemains(ctx)
 }
 
-// reportRemains names the HA resource, jobs and replicas of a removed node's guest, and keeps the apply from
-// allocating its VMID. The guest then leaves the state, so a read that fails is an error.
+// reportRemains warns of the HA resource, replication jobs and replicas that the guest of a removed node has left, and
+// keeps the apply from allocating the guest's VMID. A failed read is an error, because the guest leaves the state after
+// this refresh and is never checked again.
 func (f *Refresh) reportRemains(ctx context.Context) {
 	who, vmid := f.kind.Describe(f.State), f.State.VMID()
 	nodes, err := f.Client.View.Nodes(ctx)
@@ -98,14 +102,15 @@ func (f *Refresh) reportRemains(ctx context.Context) {
 			"To get the guest back from its replicas instead, put a copy of its configuration file into the directory of their node before you apply.", who, vmid, remains.Describe()))
 }
 
-// unseenReplicas names from the state those replicas that the token cannot list, or whose target is offline.
+// unseenReplicas describes the replicas that cannot be listed, because the token lacks the privilege or a node is
+// offline. It derives them from the volumes in the state.
 func (f *Refresh) unseenReplicas(ctx context.Context, nodes []proxmox.Node) (replicas []string) {
 	targets, vmid := ReplicaTargets(f.State), f.State.VMID()
 	if len(targets) == 0 {
 		return nil
 	}
 	isOffline := slices.ContainsFunc(nodes, func(node proxmox.Node) bool { return !node.Online() })
-	online := "" // It tells which storages are shared.
+	online := "" // Any online node can report which storages are shared.
 	if i := slices.IndexFunc(nodes, proxmox.Node.Online); i >= 0 {
 		online = nodes[i].Node
 	}

@@ -19,27 +19,29 @@ const (
 	// PlannedSuccessor passes the new guest's configured VMID, or 0, to the destroy of the old one, which
 	// gets the private state of the new guest's plan.
 	PlannedSuccessor tfbase.PlanField[int] = "successor"
-	// PlannedNeeds passes what the new guest needs to the destroy of the old one, in the same way.
+	// PlannedNeeds passes the nodes, source and storages that the new guest needs to the destroy of the old guest, in
+	// the same way as PlannedSuccessor.
 	PlannedNeeds tfbase.PlanField[Needs] = "needs"
-	// PlannedRemoval passes from the plan of a destroy that is not part of a replacement to its apply. It has the names of the
-	// recorded successors that the same apply creates.
+	// PlannedRemoval passes from the plan of a destroy that is not part of a replacement to its apply. It has the names
+	// of the recorded replacement guests that the same apply creates.
 	PlannedRemoval tfbase.PlanField[[]string] = "removed"
-	// PrivateInDestroy passes from the refresh before a destroy to the destroy of a deposed guest, which the CLI
-	// plans again during the apply. A saved plan contains nothing else that reaches it. Any other refresh drops the key.
+	// PrivateInDestroy is set by the refresh of a `terraform destroy`, and dropped by any other refresh. The destroy of
+	// a deposed guest reads it: the CLI plans that destroy again during the apply, and nothing else in a saved plan
+	// reaches it.
 	PrivateInDestroy tfbase.PrivateKey[bool] = "in_destroy"
 )
 
 // Needs is what the creation of a guest depends on, as far as its plan knows.
 type Needs struct {
-	// Identity tells the new guest from the others of its apply.
+	// Identity distinguishes the new guest from the other guests that the same apply creates.
 	Identity NewGuest
 	// Nodes are the nodes on which the apply may create the guest.
 	Nodes []string
-	// Source is the VMID of the guest that it is cloned from, or 0.
+	// Source is the VMID of the template or container that the new guest is cloned from, or 0.
 	Source int
-	// SourceNode is the node of that guest if the planned node follows from it, or "".
+	// SourceNode is the node of Source if the new guest's planned node is derived from it, or "".
 	SourceNode string
-	// Storages are those that it needs on its node, without those that the run creates or changes.
+	// Storages are the storages that the new guest needs on its node, except those that the run creates or changes.
 	Storages []StorageNeed
 	// OSTemplate is the volume ID of a container's template, or "" if it has none or the run downloads it.
 	OSTemplate string
@@ -66,7 +68,8 @@ func RestoresMarker(state settings.Document) bool {
 	return settings.IsTrue(state.Values["restore_marker"]) && !IsAdopting(state)
 }
 
-// RecordRefreshed records a refreshed guest, which is all that the CLI shows of a tainted one.
+// RecordRefreshed records a refreshed guest for the later plans of the run. For a tainted guest, the refresh is the
+// only time that the CLI passes its state to the provider before the destroy.
 func (r *Resource) RecordRefreshed(ctx context.Context, state settings.Document, private PrivateState, diags *diag.Diagnostics) {
 	PrivateInDestroy.SetOrDrop(ctx, private, r.Data.Command.Destroys, diags)
 	r.Data.Run().RecordRefreshed(r.Kind.Managed(ctx, state, private, diags), r.Data.ForTemplates)

@@ -37,7 +37,7 @@ func (k *Kind) ReportAddresses(state settings.Document, config *guestconfig.Conf
 	}
 }
 
-// Identify fills the attributes id and name, which the CLI shows in each diff, also if they do not change.
+// Identify sets the attributes id and name. The CLI shows these two in each diff, even if they do not change.
 func (k *Kind) Identify(d settings.Document) {
 	d.Values["name"], d.Values["id"] = d.Values[k.NameAttribute], types.StringUnknown()
 	if !d.Values["vmid"].IsUnknown() {
@@ -106,7 +106,7 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 	return values
 }
 
-// Inherit sets the settings that isOpen selects to the guest's actual values.
+// Inherit fills the state with the guest's actual values, for each setting whose current value isOpen accepts.
 func (k *Kind) Inherit(state settings.Document, config *guestconfig.Config, isOnARMNode bool, isOpen func(attr.Value) bool) {
 	state.Put(k.Table.Inherit(k.Table.Own(state), k.AllSettingsOn(EffectiveValues(config), isOnARMNode), isOpen))
 }

@@ -10,7 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/claim"
 )
 
-// Resource implements the shared parts of a guest resource. The kind adds the schema.
+// Resource implements the parts that the resources of VMs, containers and templates share. Each of them adds its
+// schema.
 type Resource struct {
 	tfbase.ResourceBase
 	Kind *Kind
@@ -39,7 +40,8 @@ func (r *Resource) Defaults() tfbase.Defaults {
 	return r.Data.Defaults
 }
 
-// Claim returns the guest of a state. VMs, containers and templates share their VMIDs.
+// Claim returns which guest a state manages, so that no other resource of the run destroys that guest. The VMID
+// identifies it, because VMs, containers and templates share one range of VMIDs.
 func (r *Resource) Claim(state claim.Value) claim.Thing {
 	return claim.Named("guest", state.At("vmid").Text())
 }

@@ -20,8 +20,8 @@ func RollingFields(d settings.Document) map[string]attr.Value {
 	return settings.Fields(d.Values[guestschema.RollingName])
 }
 
-// PolicyOf returns the rolling update policy of a guest. Its group is "" for a guest that has none
-// or is configured not to run. Unknown values count as not set.
+// PolicyOf returns the rolling update policy of a guest. The policy's Group is "" if the guest has no rolling_update,
+// or is configured not to run. Unknown values are treated as not set.
 func PolicyOf(d settings.Document) rolling.Policy {
 	fields := RollingFields(d)
 	if fields == nil || !ShouldRun(d) {
@@ -56,7 +56,8 @@ func wordsOf(command attr.Value) (words []string) {
 	return words
 }
 
-// ClientKeyOf returns the validated key for ready_url from a document with write-only values, or "".
+// ClientKeyOf returns the private key for the requests to ready_url, or "". d must be a configuration, because plans
+// and states lack write-only values.
 func ClientKeyOf(d settings.Document) string {
 	key, _ := textfile.PrivateKey(settings.TextOf(RollingFields(d)[guestschema.ClientKeyName]))
 	return key
@@ -76,7 +77,8 @@ func SetRolling(d settings.Document, name string, value attr.Value) {
 	}
 }
 
-// readGroups refreshes the guest's groups from its tags. One that someone has removed shows as drift.
+// readGroups refreshes the guest's rolling update group and anti-affinity group from its tags. A tag that somebody has
+// removed shows as drift.
 func (f *Refresh) readGroups(state settings.Document) {
 	_, tags := records.SplitTags(f.Inspection.Config.Wanted(TagsName))
 	SetRolling(state, "ready", types.BoolValue(!tags.NotReady))
@@ -87,7 +89,8 @@ func (f *Refresh) readGroups(state settings.Document) {
 	case policy.Group == "":
 	case policy.Group != tags.Group:
 		SetRolling(state, "group", types.StringValue(tags.Group))
-	case !tags.NotReady && tags.Checks != policy.Checks.Digest(f.Inspection.Config.Kind): // The others would not check it.
+	// Without the right tag for its ready checks, the other members would not check this guest.
+	case !tags.NotReady && tags.Checks != policy.Checks.Digest(f.Inspection.Config.Kind):
 		SetRolling(state, "ready", types.BoolNull())
 	}
 	if group := state.Text(guestschema.AntiAffinityName); group != "" && group != tags.AntiAffinity {
@@ -95,7 +98,7 @@ func (f *Refresh) readGroups(state settings.Document) {
 	}
 }
 
-// isFinished reports whether no create or reinstall of the guest is unfinished.
+// isFinished reports whether the guest's creation, and any reinstall of it, has finished.
 func (f *Refresh) isFinished() bool {
 	marker, _ := f.Inspection.Config.Marker()
 	swap, _ := vmreinstall.SwapOf(f.Inspection.Config)

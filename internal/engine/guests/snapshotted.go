@@ -12,12 +12,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PrivateSnapshotted contains the name of a container's current snapshot, by each volume with on_removal = "destroy"
-// that it refers to. The refresh records it, so that the plan that the apply repeats decides as the approved one did.
+// PrivateSnapshotted maps volumes with on_removal = "destroy" to the name of the container's current snapshot, if that
+// snapshot refers to them. The refresh records it, so that the plan that the apply repeats reaches the same decision as
+// the approved plan.
 const PrivateSnapshotted tfbase.PrivateKey[map[string]string] = "snapshotted"
 
-// RecordSnapshotted writes [PrivateSnapshotted]. It reads only the current snapshot, because a container may have dozens.
-// A plan that deletes a volume checks them all.
+// RecordSnapshotted writes [PrivateSnapshotted]. It reads only the current snapshot, because a container may have
+// dozens. A plan that deletes a volume checks all snapshots.
 func (f *Refresh) RecordSnapshotted(ctx context.Context, state settings.Document) {
 	config := f.Inspection.Config
 	current := config.Get("parent")
@@ -33,7 +34,7 @@ func (f *Refresh) RecordSnapshotted(ctx context.Context, state settings.Document
 	if len(snapshotted) > 0 {
 		volumes, err := f.Client.Containers.SnapshotVolumes(ctx, config.Node, config.VMID, current)
 		if err != nil {
-			return // What cannot be read keeps its value.
+			return // The private state keeps its previous value.
 		}
 		maps.DeleteFunc(snapshotted, func(volid, _ string) bool { return !slices.Contains(volumes, volid) })
 	}

@@ -13,15 +13,15 @@ import (
 )
 
 // Source is the template, container or backup that an existing guest was copied from, as it is today. It is read only
-// for lines that the guest's [settings.Inheritance] does not decide.
+// for a removed setting whose earlier value is not recorded in the guest's [settings.Inheritance].
 type Source struct {
-	// Name names it in a message. It is "" for a guest that was created without one.
+	// Name is how messages refer to the source. It is "" for a guest that was created without a source.
 	Name string
-	// Values is what a copy gets of it, or nil if it is gone.
+	// Values has the settings that a clone or restore would get from the source, or is nil if the source is gone.
 	Values map[string]string
-	// Loss is a clause on why it is gone or not known, or "".
+	// Loss is a clause for messages that explains that the source is gone or not known, or "".
 	Loss string
-	// IsRebuilt is set for a template with another creation time than its clone.
+	// IsRebuilt is set if the template has another creation time than the guest, and so was rebuilt after the cloning.
 	IsRebuilt bool
 }
 
@@ -34,8 +34,9 @@ func (k *Kind) SourceName(config, plan settings.Document) string {
 	return k.SourceAttribute
 }
 
-// ReadSource reads the source that an attribute of a plan or state names. The clones of a template share the call.
-// An error means that the source may still exist. guest is nil if it need not resemble its source.
+// ReadSource reads the source that the attribute name of a plan or state refers to. All clones of a template share one
+// API call. An error means that the source may still exist. guest is compared with the source to detect a reused VMID
+// or a rebuilt template. It is nil to skip that comparison.
 func (k *Kind) ReadSource(ctx context.Context, client *proxmox.Client, d settings.Document, name, node string, guest *guestconfig.Config) (Source, error) {
 	switch {
 	case settings.IsNull(d.Values[name]):
@@ -55,7 +56,7 @@ func readSourceBackup(ctx context.Context, client *proxmox.Client, node, volid s
 		source.Values = ValuesOfCopy(backup)
 		return source, nil
 	}
-	if apierrors.IsPermission(err) { // The storage's list hides such a backup too.
+	if apierrors.IsPermission(err) { // The storage's list would hide this backup too, so it proves nothing.
 		return source, err
 	}
 	_, exists, listErr := client.Storage.Volume(ctx, node, volid)
@@ -98,12 +99,14 @@ func (k *Kind) readSourceGuest(ctx context.Context, client *proxmox.Client, vmid
 	return source, nil
 }
 
-// isAnotherGuest reports whether the guest at a source's VMID is evidently neither that source nor a new build of it.
+// isAnotherGuest reports whether the guest that now has a source's VMID is clearly neither the original source nor a
+// rebuild of it.
 func isAnotherGuest(found *guestconfig.Config, listed proxmox.Resource, clone *guestconfig.Config) bool {
 	switch {
 	case found.Kind == guestconfig.KindVM:
 		return !found.Template()
-	case listed.Status == PowerRunning: // PVE clones no running container, and the guest would take its address.
+	// PVE clones no running container, and the clone would inherit the IP address of that container.
+	case listed.Status == PowerRunning:
 		return true
 	}
 	return clone != nil && slices.ContainsFunc([]string{"ostype", "arch"}, func(key string) bool {
@@ -116,8 +119,9 @@ func ValuesOfCopy(source *guestconfig.Config) map[string]string {
 	return EffectiveValues(&guestconfig.Config{Kind: source.Kind, Current: source.Current})
 }
 
-// Resembling returns the configuration by which a guest's source is told from another guest, without what the guest
-// need not share with it. It is nil for a guest that was reinstalled: that keeps its first template's creation time.
+// Resembling returns the guest's configuration without its configured settings, which leaves the values that it should
+// share with its source. [Kind.ReadSource] uses them to distinguish the source from another guest with the same VMID.
+// The result is nil for a reinstalled guest, which keeps the creation time of its first template.
 func (k *Kind) Resembling(guest *guestconfig.Config, state settings.Document, applied settings.Applied) *guestconfig.Config {
 	if guest == nil || !settings.IsNull(state.Values["reinstallation"]) {
 		return nil
@@ -130,7 +134,8 @@ func (k *Kind) Resembling(guest *guestconfig.Config, state settings.Document, ap
 	return shared
 }
 
-// WasImported reports whether a state shows that its guest was imported: only then is its template not known.
+// WasImported reports whether a state shows that its guest was imported. Only an imported guest has a template
+// attribute that names no template.
 func (k *Kind) WasImported(state settings.Document) bool {
 	isUnknown := settings.IsKnown(state.Values["template"]) && state.Integer("template") == 0 && state.Text("template") == ""
 	return isUnknown && state.Integer(k.SourceAttribute) == 0 && !IsRestored(state)

@@ -15,14 +15,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PrivateStates passes the states that do not end by themselves from the refresh to the plan. Most guests have none.
-// A saved plan contains the record, so the plan that its apply repeats reaches the same verdicts.
+// PrivateStates passes from the refresh to the plan the guest's states that do not end by themselves, such as
+// hibernation. Most guests have none. A saved plan contains this record, so the plan that the apply repeats reaches the
+// same decisions.
 const PrivateStates tfbase.PrivateKey[gueststate.States] = "states"
 
-// ListedStates returns the states of a guest according to the cluster's lists. Its lock and QEMU's status are some
-// seconds old there.
+// ListedStates returns a guest's lock, QEMU status and HA state according to the cluster's lists. The lock and the QEMU
+// status in those lists are some seconds old.
 func ListedStates(ctx context.Context, client *proxmox.Client, vmid int) gueststate.States {
-	listed, _, _ := client.View.Guest(ctx, vmid) // What cannot be read has no state.
+	listed, _, _ := client.View.Guest(ctx, vmid) // If the list cannot be read, the guest has no such states.
 	states := gueststate.States{Lock: listed.Lock}
 	if !slices.Contains([]string{"unknown", PowerRunning, PowerStopped}, listed.Status) {
 		states.QEMU = listed.Status
@@ -35,15 +36,15 @@ func ListedStates(ctx context.Context, client *proxmox.Client, vmid int) guestst
 	if managed.Lasting() == states.Lasting() {
 		return managed
 	}
-	// A disarmed manager keeps the service of a guest that has left HA.
+	// While the HA manager is disarmed, it still lists the service of a guest that has left HA.
 	if status, err := client.View.HA(ctx); err == nil && slices.Contains([]string{"", proxmox.HAIgnored}, status.Service(vmid).Requested) {
 		return states
 	}
 	return managed
 }
 
-// recordStates records the guest's lasting states for the plan, and warns of a VM that QEMU has halted by itself.
-// Only a VM that is listed as paused or halted costs a call.
+// recordStates saves [PrivateStates], and warns of a VM that QEMU has halted by itself. It makes an API call only for a
+// VM that is listed as paused or halted, or that the state has as paused.
 func (f *Refresh) recordStates(ctx context.Context) {
 	var states gueststate.States
 	if !f.Gone() {
@@ -69,7 +70,8 @@ func (f *Refresh) recordStates(ctx context.Context) {
 	}
 }
 
-// Found returns the guest of a state as an operation finds it if it has these states.
+// Found describes the guest of a Terraform state for package gueststate. states has the guest's lock, QEMU status and
+// HA state.
 func (k *Kind) Found(state settings.Document, states gueststate.States) gueststate.Found {
 	return gueststate.Found{States: states, Kind: k.Kind, VMID: state.VMID(), Node: state.Node(), IsUp: WasSeenUp(state)}
 }

@@ -11,16 +11,16 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// IsUnfinishedTemplate reports whether a clone's source is still being created, and no template yet. It has no
-// marker until the task that creates it has ended.
+// IsUnfinishedTemplate reports whether a clone's source is still being created, and is not a template yet. The source
+// has no marker until the task that creates it has ended, so its lock counts too.
 func IsUnfinishedTemplate(source *guestconfig.Config) bool {
 	isCopying := source.Lock() == "create" || source.Lock() == "clone"
 	return !source.Template() && (isCreating(source) || isCopying)
 }
 
-// ReadTemplatePlace completes the refreshed state of a template. A volume keeps its configured storage
-// and format, because a migration in PVE can change both, and a difference would replace the template
-// and its clones.
+// ReadTemplatePlace refreshes a template's pool, and keeps the configured storage and format of its volumes in the
+// state. A migration in PVE can change both, and the diff would replace the template and its clones, so a change causes
+// only a warning.
 func (f *Refresh) ReadTemplatePlace(ctx context.Context, state settings.Document) {
 	if !settings.IsNull(state.Values[PoolName]) {
 		f.findPool(ctx, state)

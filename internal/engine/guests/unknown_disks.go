@@ -26,8 +26,9 @@ func DestroysUnknownDisks(d settings.Document) bool {
 	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == guestschema.UnknownDestroy
 }
 
-// CheckVolumes rejects destroying unknown volumes. The volumes in the [CreationSlots] of an unfinished guest come
-// from its own creation. A VM's unused ones may not: its restore adds all older volumes with the VMID.
+// CheckVolumes returns an error if destroying the guest would delete volumes that come from neither its source nor its
+// configuration. For an unfinished guest, the volumes in its [CreationSlots] are accepted. A VM's unused disks are not,
+// because a restore also adds all older volumes that have the VM's VMID.
 func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) error {
 	if guest.AnyDisks {
 		return nil
@@ -43,8 +44,8 @@ func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) 
 	return k.checkKnown(config, known, guest.Proven, nil)
 }
 
-// CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy
-// allows destroying it. The volumes of the kept slots stay, whatever is pending.
+// CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy allows destroying
+// such volumes. kept has the slots whose volumes are kept, whatever changes are pending for them.
 func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known proxmox.KnownVolumes, kept []string) error {
 	if DestroysUnknownDisks(d) {
 		return nil
@@ -52,7 +53,8 @@ func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, kno
 	return k.checkKnown(config, known.Slots, known.Leftovers, kept)
 }
 
-// checkKnown takes the known slots, and the IDs of the known unused disks.
+// checkKnown returns an [UnknownDisksError] if the guest has volumes other than those in the known slots and the unused
+// disks in volids.
 func (k *Kind) checkKnown(config *guestconfig.Config, known, volids, kept []string) error {
 	known = slices.Concat(known, config.PendingDestroy) // PVE deletes these volumes at the next stop anyway.
 	swap, _ := vmreinstall.SwapOf(config)
@@ -107,7 +109,7 @@ func (k *Kind) VolumeSlots(values map[string]string) []string {
 	return slots
 }
 
-// Attached is like volumeSlots, but omits detached volumes.
+// Attached is like [Kind.VolumeSlots], but omits unused disks.
 func (k *Kind) Attached(values map[string]string) []string {
 	return slices.DeleteFunc(k.VolumeSlots(values), IsDetached)
 }

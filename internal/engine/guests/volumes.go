@@ -10,7 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// MustGrow reports whether a volume is known to be smaller than configured. A size of 0 is not known.
+// MustGrow reports whether a volume is known to be smaller than configured. An actual size of 0 means that the size is
+// not known.
 func MustGrow(actual codec.Size, configured attr.Value) bool {
 	size := settings.BytesOf(configured)
 	areSizesKnown := settings.IsKnown(configured) && actual != 0
@@ -18,7 +19,7 @@ func MustGrow(actual codec.Size, configured attr.Value) bool {
 	return isSmaller && !actual.Satisfies(size) && !actual.MayCover(size)
 }
 
-// DescribeMissing says why a guest with missing volumes cannot get a new one.
+// DescribeMissing explains why no volume can be added to a guest that refers to missing volumes.
 func DescribeMissing(volids []string) string {
 	return fmt.Sprintf("it refers to %s, which the storage does not have, and a new volume could get that name and be in two slots", strings.Join(volids, ", "))
 }
