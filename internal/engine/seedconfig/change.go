@@ -16,10 +16,11 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// KeepHostKeys is the [NextBoot.KeepHostKeys] of a seed.
+// KeepHostKeys is the advice on how a guest with a seed image keeps its SSH host keys: see [NextBoot.KeepHostKeys].
 const KeepHostKeys = "To keep the host keys, add ssh_deletekeys: false to the user data."
 
-// KeepCurrentInstance returns the [NextBoot.KeepInstance] of the seed at a path, if the plan does not know the guest's ID.
+// KeepCurrentInstance returns the advice on how to keep the cloud-init instance ID, for a plan that does not know the
+// guest's current ID. at is the seed's attribute. See [NextBoot.KeepInstance].
 func KeepCurrentInstance(at path.Path) string {
 	return fmt.Sprintf("To run nothing again, set %s to the current one, which is in the guest's /var/lib/cloud/data/instance-id.", at.AtName("instance_id"))
 }
@@ -31,7 +32,8 @@ func (m Model) Login() Login {
 	return Login{User: m.User, Keys: m.SSHKeys, dataKeys: seed.KeysIn(files), hidesData: isUnknown || m.hidesSecret()}
 }
 
-// hidesSecret reports whether write-only user data or vendor data is missing, as in a state or with ignore_changes.
+// hidesSecret reports whether write-only user data or vendor data is configured but not available, as in a state or
+// with ignore_changes.
 func (m Model) hidesSecret() bool {
 	return isHidden(m.UserDataWO, m.UserDataWOVersion) || isHidden(m.VendorDataWO, m.VendorDataWOVersion)
 }
@@ -99,9 +101,9 @@ func (m Model) knowsInterfacesAndDNS() bool {
 	return settings.IsFullyKnown(m.Interfaces) && settings.IsFullyKnown(m.DNS)
 }
 
-// Change is the planned change of a seed that a guest may have booted with.
+// Change is the planned change of a seed image that a guest may already have booted with.
 type Change struct {
-	// Guest and At are as in [NextBoot].
+	// Guest is how messages name the guest. At is the attribute that changes.
 	Guest string
 	At    path.Path
 
@@ -109,20 +111,21 @@ type Change struct {
 	State        Former
 	// Prior is the context with which the state's image was built.
 	Prior Context
-	// OtherContents is set if the guest gets another seed, rather than the same one again.
+	// OtherContents is set if the new seed image has other contents, and is not just the same seed uploaded again.
 	OtherContents bool
 	// OtherMAC is set if a network device that the guest configures gets another MAC address.
 	OtherMAC bool
-	// IsDisplaced is set if the guest has another seed than the state's, whose instance ID is not known.
+	// IsDisplaced is set if the guest has another seed image than the one in the state. The instance ID in that other
+	// image is not known.
 	IsDisplaced bool
 	// IsUnread is set if the guest has not booted with the state's seed yet.
 	IsUnread bool
 	Windows  bool
 }
 
-// What the plan of a proxmox_seed_iso tells the plans of VMs, which see only a volume ID.
+// The plan of a proxmox_seed_iso records these facts for the plans of VMs, which see only the image's volume ID.
 var (
-	// SharedSeeds has the plan of each existing image by its UID, also if nothing changes.
+	// SharedSeeds has the planned change of each existing image by the image's UID, even if nothing changes.
 	SharedSeeds runfacts.Map[string, Change]
 	// UploadsSharedSeed is set if the run uploads an image that cloud-init reads, so that an unknown
 	// volume ID may be a seed.
@@ -133,7 +136,8 @@ func readsUserDataOnce(system seed.System) bool {
 	return system == seed.Talos || system == seed.Ignition
 }
 
-// IsOnlyForSetup reports whether a seed is known to have user data that is read only once, and no network.
+// IsOnlyForSetup reports whether a seed is known to matter only until the guest's system is set up: it has user data
+// for Talos or Ignition, which is read only once, and no network configuration.
 func (m Model) IsOnlyForSetup() bool {
 	userData, err := m.userData()
 	return err == nil && readsUserDataOnce(seed.SystemOf(userData)) && !m.hasNetwork()
@@ -165,7 +169,7 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 		remedy = "To apply the change, " + boot.Renew + "; the user data then runs again."
 	}
 	stays, isNew := seed.WhyNetworkStays(files, c.Windows), boot.Instance == NewInstance && !readsOnce
-	prior, _ := c.State.files() // They were valid when they were applied.
+	prior, _ := c.State.files() // The state's files were valid when they were applied.
 	switch {
 	case c.changesNetwork() && (seed.DisablesNetwork(files) || seed.DisablesNetwork(prior)):
 		c.warnNetworkStays(diags, "The network changes for %s, but the seed's data has turned off cloud-init's network configuration with a file in /etc/cloud/cloud.cfg.d. "+
@@ -197,8 +201,9 @@ func (c Change) appliedNetworkOnce(prior seed.Files) bool {
 	return c.wasLegacy() || !c.updatedNetwork(prior)
 }
 
-// updatedNetwork reports whether the former seed, unless it has the legacy format, has told the guest to apply the network
-// at each boot. Release 3128b596 did so even without a network. prior has the former seed's files.
+// updatedNetwork reports whether the former seed has configured cloud-init to apply the network at each boot. It
+// assumes that the seed does not have the legacy format. Release 3128b596 wrote that setting even into seeds without a
+// network. prior has the former seed's files.
 func (c Change) updatedNetwork(prior seed.Files) bool {
 	mayAlwaysUpdate := c.State.IsNamedByBytes() || c.State.IsImported()
 	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || mayAlwaysUpdate
@@ -218,7 +223,8 @@ const postponed = "Changes of the network that were applied earlier, and never r
 const twoBoots = "The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required " +
 	`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `
 
-// warnTwoBoots warns that the guest does not update its network yet. format is for the guest's name.
+// warnTwoBoots warns that the guest applies the new network only at its second boot. format has one verb, for the
+// guest's name.
 func (c Change) warnTwoBoots(diags *diag.Diagnostics, format string) {
 	warn(diags, "The guest needs two boots to apply the seed's network", c.At, format, c.Guest)
 }
@@ -237,7 +243,8 @@ func (c Change) WarnFormerMACs(macs []string, diags *diag.Diagnostics) {
 	}
 }
 
-// warnLegacy tells when the network reaches a guest that has booted with a seed of the legacy format.
+// warnLegacy warns that a guest which has booted with a seed of the legacy format applies a network late or not at all.
+// isNew is set if the guest gets a new instance ID.
 func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 	const cause = "An earlier release built the seed, with which %s applies a network only as a new instance. "
 	switch {
@@ -252,9 +259,10 @@ func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 	}
 }
 
-// wasLegacy reports whether the state's image has the legacy format. Without a record, it has unless
-// the state's values give its digest or its size in the later format. An import does not read those values, and no state has
-// the write-only files.
+// wasLegacy reports whether the state's image has the legacy format. If the state has no record of the format, the
+// image counts as legacy unless building it from the state's values in the later format gives the same digest. The same
+// size also suffices, unless the seed has write-only files, which no state contains. An imported image never counts as
+// legacy, because an import does not read those values.
 func (c Change) wasLegacy() bool {
 	if !c.State.IsNamedByBytes() || c.State.NotLegacy || c.State.IsImported() {
 		return false
@@ -274,7 +282,7 @@ func (m Model) dataInputs() []attr.Value {
 	return append(m.userDataInputs(), m.VendorData, m.VendorDataWOVersion)
 }
 
-// instanceInputs are what a state has of the values that an instance ID is derived from.
+// instanceInputs returns the values that the instance ID is derived from, as far as a state contains them.
 func (m Model) instanceInputs() []attr.Value {
 	return append(m.dataInputs(), m.User, m.SSHKeys, m.PasswordWOVersion)
 }
@@ -330,8 +338,8 @@ func (m Model) derivesInstanceID() bool {
 	return !isSet(m.InstanceID) && !isSet(m.MetaData) && !isSet(m.MetaDataWOVersion)
 }
 
-// plannedID returns the instance ID that the guest will read, or "" if that is not known. The planned
-// state leaves it unknown in more cases, such as beside a write-only value.
+// plannedID returns the instance ID that the guest will read, or "" if it is not known. It knows the ID in more cases
+// than the planned state, which for example leaves the ID unknown if the seed has a write-only value.
 func (c Change) plannedID(ctx context.Context, files seed.Files) string {
 	m := c.Config
 	switch {

@@ -13,11 +13,13 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// The bytes of base64gzip() depend on the version of Go that the CLI was built with. Digests and instance IDs are those
-// of the compressed bytes, and must stay valid. So a plan keeps the state's value if that unpacks to the same content,
-// which the CLI accepts in place of the configured one, and the apply builds any new image from that value.
+// The output of base64gzip() depends on the version of Go that the CLI was built with. Digests and instance IDs are
+// computed from the compressed bytes, and must stay valid. So a plan keeps the state's value if it unpacks to the same
+// content as the configured value. The CLI accepts such a plan, and the apply builds any new image from the state's
+// value.
 
-// WithPriorCompression returns the configured seed with those values of the state that differ only in their compression.
+// WithPriorCompression returns the configured seed, but with the state's value wherever the two differ only in their
+// compression.
 func (m Model) WithPriorCompression(prior Model) Model {
 	m.UserData = PriorIfSameUnpacked(m.UserData, prior.UserData)
 	m.VendorData = PriorIfSameUnpacked(m.VendorData, prior.VendorData)
@@ -32,8 +34,9 @@ func (m Model) WithPriorCompression(prior Model) Model {
 	return m
 }
 
-// UndecidedFiles returns the paths of the further files that differ from the state's only in their compression, while another
-// file is unknown. The plan that the apply repeats keeps the state's files if that one turns out to be unchanged.
+// UndecidedFiles returns the paths of the entries of files that differ from the state only in their compression, while
+// another entry is unknown. If the unknown entry turns out to be unchanged, the plan that the apply repeats keeps the
+// state's files.
 func (e Extra) UndecidedFiles(prior Extra) (paths path.Paths) {
 	if settings.IsFullyKnown(e.Files) {
 		return nil
@@ -63,7 +66,7 @@ func isSameUnpacked(a, b attr.Value) bool {
 	return settings.IsKnown(a) && settings.IsKnown(b) && seed.IsSameUnpacked(text(a), text(b))
 }
 
-// isSameDecoded is [isSameUnpacked] for two different texts in base64.
+// isSameDecoded is like [isSameUnpacked] for texts in base64. It returns false for equal texts.
 func isSameDecoded(a, b types.String) bool {
 	if !settings.IsKnown(a) || !settings.IsKnown(b) || a.Equal(b) {
 		return false
@@ -73,8 +76,9 @@ func isSameDecoded(a, b types.String) bool {
 	return errA == nil && errB == nil && seed.IsSameUnpacked(string(decodedA), string(decodedB))
 }
 
-// keepsIDOfCompressedSecret reports whether a new image keeps the state's instance ID, which was derived from write-only
-// data with compressed parts. No state has that data to compare, so only its version tells whether it has changed.
+// keepsIDOfCompressedSecret reports whether a new image keeps the state's instance ID, because the ID was derived from
+// write-only data with compressed parts. The state does not contain that data, so only its version attribute shows
+// whether it has changed.
 func (d *Draft) keepsIDOfCompressedSecret() bool {
 	isDerived := d.Config.derivesInstanceID() && !d.HadInstanceID && isSet(d.State.InstanceID)
 	isCompressed := seed.HasCompressed(d.Config.UserDataWO.ValueString()) || seed.HasCompressed(d.Config.VendorDataWO.ValueString())

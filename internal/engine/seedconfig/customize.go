@@ -31,7 +31,8 @@ const defaultCustomizeTimeout = 20 * time.Minute
 
 // CustomizeAttributes returns the attributes of the seed that customizes a template.
 func CustomizeAttributes() map[string]schema.Attribute {
-	ofSeed := Form{OfGuest: true, withoutNames: true}.Attributes() // A further attribute would change each [Customize.Recipe].
+	// The names of interfaces are omitted, because a further attribute would change each [Customize.Recipe].
+	ofSeed := Form{OfGuest: true, withoutNames: true}.Attributes()
 	interfaces, _ := ofSeed["interfaces"].(schema.MapNestedAttribute)
 	interfaces.MarkdownDescription = "The IP configuration for this one boot, keyed by the template's network device, such as `net0`. Defaults to DHCP on the first device."
 	return map[string]schema.Attribute{
@@ -48,8 +49,8 @@ func CustomizeAttributes() map[string]schema.Attribute {
 	}
 }
 
-// buildRisks warns of commands that would spoil a customization. They are no errors, because a
-// script may never reach them.
+// buildRisks is a validator that warns of commands in the user data that would spoil a template's customization. They
+// are no errors, because a script may never reach them.
 type buildRisks struct{}
 
 func (buildRisks) Description(context.Context) string { return "should let cloud-init finish" }
@@ -65,7 +66,7 @@ func (buildRisks) ValidateString(_ context.Context, req validator.StringRequest,
 	}
 }
 
-// Limit returns the timeout.
+// Limit returns the configured timeout of the customization, or the default.
 func (c Customize) Limit() time.Duration {
 	if limit, err := time.ParseDuration(c.Timeout.ValueString()); err == nil {
 		return limit
@@ -84,7 +85,8 @@ func (c Customize) Recipe(ctx context.Context) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, inputs)))
 }
 
-// Model returns the seed. owner is the UID in its name. Build it with [Context.ForTemplate].
+// Model returns the seed that customizes the template. owner is the UID in the image's name. Build the image with
+// [Context.ForTemplate] set.
 func (c Customize) Model(owner string) Model {
 	return Model{
 		UserData: c.UserData, VendorData: types.StringValue(seed.FinishVendorData(owner)), InstanceID: types.StringValue(owner),

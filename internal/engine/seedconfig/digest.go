@@ -11,16 +11,18 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// An image is recognized by a digest of its inputs, which is in its name. So a later release may write
+// A seed image is recognized by a digest of its inputs, which is part of its file name. So a later release may write
 // other bytes for the same inputs, and still keeps the images that exist.
 
-// One of these marks ends a digest of inputs. The second tells that the image has [seed.ProfileCleanup].
+// Each digest of inputs ends with one of these suffixes. cleanupMark means that the image contains
+// [seed.ProfileCleanup].
 const (
 	plainMark   = "5eed0000"
 	cleanupMark = "5eed0001"
 )
 
-// Identity returns a digest without what depends on the seed's history, so that the same inputs compare equal.
+// Identity returns a digest with the plain suffix. The cleanup suffix depends on the seed's history, and two images
+// with the same inputs must compare equal.
 func Identity(digest string) string {
 	if inputs, found := strings.CutSuffix(digest, cleanupMark); found {
 		return inputs + plainMark
@@ -30,10 +32,11 @@ func Identity(digest string) string {
 
 func isOfInputs(digest string) bool { return strings.HasSuffix(Identity(digest), plainMark) }
 
-// inputsDigest returns the digest of a configuration with its files. It appears in the state, so the password's
-// version stands for the password. It leaves out the node's resolver, which a plan does not read.
+// inputsDigest returns the digest of a configuration with its files. The digest appears in the state, so it covers the
+// password's version instead of the password. It omits the node's DNS settings, which a plan does not read.
 //
-// Released names must stay valid: never change a label or the form of a value. A new input gets a new label.
+// The names of existing images must stay valid: never change a label or the form of a value. A new input gets a new
+// label.
 func (m Model) inputsDigest(c Context, files seed.Files, mark string) string {
 	digest := sha256.New()
 	add := func(label string, values ...string) {

@@ -26,7 +26,7 @@ type Draft struct {
 	// SameContext is set if the image in the state was built with the same Context.
 	SameContext bool
 
-	// Digest is set by Plan to the [Identity] of a changed image, if its inputs are known.
+	// Digest is the [Identity] of the new image. Plan sets it if the seed changes and all inputs are known.
 	Digest string
 }
 

@@ -25,7 +25,7 @@ type Extra struct {
 	Label          types.String `tfsdk:"label"`
 }
 
-// AddExtra adds the attributes for further files and the label.
+// AddExtra adds the attributes files, files_wo, files_wo_version and label to a schema.
 func AddExtra(attributes map[string]schema.Attribute) {
 	attributes["files"] = schema.MapAttribute{
 		Optional: true, ElementType: types.StringType, Validators: []validator.Map{fileNames{}},
@@ -50,7 +50,7 @@ func AddExtra(attributes map[string]schema.Attribute) {
 
 func (e Extra) isSet() bool { return isSet(e.Files) || isSet(e.FilesWO) || isSet(e.Label) }
 
-// files returns the further files. Unknown ones are empty.
+// files returns the entries of files and files_wo by name. The content of an unknown entry is "".
 func (e Extra) files() map[string]string {
 	files := map[string]string{}
 	for _, given := range []types.Map{e.Files, e.FilesWO} {
@@ -66,7 +66,8 @@ func (e Extra) files() map[string]string {
 // HasOtherLabel reports whether the image has a label that cloud-init does not look for.
 func (m Model) HasOtherLabel() bool { return !seed.IsLabel(m.Extra.Label.ValueString()) }
 
-// fileNames validates the names of further files, together with those of the attribute beside.
+// fileNames validates the keys of a map of files. If beside names a second such attribute, the keys of both are
+// validated together.
 type fileNames struct{ beside string }
 
 func (fileNames) Description(context.Context) string { return "keys must be file names" }
@@ -79,7 +80,7 @@ func (v fileNames) ValidateMap(ctx context.Context, req validator.MapRequest, re
 	if v.beside != "" && len(names) > 0 {
 		var others types.Map
 		resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root(v.beside), &others)...)
-		if seed.CheckFileNames(namesIn(others)) == nil { // Otherwise that attribute has the error.
+		if seed.CheckFileNames(namesIn(others)) == nil { // Otherwise the other attribute's own validator reports the error.
 			names = append(names, namesIn(others)...)
 		}
 	}

@@ -11,21 +11,21 @@ import (
 type Image struct {
 	*seed.Image
 	InstanceID string
-	// Digest distinguishes the image from the owner's other images: see [Model.inputsDigest].
+	// Digest distinguishes the image from the other images of the same VM or resource: see [Model.inputsDigest].
 	Digest string
 }
 
-// format is the way in which an image is written.
+// format selects how an image is written. Earlier releases wrote other bytes for the same inputs.
 type format int
 
 const (
 	current     format = iota
 	withCleanup        // The current format with [seed.ProfileCleanup].
-	of3128b596         // The current format with [seed.Defaults.AlwaysUpdates]. For most seeds, that release wrote these bytes.
+	of3128b596         // Adds [seed.Defaults.AlwaysUpdates], as release 3128b596 did for most seeds.
 	legacy             // See [seed.NewLegacyImage].
 )
 
-// Image builds the image.
+// Image builds the seed image from the configuration, and computes its digest.
 func (m Model) Image(c Context) (Image, error) {
 	if c.Former.IsNamedByBytes() {
 		if image, found, err := m.sameAsFormer(c); found {

@@ -42,7 +42,7 @@ type Model struct {
 	VolumeID               types.String  `tfsdk:"volume_id"`
 	SHA256                 types.String  `tfsdk:"sha256"`
 	Size                   types.Int64   `tfsdk:"size"`
-	// Extra is null for a VM's seed.
+	// Extra has the further files and the label of a proxmox_seed_iso. Its values are null for a VM's own seed.
 	Extra Extra `tfsdk:"-"`
 }
 
@@ -55,19 +55,18 @@ type Context struct {
 	Scope string
 	// HostName is the default host name.
 	HostName string
-	// MACs are the addresses of a guest's network devices by slot, or nil if the configuration sets
-	// them.
+	// MACs are the MAC addresses of the VM's network devices by slot, or nil if the seed's configuration sets them.
 	MACs map[string]string
-	// NodeResolver is what static addresses get without dns.servers. A plan leaves it empty, since the
-	// digest does not depend on it.
+	// NodeResolver has the node's DNS settings, which a guest with static addresses gets if dns.servers is not set. A
+	// plan leaves it empty, because the digest does not depend on it.
 	NodeResolver seed.Resolver
-	// Former is the seed that the image follows.
+	// Former is the previous seed, which the new image replaces.
 	Former Former
-	// RepeatsSecrets is set if a seed with write-only values [Model.Repeats] the former one. It then keeps the
-	// legacy format, even if that gives another digest.
+	// RepeatsSecrets is set if the seed has write-only values, and is unchanged according to [Model.Repeats]. A seed in
+	// the legacy format then keeps that format, even if the image gets another digest.
 	RepeatsSecrets bool
-	// KeepsDigest is set if an image is moved or restored whose VMs would restart for another digest. With the same
-	// inputs it keeps a digest of bytes, even if it gets other bytes.
+	// KeepsDigest is set if an image is moved or restored, and a new digest would restart the VMs that use it. If the
+	// inputs are unchanged, the image then keeps its old digest of bytes, even if its bytes differ.
 	KeepsDigest bool
 	// ForTemplate omits [seed.Defaults], which would leave the template's name in its clones.
 	ForTemplate bool
@@ -87,7 +86,7 @@ func (m Model) cloudInitContent() []attr.Value {
 	}
 }
 
-// UsesSecrets reports whether a configuration has write-only parts. Their versions tell, since
+// UsesSecrets reports whether a configuration has write-only values. It checks their version attributes, because
 // ignore_changes turns a write-only value into null.
 func (m Model) UsesSecrets() bool {
 	versions := []types.Int64{m.PasswordWOVersion, m.UserDataWOVersion, m.VendorDataWOVersion, m.MetaDataWOVersion, m.NetworkConfigWOVersion, m.Extra.FilesWOVersion}
@@ -141,7 +140,7 @@ func (m Model) SameInputs(other Model) bool {
 
 func sameValues(a, b []attr.Value) bool { return slices.EqualFunc(a, b, settings.IsSame) }
 
-// files returns the configured files. Unknown ones are empty.
+// files returns the configured files of the seed. The content of an unknown file is "".
 func (m Model) files() (seed.Files, error) {
 	network, err := networkText(m.NetworkConfig, m.NetworkConfigWO)
 	if err != nil {

@@ -38,7 +38,7 @@ func (m Model) resolver() seed.Resolver {
 	return seed.Resolver{Servers: settings.ItemsOf(dns["servers"]), Search: strings.Fields(text(dns["domain"]))}
 }
 
-// networkIn is [Model.network] with the names and the MAC addresses that the interfaces have in the guest.
+// networkIn is like [Model.network], but with the names and MAC addresses that the interfaces have in the guest.
 func (m Model) networkIn(c Context) seed.Network {
 	network := m.network()
 	for i := range network.Interfaces {

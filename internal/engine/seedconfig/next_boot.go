@@ -16,36 +16,37 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Instance is what a change does to a guest's instance ID.
+// Instance is the effect of a change on a guest's cloud-init instance ID.
 type Instance int
 
-// The outcomes. A plan cannot compare an ID that is unknown, write-only or in a snippet.
+// The effects on the instance ID. It is MaybeNewInstance if the plan cannot compare the IDs, because one of them is
+// unknown, write-only or in a snippet.
 const (
 	SameInstance Instance = iota
 	MaybeNewInstance
 	NewInstance
 )
 
-// Login is who may log in to a guest.
+// Login has the user and the SSH keys that cloud-init sets up in a guest.
 type Login struct {
 	// User and Keys are the values of user and ssh_keys. They are nil if nothing is known about them.
 	User, Keys attr.Value
-	// dataKeys are the SSH keys in the user data and the vendor data. hidesData is set if some of that
-	// data is unknown, or write-only and not at hand.
+	// dataKeys are the SSH keys in the user data and the vendor data. hidesData is set if some of that data is unknown,
+	// or is write-only and not available.
 	dataKeys  []string
 	hidesData bool
 }
 
-// NextBoot is a change of what cloud-init reads in an existing guest: of a VM's seed, of a
-// proxmox_seed_iso, or of Proxmox VE's own drive.
+// NextBoot describes a change of the data that cloud-init reads at an existing guest's next boot. The data is in the
+// VM's own seed image, in a proxmox_seed_iso, or on Proxmox VE's cloud-init drive.
 type NextBoot struct {
 	// Guest names the guest within a sentence, and At is the attribute that changes.
 	Guest string
 	At    path.Path
 
 	Instance Instance
-	// KeepHostKeys and KeepInstance are sentences on how to avoid new host keys and a new instance.
-	// Renew is a clause on how to get a new instance.
+	// These are texts for warnings. KeepHostKeys and KeepInstance are sentences that explain how to avoid new SSH host
+	// keys and a new instance ID. Renew is a clause that explains how to get a new instance ID.
 	KeepHostKeys, KeepInstance, Renew string
 
 	Before, After Login
@@ -59,7 +60,7 @@ type NextBoot struct {
 func (b NextBoot) Warn(diags *diag.Diagnostics) {
 	additions := b.loginAdditions()
 	remedies := b.KeepHostKeys
-	if len(additions) == 0 { // With the same instance they would be lost.
+	if len(additions) == 0 { // Keeping the instance ID is bad advice if the guest is to get a new login.
 		remedies = strings.TrimSpace(remedies + " " + b.KeepInstance)
 	}
 	switch b.Instance {
@@ -88,7 +89,8 @@ func (b NextBoot) warnOfRun(diags *diag.Diagnostics, holds predict.Fact, detail 
 	consequences.Statement{Of: consequences.UserDataRun, Holds: holds, At: b.At, Detail: detail}.Warn(diags, guestconfig.KindVM, b.Guest)
 }
 
-// warnOfFormerLogin warns of the parts of a login that leave the configuration, but not the guest.
+// warnOfFormerLogin warns of SSH keys, a password or a user that are removed from the configuration, but stay in the
+// guest.
 func (b NextBoot) warnOfFormerLogin(diags *diag.Diagnostics) {
 	const guide = `"Revoke a key" in the guide "Cloud-init seeds"`
 	if b.Before.hasKeyBeyond(b.After) {
@@ -123,7 +125,7 @@ func (b NextBoot) changesUser() bool {
 	return b.Before.User != nil && !settings.IsUnknown(b.After.User) && !settings.IsSame(b.Before.User, b.After.User)
 }
 
-// loginAdditions names the parts of the login that only a new instance gets.
+// loginAdditions names the new parts of the login, which the guest gets only with a new instance ID.
 func (b NextBoot) loginAdditions() []string {
 	var parts []string
 	if b.changesUser() || settings.IsUnknown(b.After.User) {
@@ -131,7 +133,7 @@ func (b NextBoot) loginAdditions() []string {
 	}
 	after := b.After
 	if b.Before.hidesData {
-		after.dataKeys = nil // The guest may have them already.
+		after.dataKeys = nil // The old data is not available, so it may have had the same keys.
 	}
 	addsKnownKey := b.Before.Keys != nil && after.hasKeyBeyond(b.Before)
 	if addsKnownKey || isPartlyUnknown(b.After.Keys) {
@@ -155,7 +157,7 @@ func (l Login) knownKeys() []string {
 	return encodedKey.FindAllString(strings.Join(slices.Concat(settings.KeyList.Items(l.Keys), l.dataKeys), " "), -1)
 }
 
-// hasKeyBeyond reports whether the login has an SSH key that is not among the known ones of another.
+// hasKeyBeyond reports whether l has an SSH key that is not among the known keys of other.
 func (l Login) hasKeyBeyond(other Login) bool {
 	known := other.knownKeys()
 	return slices.ContainsFunc(l.knownKeys(), func(key string) bool { return !slices.Contains(known, key) })

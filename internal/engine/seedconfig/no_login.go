@@ -7,7 +7,8 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// GivesNoLogin reports whether a configuration is known to set up no login. A user without a key or a password is none.
+// GivesNoLogin reports whether a configuration is known to set up no way to log in. A user without an SSH key or a
+// password does not count as one.
 func (m Model) GivesNoLogin(ctx context.Context) bool {
 	hidesData := m.hidesSecret() || isHidden(m.MetaDataWO, m.MetaDataWOVersion)
 	hasPassword := isSet(m.PasswordWO) || isSet(m.PasswordWOVersion)

@@ -16,20 +16,20 @@ func IsOffline(ctx context.Context, client *proxmox.Client, node string) bool {
 	return err != nil || slices.Contains(inventory.OfflineNodes, node)
 }
 
-// WarnDeferred warns of an outdated image that its resource deletes when a node is back.
+// WarnDeferred warns of an outdated seed image on an offline node. Its resource deletes it when the node is back.
 func WarnDeferred(diags *diag.Diagnostics, node, volid string) {
 	diags.AddWarning("An outdated seed stays until a node is back",
 		fmt.Sprintf("The first apply after %s is back deletes %s. It cannot be deleted while that node is offline.", node, volid))
 }
 
-// WarnLeft warns of an image on an offline node whose resource leaves the state. unless is appended, and says what
-// may still delete it.
+// WarnLeft warns of a seed image that stays on an offline node although its resource leaves the state. unless is
+// appended to the warning, and names what may still delete the image.
 func WarnLeft(diags *diag.Diagnostics, node, volid, unless string) {
 	diags.AddWarning("A seed stays on an offline node",
 		fmt.Sprintf("When %s is back, run \"pvesm free %s\" there. The seed may contain secrets, and cannot be deleted while the node is offline.%s", node, volid, unless))
 }
 
-// WarnDue announces an update whose diff does not show that it deletes outdated images.
+// WarnDue warns that an update deletes outdated seed images, which its diff does not show.
 func WarnDue(diags *diag.Diagnostics, what string) {
 	diags.AddWarning("An outdated seed is deleted by this apply", "This update deletes "+what+", which an earlier apply had to keep.")
 }

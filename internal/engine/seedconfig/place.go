@@ -48,8 +48,8 @@ func CheckStorage(ctx context.Context, client *proxmox.Client, node, storage str
 	use.Check(ctx, client, diags)
 }
 
-// Users lists the VMs that refer to an image. If some VMs could not be read, it returns the users
-// found along with an error that satisfies [proxmox.IsUncheckedVMs].
+// Users lists the VMs that refer to an image. If some VMs could not be read, it returns the VMs that it has found,
+// together with an error that satisfies [proxmox.IsUncheckedVMs].
 func Users(ctx context.Context, client *proxmox.Client, node, volid string) ([]proxmox.VolumeUser, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {

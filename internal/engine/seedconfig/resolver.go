@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// NodeResolver returns the [Context.NodeResolver] of the seed at a path. It makes no call if the seed
-// needs none, and warns if the guest would be left without a name server.
+// NodeResolver returns the node's DNS settings for [Context.NodeResolver]. It makes no API call if the seed does not
+// need them, and warns if the guest would get no name server. at is the seed's attribute.
 func (m Model) NodeResolver(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) (seed.Resolver, error) {
 	interfaces := m.network().Interfaces
 	if m.DNS.IsUnknown() || !settings.IsNull(m.DNS.Attributes()["servers"]) || !slices.ContainsFunc(interfaces, seed.Interface.IsStatic) {
@@ -46,7 +46,7 @@ func (m Model) NodeResolver(ctx context.Context, client *proxmox.Client, node st
 	return seed.Resolver{}, nil
 }
 
-// CheckResolver gives the warning of [Model.NodeResolver] in a plan.
+// CheckResolver adds the warning of [Model.NodeResolver] to a plan.
 func (m Model) CheckResolver(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) {
 	_, err := m.NodeResolver(ctx, client, node, at, diags)
 	explain.AddWarning(diags, "check the seed's name servers", err)

@@ -21,14 +21,14 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Form selects the variant of the attributes for a resource.
+// Form selects the variant of the seed's attributes that a resource has.
 type Form struct {
 	// OfGuest is set if the seed belongs to one guest. Interfaces are then keyed by its network
 	// devices, whose MAC addresses are known.
 	OfGuest bool
-	// HostName documents the default host name.
+	// HostName is the sentence in the description of host_name that explains its default.
 	HostName string
-	// withoutNames omits the names of a guest's interfaces.
+	// withoutNames omits the attribute name from the entries of interfaces.
 	withoutNames bool
 }
 
@@ -149,7 +149,8 @@ func secretDoc(name string) string {
 		settings.WriteOnlyNote(version(secret)) + " The plan warns until you do, or until another change of the seed writes the value."
 }
 
-// version returns the name of the attribute that triggers a rewrite of a write-only one.
+// version returns the name of the version attribute of a write-only attribute. Changing the version writes the value
+// again.
 func version(secret string) string { return secret + "_version" }
 
 func addVersion(attributes map[string]schema.Attribute, secret string) {

@@ -31,8 +31,8 @@ func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string
 	return strings.Join(snapshots, "; "), err
 }
 
-// OnlyInSnapshot lists a VM's own seeds that no snapshot but this one refers to. Call it before
-// deleting the snapshot, and [DeleteUnused] afterwards.
+// OnlyInSnapshot lists a VM's own seed images that only the given snapshot refers to. Call it before deleting the
+// snapshot, and call [DeleteUnused] afterwards.
 func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
 	if guest.GuestKind() != guestconfig.KindVM {
 		return nil
@@ -45,8 +45,8 @@ func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.G
 	})
 }
 
-// DeleteUnused deletes those of a VM's seeds that are not in a drive. The rest are deleted by the
-// VM's next update, or with the VM.
+// DeleteUnused deletes those of the given seed images of a VM that are not in any drive. The other images are deleted
+// by the VM's next update, or with the VM.
 func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, volids []string, diags *diag.Diagnostics) {
 	for _, volid := range volids {
 		own, err := client.Gate.Own(ctx, guest)

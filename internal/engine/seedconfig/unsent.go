@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// WarnOfUnsentFiles warns if the plan keeps an image although its write-only files would give another
-// digest. The digest does not tell which file has changed, and does not depend on the password. seed
-// names the seed within a sentence.
+// WarnOfUnsentFiles warns if a write-only file has changed without its version, so that the plan keeps the old image.
+// It detects this by the digest, which does not show which file has changed, and does not depend on the password. seed
+// is how the warning names the seed.
 func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.Diagnostics) {
 	if !d.Exists || d.Moved {
 		return
@@ -41,12 +41,14 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 	if d.Context.HostName != "" {
 		detail += " The image also differs if the VM got another name or MAC address outside Terraform."
 	}
-	// The CLI would print the line of the configuration for a warning about the attribute.
+	// The warning has no attribute path, because the CLI would then print the configuration's line, which may contain
+	// the secret.
 	diags.AddWarning("A write-only value of a seed has changed without its version", detail)
 }
 
-// canCompare reports whether another digest proves other inputs. It does not if the state's is of bytes that may no
-// longer be written for them. The legacy format has fewer sectors, and is known by its size.
+// canCompare reports whether a different digest proves that the inputs have changed. It does not if the state's digest
+// was computed from an image's bytes, and this release may write other bytes for the same inputs. The legacy format can
+// still be reproduced, and is recognized by its smaller size.
 func (d *Draft) canCompare() bool {
 	if !d.State.IsNamedByBytes() || d.Config.hasOnlyFiles() {
 		return true
@@ -68,7 +70,8 @@ func (d *Draft) derivesOtherID() bool {
 	return d.Config.instanceID(d.Context.Scope, files) != d.State.InstanceID.ValueString()
 }
 
-// fileVersions returns the names of the versions of the write-only files, or none if ignore_changes hides a file.
+// fileVersions returns the names of the version attributes of the configured write-only files. It returns none if
+// ignore_changes hides the value of one of these files.
 func (m Model) fileVersions() (names []string) {
 	for _, file := range []struct {
 		name           string

@@ -51,8 +51,8 @@ func (v fileValidator) ValidateString(_ context.Context, req validator.StringReq
 	}
 }
 
-// warn adds one warning for all findings. They are not errors, because such a seed can be applied
-// and a guest may already be running with it.
+// warn adds one warning for all problems in a report. They are not errors, because such a seed can be applied, and a
+// guest may already be running with it.
 func (v fileValidator) warn(at path.Path, report seed.Report, diags *diag.Diagnostics) {
 	if report.PrivateKey != nil {
 		validators.AddPrivateKeyError(diags, at, fmt.Sprintf("%s: %v.", at, report.PrivateKey))
