@@ -9,11 +9,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// architectureRules are about ARM VMs, and about VMs that their node emulates. The comments name the functions of
-// qemu-server, which passes most of these settings on to a QEMU that rejects them.
+// architectureRules are the rules for ARM VMs, and for VMs that their node emulates. The comments name the functions of
+// PVE's qemu-server that each rule is based on. qemu-server passes most of these settings on to QEMU, which rejects
+// them.
 var architectureRules = []rule{
 	ideDrive("ide0"), ideDrive("ide1"), ideDrive("ide2"), ideDrive("ide3"),
-	{ // create_vm generates the ID only for x86, and config_to_command adds its device for any VM that has one.
+	{ // create_vm generates an ID only for x86, but config_to_command adds the device for any VM that has an ID.
 		at: "architecture", summary: "An ARM VM cannot have a VM generation ID",
 		check: when(func(g *guest) bool { return g.isARM() && g.hasGenerationID() },
 			"The VM, its template or its backup was created for x86, and so has the option vmgenid. Use a template for ARM, or a node or architecture for x86. "+
@@ -25,13 +26,13 @@ var architectureRules = []rule{
 			return g.isARM() && g.getsSeaBIOS() && g.text("args") == ""
 		}, `SeaBIOS exists only for x86, so the VM would start without any firmware. Set bios = "ovmf" and efi_disk = {}.`),
 	},
-	{ // PVE's web interface offers no other for ARM (allowedScsiHw in Architecture.js).
+	{ // PVE's web interface offers no other controller for ARM (allowedScsiHw in Architecture.js).
 		at: "scsi_controller", summary: "An ARM VM needs a VirtIO SCSI controller", then: failsInGuest,
 		check: when(func(g *guest) bool {
 			return g.isARM() && g.hasSCSIDrive() && !strings.HasPrefix(g.text("scsi_controller"), "virtio")
 		}, `With another controller, the firmware and the system may not find the SCSI disks, the seed or the cloud-init drive. Set scsi_controller = "virtio-scsi-single".`),
 	},
-	{ // The web interface avoids SATA on ARM for that reason (OSDefaults.js).
+	{ // For the same reason, PVE's web interface avoids SATA on ARM (OSDefaults.js).
 		at: "disks", summary: "An ARM VM does not boot from a SATA disk", then: failsInGuest,
 		check: when(func(g *guest) bool {
 			if !g.isARM() {
@@ -43,7 +44,7 @@ var architectureRules = []rule{
 	},
 	{at: "machine.type", summary: "The machine type is for another architecture", check: foreignMachine},
 	{at: "cpu.type", summary: "The CPU type is for another architecture", check: foreignCPUModel},
-	{ // initialize_cpu_models has host only for the node's architecture.
+	{ // initialize_cpu_models offers the type host only for the node's own architecture.
 		at: "cpu.type", summary: "An emulated VM cannot have the CPU type host",
 		check: when(func(g *guest) bool { return g.cpuModel() == "host" && g.isEmulated() },
 			`The VM's architecture is not that of its node. Set cpu.type = "max", or choose a node of the VM's architecture.`),
@@ -60,24 +61,25 @@ var architectureRules = []rule{
 		}
 		return ""
 	}},
-	{ // print_cpu_device
+	{ // See print_cpu_device.
 		at: "hotplug", summary: "CPU hotplug requires the x86_64 architecture",
 		check: when(func(g *guest) bool {
 			return g.isARM() && g.has("hotplug", "cpu") && g.startsWithSeveralVCPUs()
 		}, "Remove cpu from hotplug."),
 	},
-	// get_cpu_options
+	// For the next two rules, see get_cpu_options.
 	onlyX86("cpu.flags", "CPU flags", "Set cpu.flags = [].", func(g *guest) bool { return g.text("cpu.flags") != "" }),
 	onlyX86("cpu.phys_bits", "phys_bits", "Remove cpu.phys_bits.", func(g *guest) bool { return g.text("cpu.phys_bits") != "" }),
 	{at: "tpm", summary: "An ARM VM cannot have a TPM of this version", check: unsupportedTPM},
-	// config_to_command puts these on the ISA bus, which the ARM machine lacks.
+	// config_to_command puts the following devices on the ISA bus, which the ARM machine lacks.
 	onlyX86("serial.*", "this serial port", `Keep only serial0, with device = "socket".`, func(g *guest) bool { return g.slot != "serial0" || g.key(g.slot) != "socket" }),
 	onlyX86("parallel.*", "a parallel port", "Remove the port.", func(*guest) bool { return true }),
 	onlyX86("agent.type", "an ISA port for the guest agent", `Set agent.type = "virtio".`, func(g *guest) bool { return g.text("agent.type") == "isa" && g.on("agent.enabled") }),
 	onlyX86("watchdog.model", "the watchdog ib700", `Set watchdog.model = "i6300esb".`, func(g *guest) bool { return g.text("watchdog.model") == "ib700" }),
 }
 
-// isARM reports whether the VM has the ARM architecture, its own or else its node's, as in get_vm_arch.
+// isARM reports whether the VM's architecture is ARM. A VM without its own architecture has that of its node, as in
+// PVE's get_vm_arch.
 func (g *guest) isARM() bool {
 	own := g.text("architecture")
 	if own == "" {
@@ -117,7 +119,7 @@ func (g *guest) startsWithSeveralVCPUs() bool {
 
 func (n Node) isKnownAsX86() bool { return n.isX86 != nil && n.isX86() }
 
-// cpuModel returns "" for a VM with the default CPU type, which suits any architecture.
+// cpuModel returns the VM's CPU type, or "" if it has the default type, which suits any architecture.
 func (g *guest) cpuModel() string {
 	if model := g.text("cpu.type"); g.source.value("cpu").Text != "" {
 		return model
@@ -136,7 +138,8 @@ func onlyX86(at, what, remedy string, has func(*guest) bool) rule {
 	return rule{at: at, summary: "An ARM VM cannot have " + what, check: when(func(g *guest) bool { return g.isARM() && has(g) }, remedy)}
 }
 
-// ideDrive is about a drive that print_drivedevice_full attaches to an IDE bus, which the ARM machine lacks.
+// ideDrive returns the rule that an ARM VM has no drive in an IDE slot. PVE's print_drivedevice_full attaches such a
+// drive to an IDE bus, which the ARM machine lacks.
 func ideDrive(slot string) rule {
 	detail := fmt.Sprintf("The VM has a drive in %s. Use a SCSI slot instead, in disks, cdrom, seed.slot or cloud_init.drive_slot. "+
 		"To do without an inherited drive, add %[1]s to drop_inherited.", slot)
@@ -151,7 +154,7 @@ func ideDrive(slot string) rule {
 	}}
 }
 
-// hasSCSIDrive also counts a seed and a cloud-init drive.
+// hasSCSIDrive reports whether any SCSI slot is in use, even if only by a seed image or a cloud-init drive.
 func (g *guest) hasSCSIDrive() bool {
 	return slices.ContainsFunc(scsiSlots, g.hasKey)
 }
@@ -163,7 +166,8 @@ var scsiSlots = func() (slots []string) {
 	return slots
 }()
 
-// unsupportedTPM is about add_tpm_device. Before PVE 9.3 it uses a model for the ISA bus, and since then it rejects v1.2 for ARM.
+// unsupportedTPM explains why an ARM VM cannot have its TPM, or returns "". Before PVE 9.3, add_tpm_device uses a model
+// for the ISA bus, which ARM lacks. Later versions reject TPM v1.2 for ARM.
 func unsupportedTPM(g *guest) string {
 	const remove = "remove tpm, or add tpmstate0 to drop_inherited."
 	tpm := g.text("tpm.version")
@@ -183,7 +187,8 @@ func unsupportedTPM(g *guest) string {
 	return ""
 }
 
-// foreignMachine is about a type that get_vm_machine passes on, whatever the architecture is.
+// foreignMachine explains that the machine type is for another architecture, or returns "". PVE's get_vm_machine passes
+// the type on to QEMU without checking it.
 func foreignMachine(g *guest) string {
 	switch machine := g.text("machine.type"); {
 	case machine == "":
@@ -195,11 +200,14 @@ func foreignMachine(g *guest) string {
 	return ""
 }
 
-// foreignCPUModel is about a model that get_cpu_options rejects.
+// foreignCPUModel explains that the CPU type is for another architecture, or returns "". PVE's get_cpu_options rejects
+// such a type.
 func foreignCPUModel(g *guest) string {
 	switch model := g.cpuModel(); {
 	case proxmox.ArchitectureOfCPUModel(model) == proxmox.X86 && g.isARM():
-		if g.before != nil && g.before.value("cpu").Exists() == predict.No { // An earlier release has generated kvm64 for an import.
+		// The VM has no CPU type in PVE. An earlier release generated kvm64 in the configuration of such an imported
+		// VM.
+		if g.before != nil && g.before.value("cpu").Exists() == predict.No {
 			return fmt.Sprintf("The CPU type is %s, but the VM is an ARM VM. Remove cpu.type to keep the CPU that the VM has now.", model)
 		}
 		return fmt.Sprintf(`The CPU type is %s, but the VM is an ARM VM. Set cpu.type = "max".`, model)

@@ -49,7 +49,7 @@ var containerRules = []rule{
 	}},
 }
 
-// The limits of Linux.
+// The maximum lengths of these names in Linux.
 const (
 	longestInterfaceName = 15
 	longestHostname      = 64
@@ -68,7 +68,8 @@ func repeatedName(g *guest) string {
 	return ""
 }
 
-// earlierWithSame returns an earlier slot of a map whose device has the same value of an attribute, or "".
+// earlierWithSame returns an earlier slot in the map devices whose device has the same value of attribute as the
+// current slot, or "".
 func (g *guest) earlierWithSame(devices, attribute string) string {
 	own := g.text(devices + ".*." + attribute)
 	for _, slot := range g.someSlots(devices) {
@@ -82,7 +83,8 @@ func (g *guest) earlierWithSame(devices, attribute string) string {
 	return ""
 }
 
-// gatewayWithoutAddress returns the rule for an address family. LXC adds the route of a host-managed interface before DHCP runs.
+// gatewayWithoutAddress returns the rule that a host-managed interface with a gateway needs a static address of the
+// same family. LXC adds the route of such an interface before DHCP runs.
 func gatewayWithoutAddress(family string) rule {
 	at := "network.*." + family
 	return rule{
@@ -122,7 +124,7 @@ func overlappingIDs(path string) rule {
 		for _, entry := range entries {
 			fields := strings.Split(entry, ":")
 			if len(fields) != 4 {
-				return "" // It is "passthrough", or its validator rejects it.
+				return "" // The entry is "passthrough", or is invalid, which its validator reports.
 			}
 			next := idRange{fields[0], atoi(fields[1]), atoi(fields[2]), atoi(fields[3])}
 			for i, earlier := range ranges {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// memoryRules are about a VM's memory and NUMA topology.
+// memoryRules are the rules for a VM's memory and NUMA topology.
 var memoryRules = []rule{
 	{
 		at: "hotplug", summary: "Memory hotplug requires NUMA",
@@ -76,8 +76,8 @@ func (g *guest) sockets() int64       { return max(g.integer("cpu.sockets"), 1) 
 // pageMiB returns the size of the smallest huge page that the VM may use.
 func (g *guest) pageMiB() int64 { return max(g.integer("memory.hugepages"), 2) }
 
-// usesModules reports whether memory.mib has to consist of modules. A running VM gets a new size by
-// hotplug even if the same change turns that off.
+// usesModules reports whether memory.mib has to be a sum of hotpluggable memory modules. That also applies if the same
+// change turns memory hotplug off, because a running VM still gets its new size by hotplug.
 func (g *guest) usesModules() bool {
 	if g.hotplugsMemory() {
 		return true
@@ -90,7 +90,7 @@ func (g *guest) usesModules() bool {
 	return resizesByHotplug && !was.undecided
 }
 
-// withoutModules is the remedy for a size that is meant for a VM without memory hotplug.
+// withoutModules returns the remedy for a memory size that is valid only without memory hotplug.
 func (g *guest) withoutModules() string {
 	if g.hotplugsMemory() {
 		return "remove memory from hotplug."
@@ -98,7 +98,8 @@ func (g *guest) withoutModules() string {
 	return "change it once the VM has been restarted without memory hotplug."
 }
 
-// modules returns the MiB that a VM with memory hotplug has without any module, and the size of its first modules.
+// modules returns, for a VM with memory hotplug, the MiB of its static memory and the MiB of each of its first
+// hotpluggable modules.
 func (g *guest) modules() (static, module int64) {
 	if g.pageMiB() == 1024 {
 		return 1024 * g.sockets(), 1024
@@ -119,7 +120,8 @@ func belowStaticMemory(g *guest) string {
 // mostMiB is PVE's limit for memory hotplug.
 const mostMiB = 4 << 20
 
-// aboveAddressSpace applies the limit of the best node: one whose processor has few address bits has a lower one.
+// aboveAddressSpace checks memory.mib against the most memory that hotplug can address. It uses the highest limit that
+// any node can have. A node whose processor has few address bits has a lower limit.
 func aboveAddressSpace(g *guest) string {
 	if !g.hotplugsMemory() {
 		return ""
@@ -139,7 +141,7 @@ func aboveAddressSpace(g *guest) string {
 	return ""
 }
 
-// modulesPerSize is the number of modules after which their size doubles.
+// modulesPerSize is the number of memory modules of one size. After that many, the size of a module doubles.
 const modulesPerSize = 32
 
 func partialModule(g *guest) string {
@@ -161,7 +163,8 @@ func partialModule(g *guest) string {
 	return fmt.Sprintf("memory.mib is %d, and at that size a module has %d MiB. Set it to %d or %d, or %s", size, module, size-rest, size-rest+module, g.withoutModules())
 }
 
-// partialPageOfSocket checks the topology that PVE generates, which has one NUMA node for each socket.
+// partialPageOfSocket checks that each socket's memory is a whole number of huge pages. It applies to a VM without
+// numa_nodes, for which PVE generates one NUMA node for each socket.
 func partialPageOfSocket(g *guest) string {
 	if !g.hasHugePages() || !g.on("cpu.numa") || len(g.allSlots("numa_nodes")) > 0 {
 		return ""

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// NodeOf returns the node that a plan is checked on.
+// NodeOf returns the facts about the node on which the plan checks the guest. They are empty if the node is unknown.
 func NodeOf(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) Node {
 	name := c.Node
 	if name == "" || c.Client == nil {
@@ -37,7 +37,7 @@ func NodeOf(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) Nod
 
 const mtuSummary = "The MTU of a network device exceeds its bridge's"
 
-// nodeRules are about what a VM needs of its node.
+// nodeRules are the rules that depend on the VM's node.
 var nodeRules = []rule{
 	{at: "machine.type", summary: "The node does not have the machine type", nodeMayChange: true, check: missingMachineType},
 	{at: "network.*.mtu", summary: mtuSummary, nodeMayChange: true, check: func(g *guest) string {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// pciRules are about PCI passthrough.
+// pciRules are the rules for PCI passthrough.
 var pciRules = []rule{
 	{
 		at: "pci.*.pcie", summary: "PCI Express requires the q35 machine type",
@@ -53,7 +53,8 @@ func firstFunction(address string) string {
 	return address
 }
 
-// assignedTwice blames the last of the slots that have a device. Mediated devices can share one.
+// assignedTwice checks whether the current slot passes through a PCI device that an earlier slot already has. Mediated
+// devices are exempt, because they can share one PCI device.
 func assignedTwice(g *guest) string {
 	if g.text("pci.*.host") == "" || g.text("pci.*.mdev") != "" {
 		return ""

@@ -17,16 +17,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// Check reports the rules that the resulting guest breaks. A guest that neverStarts, a template, only gets
-// warnings where its clones can correct the setting.
+// Check reports the rules that the guest breaks after the apply. neverStarts is set for a template, which gets only a
+// warning for a setting that its clones can correct.
 func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, facts Facts, neverStarts bool) {
 	rules := vmRules
 	if c.Kind.Kind == guestconfig.KindContainer {
 		rules = containerRules
 		facts.Running = c.KeepsRunning() && !c.RunsReinstall
 	}
-	// A plan without a refresh, such as the one that an apply repeats with all values known, lacks the inherited
-	// values. It reads them only if a rule is broken unless one makes up for it, so a valid configuration costs no call.
+	// A plan without a refresh, such as the plan that an apply repeats, lacks the guest's inherited values. They are
+	// read only if a rule is broken when PVE's defaults are assumed in their place, so a valid configuration costs no
+	// API call.
 	if c.Client != nil && !c.Creates() && !c.WasRead() {
 		withDefaults := predicted{c.Kind.Table, predict.ValuesOf(c.After().Wanted.Texts())}
 		if len(newProblems(rules, Facts{Node: facts.Node}, nil, withDefaults)) > 0 {
@@ -77,8 +78,8 @@ func starts(c *guestplan.Change) bool {
 	return isDown && c.After().Up == predict.Yes
 }
 
-// warnOfRestart reports the rules that a running guest already breaks, such as by a pending change. They
-// are no errors, because the apply may not need the restart, unless it destroys the guest first.
+// warnOfRestart reports the rules that a running guest already breaks, for example by a pending change. They are only
+// warnings, because the apply may not need the restart. They are errors if the apply destroys the guest first.
 func warnOfRestart(c *guestplan.Change, f *guestplan.Findings, problems []problem) {
 	for _, p := range problems {
 		if p.rule.then == failsStart {
@@ -110,7 +111,7 @@ func pathOf(p problem) path.Path {
 	return at
 }
 
-// predicted is a [source] for the values of a predicted guest.
+// predicted is a [source] that reads the values which package predict has computed for a guest.
 type predicted struct {
 	table  *settings.Group
 	values predict.Values

@@ -1,10 +1,10 @@
 // Package startcheck rejects in the plan the combinations of settings with which PVE would not start a
 // guest. PVE stores most of them, so a guest that is stopped for such a change stays down.
 //
-// The rules are tables over attribute paths. Only plan.go and node.go know Terraform.
+// The rules are tables that refer to settings by attribute path. Only plan.go and node.go depend on Terraform.
 //
-// Inherited values count. The rules that ask the node are in node.go, but a configured name that the
-// node must know is checked in resources/vm/vmplan/check_node.go. The lab's side is
+// The rules check inherited values too. The rules that query the node are in node.go. Whether the node knows a
+// configured name is checked in resources/vm/vmplan/check_node.go instead. The simulator implements the same checks in
 // pvelab/qemu_start.go.
 package startcheck
 
@@ -17,17 +17,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// source is all settings of a guest, by path, such as "pci.hostpci0.pcie".
+// source provides all settings of a guest by path, such as "pci.hostpci0.pcie".
 type source interface {
 	// text returns a value: "" if it is not set, "true" or "false", a number, or items joined by ";".
 	text(path string) (value string, known bool)
 	// slots returns the sorted slots of a map of devices. Unless complete is set, there may be more.
 	slots(name string) (slots []string, complete bool)
-	// value returns one of PVE's keys, without any default.
+	// value returns the value of one of PVE's configuration keys, without filling in a default.
 	value(key string) predict.Value
 }
 
-// consequence is what PVE does about a broken rule.
+// consequence is what happens in PVE if a guest breaks a rule.
 type consequence int
 
 const (
@@ -39,16 +39,19 @@ const (
 	failsInGuest
 )
 
-// rule is one check.
+// rule describes one combination of settings with which a guest does not work.
 type rule struct {
-	// at is the path of the attribute to blame. With a "*" for the slot, the rule applies to each device.
+	// at is the path of the attribute that the diagnostic points to. With a "*" for the slot, the rule applies to each
+	// device.
 	at string
-	// summary names no object, because it may be that of a warning.
+	// summary is the diagnostic's summary. It must not name the guest, because it may become the summary of a warning.
 	summary string
 	then    consequence
-	// nodeMayChange is set if a change of the node can meet the rule before a stopped guest is started.
+	// nodeMayChange is set if the rule depends on the node, which may still be changed before a stopped guest is
+	// started.
 	nodeMayChange bool
-	// awaitsStart is set if a broken rule only warns unless the apply starts the guest.
+	// awaitsStart is set if breaking the rule is an error only when the apply starts the guest, and otherwise a
+	// warning.
 	awaitsStart bool
 	// check returns the cause and the remedy, or "" if the rule is met.
 	check func(g *guest) string
@@ -70,29 +73,31 @@ type Facts struct {
 	isNew bool
 }
 
-// Node tells what a node has. A rule calls a function only if its result matters, because that may take an
-// API call. The functions are nil while the node is not known.
+// Node describes what a node provides. A rule calls one of these functions only if the result matters, because it may
+// take an API call. The functions are nil while the node is not known.
 type Node struct {
 	name string
-	// isNew is set if a running guest migrates to the node, so that the settings it already has count too.
+	// isNew is set if a running guest migrates to the node. The guest's unchanged settings are then checked against the
+	// node too.
 	isNew bool
-	// machineTypes returns nil, and bridgeMTU 0, if the node does not tell.
+	// machineTypes returns nil, and bridgeMTU returns 0, if the node does not report the value.
 	machineTypes func() []string
 	bridgeMTU    func(bridge string) int
 	// OpensByPath reports whether the disk in a slot is known to be a file or a device of the node.
 	OpensByPath func(slot string) bool
-	// processor is the node's, and former that of the node which the guest is on before the apply.
+	// processor describes this node. former describes the node that the guest is on before the apply.
 	processor
 	former processor
 }
 
-// processor tells the architecture of a node. Neither is true of one whose architecture is not known.
+// processor describes the CPU architecture of a node. If it is not known, both isARM and isX86 are false.
 type processor struct {
 	isARM bool
 	isX86 func() bool
 }
 
-// guest is what a rule reads. It notes whether the rule has read an unknown value.
+// guest gives a rule access to a guest's settings. undecided is set once the rule has read an unknown value, and the
+// rule's result is then discarded.
 type guest struct {
 	Facts
 
@@ -117,12 +122,12 @@ func (g *guest) key(name string) string {
 	return text
 }
 
-// hasKey reports whether one of PVE's keys is known to be set.
+// hasKey reports whether one of PVE's configuration keys is known to be set.
 func (g *guest) hasKey(name string) bool { return g.source.value(name).Exists() == predict.Yes }
 
 func (g *guest) on(path string) bool { return g.text(path) == "true" }
 
-// number returns 0 for a value that is not set.
+// number returns the value at a path as a number, or 0 if it is not set.
 func (g *guest) number(path string) float64 {
 	number, _ := strconv.ParseFloat(g.text(path), 64)
 	return number
@@ -136,13 +141,14 @@ func (g *guest) items(path string) []string {
 
 func (g *guest) has(path, item string) bool { return slices.Contains(g.items(path), item) }
 
-// someSlots returns the slots that a map is known to have.
+// someSlots returns the slots that a map of devices is known to have. The map may have more.
 func (g *guest) someSlots(name string) []string {
 	slots, _ := g.source.slots(name)
 	return slots
 }
 
-// allSlots returns the slots of a map, for a rule that depends on there being no others.
+// allSlots returns the slots of a map of devices, for a rule that needs the complete list. If the map may have more
+// slots, the rule's result is discarded.
 func (g *guest) allSlots(name string) []string {
 	slots, complete := g.source.slots(name)
 	g.undecided = g.undecided || !complete
@@ -152,12 +158,12 @@ func (g *guest) allSlots(name string) []string {
 // problem is a broken rule.
 type problem struct {
 	rule *rule
-	// path is the rule's with the slot filled in.
+	// path is the rule's attribute path with the slot filled in.
 	path, detail string
 }
 
-// newProblems returns the rules that a change breaks. before is nil for a new guest. What the guest had
-// before is not reported, so that it can still be managed, and neither is what depends on an unknown value.
+// newProblems returns the rules that a change breaks. before is nil for a new guest. A problem that the guest already
+// had is not reported, so that the guest can still be managed. Neither is a problem that depends on an unknown value.
 func newProblems(rules []rule, facts Facts, before, after source) []problem {
 	var found []problem
 	for i := range rules {
@@ -196,7 +202,7 @@ func (r *rule) detailBefore(facts Facts, before source, slot string) string {
 	return r.detail(&guest{Facts: facts, source: before, slot: slot})
 }
 
-// when returns the check of a rule whose text is always the same.
+// when returns a check that reports the fixed text detail if broken returns true.
 func when(broken func(g *guest) bool, detail string) func(*guest) string {
 	return func(g *guest) string {
 		if broken(g) {

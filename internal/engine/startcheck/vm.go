@@ -12,7 +12,7 @@ var vmRules = slices.Concat(memoryRules, machineRules, architectureRules, device
 
 var cpuTypesOf32Bits = []string{"486", "pentium", "pentium2", "pentium3", "coreduo", "athlon", "kvm32", "qemu32"}
 
-// machineRules are about a VM's processors, firmware and machine type.
+// machineRules are the rules for a VM's processors, firmware and machine type.
 var machineRules = []rule{
 	{at: "cpu.vcpus", summary: "vcpus exceeds cores times sockets", check: func(g *guest) string {
 		if plugged := g.integer("cpu.vcpus"); plugged > 0 && plugged > g.maxVCPUs() {
@@ -30,7 +30,7 @@ var machineRules = []rule{
 			return "" // Newer versions of QEMU emulate more.
 		}
 		if model := g.text("cpu.type"); model == "host" || model == "max" || strings.HasPrefix(model, "custom-") {
-			return "" // QEMU may use the node's width instead.
+			return "" // QEMU may use the address width of the node's processor instead.
 		}
 		return fmt.Sprintf("phys_bits is %d. Set it to host or to a number from 32 to 52, or remove it.", bits)
 	}},
@@ -76,7 +76,7 @@ var machineRules = []rule{
 	},
 }
 
-// deviceRules are about a VM's devices other than PCI devices.
+// deviceRules are the rules for a VM's devices, other than PCI devices.
 var deviceRules = []rule{
 	{
 		at: "vga.clipboard", summary: "The VNC clipboard needs a graphical display", then: failsWrite,
@@ -153,8 +153,9 @@ func versionOf(machineType string) int64 {
 	return 0
 }
 
-// usesBlockdev reports whether the machine type is certainly 10.0 or newer. Without a version it is the
-// newest, except that a Windows VM keeps the one that it was created with.
+// usesBlockdev reports whether the machine version is certain to be 10.0 or newer, from which on PVE attaches disks
+// with QEMU's -blockdev. A machine type without a version gets the newest version, except that a Windows VM keeps the
+// version that it was created with.
 func (g *guest) usesBlockdev() bool {
 	if version := g.pinnedVersion(); version != 0 {
 		return version >= 1000
