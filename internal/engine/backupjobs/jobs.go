@@ -1,5 +1,6 @@
-// Package backupjobs warns of backups that a plan ends: jobs that prune each other's backups, a guest that
-// leaves the pool of its job, and a mode that Proxmox VE rejects. It is silent about what the token may not read.
+// Package backupjobs warns if a plan causes backups to be lost or not to be created: when jobs prune each other's
+// backups, a guest leaves the pool of its job, or Proxmox VE rejects a job's mode. It does not warn of anything that
+// the API token may not read.
 package backupjobs
 
 import (
@@ -18,18 +19,19 @@ import (
 // Job is an enabled backup job.
 type Job struct {
 	ID, Storage, Mode string
-	// Node and Pool are "" unless they select the guests.
+	// Node and Pool limit the job to the guests of a node or pool. Each is "" if it is not set.
 	Node, Pool     string
 	All, Protected bool
 	// Guests has a 0 for each VMID that is not known yet.
 	Guests, Excluded []int
-	// Retention is "" if the storage's applies.
+	// Retention is "" if the job uses the retention of its storage.
 	Retention proxmox.Retention
-	// isListed is set for a job as the cluster has it. The run may yet plan a change of it.
+	// isListed is set if the job was read from the cluster rather than planned. The run may still plan a change of it.
 	isListed bool
 }
 
-// covers reports whether the job backs up a guest. If neither knows the VMID yet, it is assumed to be the same.
+// covers reports whether the job backs up a guest. If the guest's VMID is unknown and the job lists an unknown VMID,
+// the two are assumed to be the same.
 func (j Job) covers(guest proxmox.Resource) bool {
 	isAmongAll := j.All && !slices.Contains(j.Excluded, guest.VMID)
 	isInPool := j.Pool != "" && j.Pool == guest.Pool
@@ -38,7 +40,7 @@ func (j Job) covers(guest proxmox.Resource) bool {
 	return isSelected && mayBeOnNode
 }
 
-// sharesGuests reports whether two jobs back up one of the guests, or any that is created later.
+// sharesGuests reports whether both jobs back up the same guest, either one of guests or one that is created later.
 func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
 	node := cmp.Or(j.Node, other.Node)
 	const laterVMID = -1
@@ -56,8 +58,8 @@ func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
 	return slices.ContainsFunc(slices.Concat(guests, later), func(guest proxmox.Resource) bool { return j.covers(guest) && other.covers(guest) })
 }
 
-// prunes reports whether the job deletes backups that another one is to keep. inherited is the retention of
-// their storage. The latest backups are counted across jobs, so each job displaces those of the other.
+// prunes reports whether j deletes backups that the other job is meant to keep. inherited is the retention of their
+// storage. PVE counts the backups for keep-last across jobs, so each job displaces the backups of the other.
 func (j Job) prunes(other Job, inherited proxmox.Retention) bool {
 	own, wanted := cmp.Or(j.Retention, inherited), cmp.Or(other.Retention, inherited)
 	bothInherit := j.Retention == "" && other.Retention == ""
@@ -68,7 +70,8 @@ func (j Job) prunes(other Job, inherited proxmox.Retention) bool {
 	return own.KeepsLess(wanted) || displacesLatest
 }
 
-// isWithin reports whether the job keeps backups as another one does, and selects no further guest.
+// isWithin reports whether j has the same storage and retention as the other job, and selects no guest that the other
+// job does not.
 func (j Job) isWithin(other Job) bool {
 	keepsSame := j.Storage == other.Storage && j.Retention == other.Retention && j.Protected == other.Protected
 	selectsAlike := j.All == other.All && j.Pool == other.Pool && j.Node == other.Node
@@ -80,10 +83,11 @@ func containsAll(vmids, wanted []int) bool {
 	return !slices.ContainsFunc(wanted, func(vmid int) bool { return !slices.Contains(vmids, vmid) })
 }
 
-// plans is what the run has planned so far. Of two plans that conflict, the later one warns.
+// plans has the backup jobs and HA guests that the run has planned so far. If two of them conflict, the warning comes
+// from the one that is planned later.
 type plans struct {
 	mu sync.Mutex
-	// jobs has nil for a job that is disabled or destroyed.
+	// jobs has the planned jobs by ID. The entry is nil for a job that is disabled or destroyed.
 	jobs map[string]*Job
 	// started are the guests that HA will keep started.
 	started []proxmox.KnownGuest
@@ -104,10 +108,12 @@ func recordJob(client *proxmox.Client, id string, job *Job) []proxmox.KnownGuest
 // PlanEnd records that a job is disabled or destroyed.
 func PlanEnd(client *proxmox.Client, id string) { recordJob(client, id, nil) }
 
-// enabled returns the jobs as they will be after the plans so far, sorted.
+// enabled returns the enabled backup jobs, sorted by ID, with the changes that the run has planned so far.
 func enabled(ctx context.Context, client *proxmox.Client) (jobs []Job) {
 	listed, _ := proxmox.Remember(ctx, client.View, "backup jobs", func(ctx context.Context) ([]proxmox.Object, error) {
-		all, _ := client.View.List(ctx, "/cluster/backup", nil, nil) // A token without Sys.Audit is not to ask again for each guest.
+		// The error is dropped so that the empty result is cached. A token without Sys.Audit would otherwise repeat the
+		// call for each guest.
+		all, _ := client.View.List(ctx, "/cluster/backup", nil, nil)
 		return all, nil
 	})
 	run := runfacts.Of[plans](client.Facts)

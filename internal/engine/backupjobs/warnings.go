@@ -17,8 +17,9 @@ import (
 // StopMode is the backup mode that shuts a guest down.
 const StopMode = "stop"
 
-// Plan records a job that is created or changed, and warns of its conflicts with other jobs and with HA.
-// Pipelines stop at the warning about pruning, so it is omitted if the job adds nothing to prior, its former self.
+// Plan records a job that is created or changed, and warns of its conflicts with other jobs and with HA. prior is the
+// job before the change. Users' pipelines stop at the warning about pruning, so that warning is omitted if the change
+// keeps the retention and adds no guest.
 func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *diag.Diagnostics) {
 	started := recordJob(client, job.ID, &job)
 	guests, _ := client.View.Guests(ctx)
@@ -87,14 +88,16 @@ func IsStartedByHA(ctx context.Context, client *proxmox.Client, guest proxmox.Re
 	return status.Services[proxmox.HASID(guestconfig.Kind(guest.Type), guest.VMID)].WantsUp()
 }
 
-// WarnOfStopMode warns that a job or action, the subject of a sentence, fails for guests under HA.
+// WarnOfStopMode warns that a backup in stop mode fails for guests that HA keeps started. subject names the job or
+// action at the start of a sentence.
 func WarnOfStopMode(diags *diag.Diagnostics, subject, guests string) {
 	diags.AddWarning("A backup in stop mode fails for a guest that HA keeps started",
 		subject+` has mode = "stop", which Proxmox VE rejects while a guest's requested HA state is started. It creates no backup of `+guests+`. Back such guests up with mode = "snapshot".`)
 }
 
-// WarnOfPoolChange warns of the jobs that no longer back up a guest once it has left its pool, unless another job takes
-// over. One that has the guest already does not: it may run less often, or keep less. The job of the new pool may be planned later.
+// WarnOfPoolChange warns of the backup jobs that no longer cover a guest once it has left its pool. It does not warn if
+// another job starts to cover the guest. A job that already covers the guest is no substitute, because it may run less
+// often, or keep fewer backups. The job of the new pool may be planned later, and is then not seen.
 func WarnOfPoolChange(ctx context.Context, client *proxmox.Client, old proxmox.Resource, planned proxmox.KnownGuest, isCertain bool, diags *diag.Diagnostics) {
 	var left []string
 	for _, job := range enabled(ctx, client) {

@@ -7,15 +7,16 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// ExistingFile is a file that has the name of a new proxmox_image.
+// ExistingFile is a file on a storage that already has the name which a new proxmox_image is to get.
 type ExistingFile struct {
 	Exists *proxmox.FileExistsError
-	// MayBeDeleted reports whether the plans so far may delete the file first, as for an image that gets a new address.
+	// MayBeDeleted reports whether the plans so far may delete the file before the image is created, as happens when an
+	// image moves to another resource address.
 	MayBeDeleted func() bool
 }
 
-// ExistingFiles has those files by volume ID. The node is not part of the key, because
-// an image that fails on one node holds back the guests of all nodes.
+// ExistingFiles has the files that block new images, by volume ID. The node is not part of the key, because an image
+// that fails on one node blocks the guests on all nodes.
 var ExistingFiles runfacts.Map[string, ExistingFile]
 
 // ExplainExistingFile returns the error of a new proxmox_image whose file exists.

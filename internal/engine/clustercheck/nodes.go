@@ -20,7 +20,8 @@ var contentNames = map[string]string{
 	"images": "disk images", "iso": "ISO images", "rootdir": "container volumes", "vztmpl": "container templates", "import": "images for import",
 }
 
-// CheckNode rejects a node that does not exist, and forecasts that an offline one cannot be used. It reports whether the plan goes on.
+// CheckNode rejects a node that does not exist. It reports an offline node as a forecast, which ignore_checks can turn
+// into a warning. It returns whether the plan can continue.
 func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) bool {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
@@ -42,8 +43,9 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 	return false
 }
 
-// FindStorage returns the named storage if the node can use it for the content type, and otherwise
-// adds a forecast. It reports whether the plan goes on. For a storage that is not listed, only the name is set.
+// FindStorage returns the named storage if the node can use it for the content type. Otherwise it reports the problem
+// as a forecast, which ignore_checks can turn into a warning. It also returns whether the plan can continue. If the
+// node does not list the storage, the result has only its name.
 func FindStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	storage, found := findUsableStorage(ctx, client, storages, node, name, content, at, diags)
 	if storage.HasOnlyLUNs() {
@@ -65,7 +67,7 @@ func findUsableStorage(ctx context.Context, client *proxmox.Client, storages pro
 		summary = fmt.Sprintf("The token cannot see a storage %q on node %s", name, node)
 		needed := "Datastore.Audit and Datastore.AllocateSpace"
 		if slices.Contains([]string{"iso", "import", "vztmpl"}, content) {
-			needed = "Datastore.Audit" // Files take no space of a guest.
+			needed = "Datastore.Audit" // Images and templates are no guest volumes, so they need no Datastore.AllocateSpace.
 		}
 		detail = fmt.Sprintf("If the storage exists, grant the token %s on /storage/%s. Storages that the "+
 			"token can see there: %s.", needed, name, enabledStorages(storages))
@@ -114,7 +116,8 @@ func WhyNotEnabled(ctx context.Context, client *proxmox.Client, storage string) 
 	}
 }
 
-// enabledStorages names the storages that a node can use. Its list also has those that are disabled, or limited to other nodes.
+// enabledStorages names the storages that are enabled on a node. The node's list also has the storages that are
+// disabled, or limited to other nodes.
 func enabledStorages(storages proxmox.NodeStorages) string {
 	var all []string
 	for _, s := range storages {
@@ -126,11 +129,13 @@ func enabledStorages(storages proxmox.NodeStorages) string {
 	return cmp.Or(strings.Join(all, ", "), "none")
 }
 
-// ifProvidedLater ends a refusal that another resource may end. A plan sees only the resources that it depends on.
+// ifProvidedLater is appended to an error about an object that another resource of the run may provide. A resource's
+// plan sees only the resources that it depends on.
 const ifProvidedLater = " If this apply creates or changes it, refer to its resource, or name that in depends_on."
 
-// ReportMissing adds the forecast for a name that neither the cluster nor the run has, and reports whether it fails the plan.
-// It only warns if the provider cannot learn what its other blocks create, and a failed apply would cost no guest.
+// ReportMissing reports an object that neither exists in the cluster nor is planned in this run, and returns whether
+// the plan fails. It only warns if another provider block may create the object unnoticed, and a failed apply would
+// lose no guest.
 func ReportMissing(ctx context.Context, client *proxmox.Client, check forecast.Check, at path.Path, summary, detail string, diags *diag.Diagnostics) (fails bool) {
 	switch policy := forecast.In(ctx); {
 	case client.Facts.KnowsAllCreated():

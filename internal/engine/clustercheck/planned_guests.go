@@ -16,13 +16,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// The CLI plans a guest before the resources that refer to it, so these can check a guest that does
-// not exist yet. If its VMID is unknown, they cannot tell which new guest they refer to, so they report
-// a problem only if every new guest has it. If they may refer to no new guest at all, they only warn.
+// The CLI plans a guest before the resources that refer to it, so those resources can check a guest that does not exist
+// yet. If the VMID is unknown, a resource cannot know which new guest it refers to, so it reports a problem only if
+// every new guest has that problem. If it may refer to no new guest at all, it only warns.
 
-// CheckPlannedTemplate rejects a linked clone of a template that this run creates on a storage without linked clones,
-// or on a local storage of another node than the clone's. vmid is the value of the attribute source.
-// vmid is 0 and node is "" if they are unknown.
+// CheckPlannedTemplate checks a linked clone of a template that this run creates. It rejects the clone if the
+// template's storage does not support linked clones, or is local to another node than the clone's. source is the
+// attribute that names the template, and vmid is its value. vmid is 0 and node is "" if they are unknown.
 func CheckPlannedTemplate(ctx context.Context, client *proxmox.Client, kind guestconfig.Kind, source string, vmid int, node string, diags *diag.Diagnostics) {
 	if handover.PlanOf(ctx).IsTemplateOfOtherAlias(source) {
 		return
@@ -55,11 +55,11 @@ func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int,
 	}
 }
 
-// LacksSnapshotsAfterUpdate describes a volume that prevents snapshots once this run has changed the guest's volumes, or
-// returns "". Unless isChanged is set, the guest's present volumes decide.
+// LacksSnapshotsAfterUpdate describes a volume that prevents snapshots once this run has changed the guest's volumes,
+// or returns "". isChanged is false if the run changes no volume, and the caller then has to check the current volumes.
 func LacksSnapshotsAfterUpdate(ctx context.Context, client *proxmox.Client, vmid int) (volume string, isChanged bool) {
 	guest := run.Of(client.Facts).Guest(vmid).ChangedVolumes
-	if guest == nil || guest.Node == "" { // The repeated plan knows the node.
+	if guest == nil || guest.Node == "" { // The plan that the apply repeats knows the node.
 		return "", guest != nil
 	}
 	return lackingVolume(ctx, client, []run.Layout{*guest}, proxmox.NodeStorage.LacksSnapshots), true

@@ -21,7 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// lunClaim is a new user that this run plans for a LUN.
+// lunClaim records that this run plans to use an iSCSI LUN. user names the disk or storage that will use it.
 type lunClaim struct {
 	lun         proxmox.LUN
 	volid, user string
@@ -32,7 +32,7 @@ type lunClaims struct {
 	all []lunClaim
 }
 
-// ClaimLUN records a new user of a LUN, and adds an error if this run has planned another.
+// ClaimLUN records a new user of a LUN, and adds an error if this run has already planned another user for it.
 func ClaimLUN(ctx context.Context, client *proxmox.Client, volid, user string, at path.Path, diags *diag.Diagnostics) {
 	claim, claims := lunClaim{client.View.LUN(ctx, volid), volid, user}, runfacts.Of[lunClaims](client.Facts)
 	claims.mu.Lock()
@@ -46,7 +46,8 @@ func ClaimLUN(ctx context.Context, client *proxmox.Client, volid, user string, a
 	}
 }
 
-// SameLUN returns a further sentence for a message if it is about two names of one LUN.
+// SameLUN returns a sentence for a message that explains that two volume IDs name the same LUN. It returns "" if the
+// IDs are equal.
 func SameLUN(volume, other string) string {
 	if volume == other {
 		return ""
@@ -54,7 +55,8 @@ func SameLUN(volume, other string) string {
 	return fmt.Sprintf(" %s and %s are the same disk.", volume, other)
 }
 
-// CheckLUN adds a forecast unless a VM on a node can use a LUN. The token needs Datastore.Allocate to see it.
+// CheckLUN reports a problem, as a forecast, unless a VM on the node can use the LUN. The token needs
+// Datastore.Allocate to see a LUN.
 func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, at path.Path, diags *diag.Diagnostics) {
 	name := codec.Disk{Volume: volid}.Storage()
 	if node == "" {
@@ -85,8 +87,8 @@ func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, a
 	}
 }
 
-// LUNUses returns the VMs that have a LUN, and warns of those that cannot be checked. risk is what the
-// planned change would do to such a VM.
+// LUNUses returns the VMs that have a LUN attached, and warns of VMs that cannot be checked. risk describes what the
+// planned change would do to a VM that uses the LUN.
 func LUNUses(ctx context.Context, client *proxmox.Client, volid, risk string, at path.Path, diags *diag.Diagnostics) []proxmox.ForeignUse {
 	WarnUnseenUsers(ctx, client, volid, risk, diags)
 	uses, err := client.View.UsesOfLUN(ctx, volid)

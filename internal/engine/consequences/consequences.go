@@ -1,6 +1,6 @@
-// Package consequences prints what an apply does to a guest that it keeps. Each consequence has a summary of its
-// own, because the CLI shows only the first of the warnings that share one. For the same reason, a summary names the
-// guest if that guest loses service or data, and does not otherwise.
+// Package consequences builds the warnings about what an apply does to an existing guest, such as a restart. Each
+// consequence has its own summary, because the CLI shows only the first of several warnings with the same summary. For
+// the same reason, a summary names the guest only if the guest loses service or data.
 package consequences
 
 import (
@@ -33,9 +33,9 @@ const (
 	Count
 )
 
-// summaries has the summary of each consequence if it is certain, and if it is not. None is in the future tense,
-// because the CLI may print it after the work. Pipelines match these texts, so they never change: the manual promises
-// that, and internal/suites/manual pins them.
+// summaries has two summaries for each consequence: will if it is certain, and may if it is not. None is in the future
+// tense, because the CLI may print the warning after the apply. Users' pipelines match these texts, so they must never
+// change. The manual promises that, and internal/suites/manual tests it.
 var summaries = [Count]struct{ will, may string }{
 	Restart:               {"{Guest} is restarted by this apply", "{Guest} may be restarted"},
 	Shutdown:              {"{Guest} is shut down by this apply", "{Guest} may be shut down"},
@@ -50,18 +50,20 @@ var summaries = [Count]struct{ will, may string }{
 	UserDataRun:           {"The next boot runs the user data again, and creates new SSH host keys", "The next boot may run the user data again, and create new SSH host keys"},
 }
 
-// Statement is what a plan says about one consequence.
+// Statement is a plan's warning about one consequence for one guest.
 type Statement struct {
 	Of Consequence
-	// Holds is [predict.Maybe] if an unknown value or the guest's own cooperation decides.
+	// Holds is whether the consequence occurs. It is [predict.Maybe] if that depends on an unknown value, or on the
+	// guest's operating system.
 	Holds predict.Fact
 	// At is the attribute that the warning points to. It may be empty.
 	At path.Path
-	// Detail has whole sentences.
+	// Detail is the warning's detail, in whole sentences.
 	Detail string
 }
 
-// Warn adds the statement as a warning, unless it does not hold. guest names the guest within a sentence.
+// Warn adds the statement as a warning, unless the consequence is known not to occur. guest is the guest's name as it
+// appears within a sentence.
 func (s Statement) Warn(diags *diag.Diagnostics, kind guestconfig.Kind, guest string) {
 	if s.Holds == predict.No {
 		return
@@ -86,7 +88,8 @@ func Capitalized(guest string) string {
 	return strings.ToUpper(guest[:1]) + guest[1:]
 }
 
-// WarnOfHAMigration announces that HA migrates a running container for a cause outside its own plan.
+// WarnOfHAMigration warns that HA migrates a running container, which restarts it, although the container's own diff
+// shows no migration.
 func WarnOfHAMigration(diags *diag.Diagnostics, guest, detail string) {
 	Statement{Of: MigrationWithDowntime, Holds: predict.Yes, Detail: detail}.Warn(diags, guestconfig.KindContainer, guest)
 }

@@ -11,8 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// CheckTarget runs the checks of a plan that need the cluster, unless the attestation takes the place of
-// the fence. If they fail because the target cannot be reached, the error names the attestation.
+// CheckTarget runs checks, the plan's checks that need the cluster. It skips them if the target cannot be reached and
+// the request has an attestation, which is an operator's statement that the target is down. If the checks fail because
+// the target cannot be reached, the error suggests an attestation.
 func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics, checks func(*diag.Diagnostics)) {
 	target := fencing.Request{Action: fencing.Action(r.Action.ValueString()), Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64())}
 	isKnown := !r.Action.IsUnknown() && !r.Node.IsUnknown() && !r.VMID.IsUnknown()

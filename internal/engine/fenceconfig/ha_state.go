@@ -9,8 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/fencing"
 )
 
-// WarnHAStateChanged warns about the guests whose requested HA state was started. PVE has the HA manager
-// stop them, which changes that state.
+// WarnHAStateChanged warns of the fenced guests whose requested HA state was "started". PVE stops such guests through
+// the HA manager, which changes their requested state to "stopped".
 func WarnHAStateChanged(before fencing.Before, diags *diag.Diagnostics) {
 	wanted := before.WantedByHA()
 	if len(wanted) == 0 {

@@ -36,7 +36,7 @@ type Request struct {
 
 type precondition struct {
 	Replication *replication `tfsdk:"replication"`
-	// Quorum is kept for configurations of the first releases. Quorum is always required.
+	// Quorum has no effect, because a fence always requires quorum. It exists so that older configurations stay valid.
 	Quorum types.Bool `tfsdk:"quorum"`
 }
 
@@ -79,7 +79,7 @@ var Docs = map[string]string{
 // QuorumDeprecation is the deprecation message of the quorum attribute.
 const QuorumDeprecation = "A fence always requires a node with quorum. Remove the quorum attribute from precondition: its value has no effect."
 
-// ActionNames validates the name of an action.
+// ActionNames returns the validator for the action attribute.
 func ActionNames() validator.String {
 	return stringvalidator.OneOf(string(fencing.Stop), string(fencing.LinkDown),
 		string(fencing.StopGuests), string(fencing.Shutdown))
@@ -156,7 +156,7 @@ func (r Request) WithTimeout(ctx context.Context) (bounded context.Context, canc
 	return context.WithTimeout(ctx, Duration(r.Timeout, DefaultTimeout))
 }
 
-// Duration parses a validated duration, or otherwise if value is null.
+// Duration parses a validated duration. If value is null, it parses the default in otherwise.
 func Duration(value types.String, otherwise string) time.Duration {
 	text := value.ValueString()
 	if value.IsNull() {

@@ -1,4 +1,4 @@
-// Package guestlookup has the data source and the list resource of a kind of guest.
+// Package guestlookup implements the data source and the list resource of VMs and containers.
 package guestlookup
 
 import (
@@ -152,7 +152,8 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 	return guest, err
 }
 
-// findByName returns the one guest of that name. A namesake on a node that does not respond would be no other result.
+// findByName returns the only guest with that name. Nodes that do not respond cause an error only if no other node has
+// a guest of that name.
 func (d *DataSource) findByName(ctx context.Context, client *proxmox.Client, name string) (proxmox.Resource, error) {
 	all, unknown, err := client.View.Search(ctx, func(each proxmox.Resource) bool { return each.Type == string(d.kind.Kind) })
 	if err != nil {

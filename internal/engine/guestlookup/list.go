@@ -13,14 +13,14 @@ import (
 
 var _ tflist.ListResourceWithConfigure = (*ListResource)(nil)
 
-// ListResource lists the managed guests of a kind.
+// ListResource lists the managed VMs or containers.
 type ListResource struct {
 	*guests.Resource
 	importer listing.Importer
 }
 
-// NewList returns the list resource of a kind. importer, which embeds r, reads the guests that are
-// found.
+// NewList returns the list resource for VMs or containers. importer is the resource that embeds r, and reads each guest
+// that is found.
 func NewList(r *guests.Resource, importer listing.Importer) tflist.ListResource {
 	return &ListResource{r, importer}
 }
@@ -36,7 +36,7 @@ func (l *ListResource) ListResourceConfigSchema(_ context.Context, _ tflist.List
 	}
 }
 
-// List lists the guests.
+// List streams the guests that match the request's filters.
 func (l *ListResource) List(ctx context.Context, req tflist.ListRequest, stream *tflist.ListResultsStream) {
 	listing.Guests(ctx, req, stream, &l.ResourceBase, l.Kind.Kind, l.importer)
 }

@@ -1,5 +1,5 @@
-// Package guestnet describes the network of a guest: the addresses that it is given and reports, and
-// the ports that its devices are plugged into.
+// Package guestnet describes the network of a guest: the IP addresses that are configured for it, the addresses that it
+// reports, and the bridges and VLANs that its network devices are attached to.
 package guestnet
 
 import (
@@ -27,14 +27,14 @@ type FoundAddresses struct {
 	Interfaces map[string]string
 	// Given is the configured addressing of each device.
 	Given map[string]Addressing
-	// Booted is set if the guest has booted with Given since its last known addresses were read. Former
-	// has the static addresses that it had before, as far as they are known.
+	// Booted is set if the guest has booted with the addressing in Given since its addresses were last read. Former has
+	// the static addresses that were configured before that boot, as far as they are known.
 	Booted bool
 	Former map[string][]netip.Addr
 }
 
-// OrReported returns what the guest reports to query if asks is set. Without a response it returns
-// the configured addresses in f, marked as stale.
+// OrReported calls query if asks is set, and returns the addresses that the guest reports. If asks is not set or the
+// query fails, it returns the configured addresses in f, marked as stale.
 func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, error)) FoundAddresses {
 	if asks {
 		if reported, err := query(); err == nil {
@@ -45,7 +45,8 @@ func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, erro
 	return f
 }
 
-// AddReported adds the addresses that a guest reports to its devices. macs has their MAC addresses, by slot.
+// AddReported assigns the addresses that a guest reports for its interfaces to its network devices. macs has the
+// devices' MAC addresses, by slot.
 func (f FoundAddresses) AddReported(macs map[string]string, interfaces []proxmox.AgentInterface) {
 	slots := SortedSlots(macs)
 	devices := make([]proxmox.NetworkDevice, len(slots))
@@ -61,8 +62,8 @@ func (f FoundAddresses) AddReported(macs map[string]string, interfaces []proxmox
 	}
 }
 
-// Missing returns a clause on the configured addresses that devices lack, or "" if there are none. If no address is
-// configured, any device has to have an IPv4 address.
+// Missing describes the configured addresses that the guest's devices do not have yet, or returns "" if they have all.
+// If no address is configured, one IPv4 address on any device suffices.
 func (f FoundAddresses) Missing() string {
 	var missing []string
 	for _, slot := range SortedSlots(f.Given) {
@@ -97,15 +98,15 @@ func (f FoundAddresses) missingOn(slot string) (missing []string) {
 	return missing
 }
 
-// reachable returns a slot's [proxmox.ReachableAddresses] by family.
+// reachable returns the [proxmox.ReachableAddresses] of the device in a slot, split into IPv4 and IPv6.
 func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 	all := proxmox.ReachableAddresses(f.Slots[slot], f.Given[slot].Static)
 	ipv4 = slices.DeleteFunc(slices.Clone(all), netip.Addr.Is6)
 	return ipv4, slices.DeleteFunc(all, netip.Addr.Is4)
 }
 
-// Element returns the addresses element for a slot. If f is stale, the last known addresses are
-// kept, unless a boot has replaced them.
+// Element returns the entry of the addresses attribute for a slot. last is the previous entry. If f is stale, the
+// previous addresses are kept, unless the guest has since booted with other addresses.
 func (f FoundAddresses) Element(slot, mac string, last attr.Value) attr.Value {
 	list := func(family string, addresses []netip.Addr) attr.Value {
 		var texts []string

@@ -9,12 +9,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Port is where a network device is plugged in, in PVE's syntax.
+// Port is the bridge, the VLAN tag and the trunks of a network device, each in PVE's syntax.
 type Port struct{ Bridge, VLAN, Trunks string }
 
-// ForbiddenPath returns an ACL path of the port on which the token lacks [UsePrivilege], or "". PVE
-// checks each VLAN, or else the bridge. Finding the zone of a vnet takes another privilege, so any
-// zone counts.
+// ForbiddenPath returns an ACL path of the port on which the token lacks [UsePrivilege], or "". PVE checks the
+// privilege on each VLAN of the port, or on the bridge if the port has no VLAN. Reading the zone of a VNet needs
+// another privilege, so the privilege is accepted in any zone.
 func (p Port) ForbiddenPath(permissions proxmox.Permissions) string {
 	if p.Bridge == "" {
 		return ""
@@ -56,7 +56,7 @@ func (p Port) objects() []string {
 	return objects
 }
 
-// PortOf returns the port of a network device in PVE's syntax.
+// PortOf parses the bridge, the VLAN tag and the trunks from a network device's property string.
 func PortOf(device string) Port {
 	property := func(name string) string {
 		value, _ := settings.Prop{Name: name}.Get(device)
@@ -65,8 +65,8 @@ func PortOf(device string) Port {
 	return Port{property("bridge"), property("tag"), property("trunks")}
 }
 
-// The privilege to use a port is granted below the bridge's zone. Bridges that are not SDN vnets are
-// in localZone.
+// The privilege to use a bridge or VLAN is granted on an ACL path below the bridge's SDN zone. A bridge that is not an
+// SDN VNet belongs to localZone.
 const (
 	UsePrivilege = "SDN.Use"
 	zonesPath    = "/sdn/zones/"

@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// InterfaceName is the attribute of an element of addresses that has the name inside the guest.
+// InterfaceName is the attribute of an entry of addresses that has the device's name inside the guest.
 const InterfaceName = "interface"
 
 // Families are the IP versions, as the attributes of "addresses" name them.
@@ -24,13 +24,13 @@ var ElementType = types.ObjectType{AttrTypes: map[string]attr.Type{
 	"mac": types.StringType, InterfaceName: types.StringType, "ipv4": types.ListType{ElemType: types.StringType}, "ipv6": types.ListType{ElemType: types.StringType},
 }}
 
-// UnknownElement is the planned element of a network device that is added.
+// UnknownElement is the planned entry of addresses for a network device that the apply adds.
 var UnknownElement = types.ObjectValueMust(ElementType.AttrTypes, map[string]attr.Value{
 	"mac": types.StringUnknown(), InterfaceName: types.StringUnknown(), "ipv4": types.ListUnknown(types.StringType), "ipv6": types.ListUnknown(types.StringType),
 })
 
-// Settle fills in the unknown values of the planned devices. It adds no devices, because
-// the CLI would reject them.
+// Settle replaces the unknown values in the planned entries of addresses with the actual values. It adds no entries,
+// because the CLI would reject a result that was not planned.
 func Settle(planned, actual map[string]attr.Value) map[string]attr.Value {
 	for slot, device := range planned {
 		fields, found := settings.Fields(device), settings.Fields(actual[slot])
@@ -50,8 +50,8 @@ func Settle(planned, actual map[string]attr.Value) map[string]attr.Value {
 	return planned
 }
 
-// FirstAddress returns the first address of a family in slot order, or null. It is unknown if
-// an unknown list comes first.
+// FirstAddress returns the first address of an IP version in slot order, or null. The result is unknown if a device
+// with unknown addresses comes before the first known address.
 func FirstAddress(devices map[string]attr.Value, family string) attr.Value {
 	for _, slot := range SortedSlots(devices) {
 		list := settings.Fields(devices[slot])[family]
@@ -81,7 +81,7 @@ func MACs(state settings.Document) map[string]string {
 
 // StaticAddresses returns the static addresses that a plan or state configures, by slot.
 func StaticAddresses(d settings.Document) map[string][]netip.Addr {
-	devices := d.Values["network"] // A container's.
+	devices := d.Values["network"] // A container has its addresses in network.
 	for _, name := range []string{"cloud_init", "seed"} {
 		if group := d.Values[name]; !settings.IsNull(group) {
 			devices = settings.Fields(group)["interfaces"]

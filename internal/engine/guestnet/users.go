@@ -8,13 +8,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Users contains the first guest that this run planned with each static address.
+// Users records, for each static IP address, the first guest that this run has planned with it.
 type Users struct {
 	mu    sync.Mutex
 	users map[NetworkAddress]User
 }
 
-// Claim records a user of an address, and returns the one before it.
+// Claim records that a guest uses an address. If a different guest already has the address, Claim returns that guest
+// and true instead.
 func (a *Users) Claim(address NetworkAddress, user User) (other User, shared bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -35,7 +36,7 @@ type NetworkAddress struct {
 	Address      netip.Addr
 }
 
-// User is a planned guest. VMID is 0 while it is unknown.
+// User is a planned guest that has a static IP address. VMID is 0 while it is unknown.
 type User struct {
 	Kind guestconfig.Kind
 	Name string
@@ -55,7 +56,7 @@ func (u User) String() string {
 	return fmt.Sprintf("%s %d %q", u.Kind, u.VMID, u.Name)
 }
 
-// mayBe reports whether two plans may be of the same guest, or of a guest and its replacement.
+// mayBe reports whether two users may be the same guest, or a guest and its replacement.
 func (u User) mayBe(other User) bool {
 	if other.OldVMID != 0 && (other.OldVMID == u.VMID || other.OldVMID == u.OldVMID) {
 		return true

@@ -7,14 +7,15 @@ import (
 // Need is what a network device needs of its bridge or VNet.
 type Need int
 
-// A device needs a bridge that exists, and that can also carry its VLAN tag and its trunks.
+// The needs are ordered: a device needs a bridge that exists, that can also carry a VLAN tag, or that can also carry
+// trunks.
 const (
 	NeedsBridge Need = iota
 	NeedsVLAN
 	NeedsTrunks
 )
 
-// Need returns the most that a port needs. A bridge that provides it also provides all lower needs.
+// Need returns the highest need of a port. A bridge that meets this need also meets all lower needs.
 func (p Port) Need() Need {
 	switch {
 	case p.Trunks != "":
@@ -30,17 +31,18 @@ type provided struct {
 	need         Need
 }
 
-// worked has what the running guests that this apply has destroyed got from their bridges.
+// worked has the needs that each bridge is proven to meet, because a running guest used the bridge until this apply
+// destroyed that guest.
 var worked runfacts.Set[provided]
 
-// RecordWorked records a port of a running guest that the apply has destroyed.
+// RecordWorked records that a port has worked, because a guest was running with it until the apply destroyed the guest.
 func RecordWorked(facts *runfacts.Store, node string, p Port) {
 	for need := range p.Need() + 1 {
 		worked.Add(facts, provided{node, p.Bridge, need})
 	}
 }
 
-// HasWorked reports whether a bridge has met a need of a guest that the apply has destroyed.
+// HasWorked reports whether a bridge has met a need for a running guest that this apply has destroyed.
 func HasWorked(facts *runfacts.Store, node, bridge string, need Need) bool {
 	return worked.Has(facts, provided{node, bridge, need})
 }

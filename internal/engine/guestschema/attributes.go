@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Texts contains the kind-specific phrases for the descriptions of shared attributes.
+// Texts contains the phrases that differ between VMs and containers in the descriptions of the shared attributes.
 type Texts struct {
 	// Kind is "VM" or "container".
 	Kind string
@@ -126,8 +126,8 @@ func placementAttribute(kind string) schema.Attribute {
 // RestoreFromName is the attribute that names the backup to restore a guest from.
 const RestoreFromName = "restore_from"
 
-// RestoreFrom returns the restore_from attribute. instead names the attributes that it takes
-// precedence over.
+// RestoreFrom returns the schema of restore_from. instead names, for the description, the attributes that restore_from
+// takes precedence over.
 func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 	return schema.StringAttribute{
 		Optional: true, Computed: true,
@@ -141,7 +141,7 @@ func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 	}
 }
 
-// LinkedCloneChanges ends the description of linked_clone.
+// LinkedCloneChanges returns the last sentences of the description of linked_clone.
 func LinkedCloneChanges(kind string) string {
 	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
 }
@@ -149,10 +149,11 @@ func LinkedCloneChanges(kind string) string {
 // EarlierUIDsName is the attribute that lists the uids in a recovered guest's older backups.
 const EarlierUIDsName = "earlier_uids"
 
-// RevertedName is the attribute in which a plan shows what removed settings return to.
+// RevertedName is the attribute in which a plan shows the values that settings return to when they are removed from the
+// configuration.
 const RevertedName = "reverted"
 
-// Reverted returns the attribute of that name.
+// Reverted returns the schema of the attribute [RevertedName].
 func Reverted() schema.Attribute {
 	return computed.StringMap("The values that settings have returned to when they were [removed from the configuration](../guides/vm-settings.md#removing-a-setting), " +
 		"by path, such as `memory.mib`. The diff shows such a setting as `-> null`, and its real new value here, except for `args`, `entrypoint` and `environment`. " +

@@ -9,24 +9,24 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// What vlan and trunks need of a bridge, for their descriptions.
+// These sentences in the descriptions of vlan and trunks name the bridges that support them.
 const (
 	VLANRequirement   = "It needs a bridge that has a port or is VLAN-aware, or a VLAN-aware VNet."
 	TrunksRequirement = "They need a VLAN-aware bridge or VNet, or Open vSwitch."
 )
 
-// VLAN is the form of a network device's VLAN.
+// VLAN is the type and range of a network device's VLAN tag. 0 means no tag.
 var VLAN = settings.Integer{Most: 4094, ZeroIsUnset: true}
 
 // Methods are the addressing methods of an interface other than "static".
 type Methods struct {
 	Names []string
-	// Doc lists them for the description, following "static".
+	// Doc lists the methods in the description of the method attribute, where it follows the method "static".
 	Doc string
 }
 
-// AddressGroups returns the ipv4 and ipv6 groups of an interface, which are stored in its slot's
-// property string. live is when a change takes effect.
+// AddressGroups returns the nested attributes ipv4 and ipv6 of an interface, which PVE stores in the property string of
+// the interface's slot. live specifies when a change takes effect.
 func AddressGroups(live settings.Live, ipv4, ipv6 Methods) []*settings.Group {
 	return []*settings.Group{
 		addressGroup(live, "ipv4", "IPv4", "10.0.0.11/24", "", validators.IPv4CIDR(), validators.IPv4(), ipv4),
@@ -80,8 +80,8 @@ func arrangeAddress(config, planned, _ map[string]attr.Value) {
 	}
 }
 
-// DeprecatedAddresses returns the network device setting that lists its addresses of one family,
-// "ipv4" or "ipv6".
+// DeprecatedAddresses returns the deprecated attribute of a network device that lists the device's addresses of one
+// family, "ipv4" or "ipv6".
 func DeprecatedAddresses(family string) settings.Setting {
 	return settings.Setting{
 		Name: family + "_addresses", Source: settings.Reported, Form: settings.TextList{Spelling: settings.BlankList},

@@ -129,7 +129,7 @@ func antiAffinityAttribute(kind string) schema.Attribute {
 	}
 }
 
-// readyValidator validates a string without quoting it, because it may contain a secret.
+// readyValidator validates an attribute of a ready check. Its errors never quote the value, which may contain a secret.
 type readyValidator struct{ check func(string) error }
 
 func (readyValidator) Description(context.Context) string { return "must be usable as a ready check" }
@@ -151,7 +151,7 @@ func (v readyValidator) ValidateString(_ context.Context, req validator.StringRe
 	}
 }
 
-// keyValidator validates a private key without quoting it.
+// keyValidator validates a private key. Its errors never quote the key.
 type keyValidator struct{ readyValidator }
 
 func (keyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {

@@ -56,7 +56,7 @@ func OnBoot(kind string) settings.Setting {
 	}
 }
 
-// Protection returns the protection setting. what names the things that it protects.
+// Protection returns the protection setting. what names the protected things in the description.
 func Protection(what string) settings.Setting {
 	return settings.Setting{
 		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -117,8 +117,8 @@ func EnforcePower(kind string) settings.Setting {
 	}
 }
 
-// RestoreMarker returns the restore_marker setting. identity describes what identifies the guest
-// without a marker.
+// RestoreMarker returns the restore_marker setting. identity explains in the description how a guest without a marker
+// is recognized.
 func RestoreMarker(kind, identity string) settings.Setting {
 	return settings.Setting{
 		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
@@ -126,7 +126,7 @@ func RestoreMarker(kind, identity string) settings.Setting {
 	}
 }
 
-// StopGroup returns the stop settings. whose names what has to shut down.
+// StopGroup returns the settings of the stop attribute. whose names the system that shuts down, for the description.
 func StopGroup(kind, whose string) *settings.Group {
 	return &settings.Group{
 		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped, also for a reboot.", kind),
@@ -145,8 +145,8 @@ func StopGroup(kind, whose string) *settings.Group {
 	}
 }
 
-// OnDestroyGroup returns the on_destroy settings. For the descriptions, when names the occasions on
-// which they apply, and unknown defines unknown disks.
+// OnDestroyGroup returns the settings of on_destroy. The arguments are texts for the descriptions: when names the
+// occasions on which the settings apply, and unknown defines which disks count as unknown.
 func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	return &settings.Group{
 		Name: "on_destroy",
@@ -169,8 +169,8 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	}
 }
 
-// StartupGroup returns the startup settings. change is the sentence that documents what a change
-// requires, and uses lists the capabilities.
+// StartupGroup returns the settings of the startup attribute. change is the sentence in the description that explains
+// what a change requires. uses lists the capabilities that a change requires.
 func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{
@@ -197,7 +197,7 @@ var CopyLimit = settings.Setting{
 // DropName is the attribute that lists the devices that a new guest does not keep from its source.
 const DropName = "drop_inherited"
 
-// maxDropped exceeds the number of slots that a guest has.
+// maxDropped is the limit for the number of items in drop_inherited. It exceeds the number of slots that a guest has.
 const maxDropped = 1024
 
 // DropInherited returns the drop_inherited setting. items describes what it can contain.

@@ -22,8 +22,8 @@ const onTimeoutWarn = "warn"
 // error.
 const OnTimeoutFail = "fail"
 
-// WaitFor returns the wait_for setting. words are its values in addition to the shared ones, doc
-// describes them, and uses lists the capabilities that waiting requires.
+// WaitFor returns the wait_for setting. words are the values that this kind of guest accepts in addition to the shared
+// values, and doc describes them. uses lists the capabilities that waiting requires.
 func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Setting {
 	return settings.Setting{
 		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone),

@@ -29,7 +29,8 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 	}), nil
 }
 
-// ACLEntriesOf returns the ACL entries that are deleted with an object.
+// ACLEntriesOf returns the ACL entries that PVE deletes together with an object, and the texts for the warning about
+// them. what names the object, and names reports whether an entry refers to it.
 func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) ([]objects.User, objects.Effect) {
 	all, err := entriesFor(ctx, c)
 	if err != nil {
@@ -47,7 +48,7 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 			label := fmt.Sprintf("%s has %s on %s", principal, line["role"], line["path"])
 			id := run.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
 			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
-			if line["role"] == "NoAccess" { // Its loss may give access, which has to be known before the apply.
+			if line["role"] == "NoAccess" { // Deleting this entry may grant access, so the warning must come before the apply.
 				effect.Afterwards = ""
 			}
 		}
@@ -55,7 +56,8 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 	return entries, effect
 }
 
-// entriesFor reads the ACL entries once for all deletions of an apply, each of which invalidates the cached list.
+// entriesFor returns the ACL entries. During an apply it reads them only once for all deletions, although each deletion
+// invalidates the client's cached list.
 func entriesFor(ctx context.Context, c *objects.Change) ([]proxmox.Object, error) {
 	read := func(ctx context.Context) ([]proxmox.Object, error) { return ACLEntries(ctx, c.Client) }
 	if c.Rechecks {
@@ -67,7 +69,7 @@ func entriesFor(ctx context.Context, c *objects.Change) ([]proxmox.Object, error
 // UserIDs is the encoding in which PVE stores the IDs of users and tokens.
 const UserIDs = settings.Latin1
 
-// UserIDBytes rejects IDs that PVE would store but could not find again.
+// UserIDBytes rejects the IDs of users and tokens that PVE would store but could not find again.
 var UserIDBytes = settings.Matching(`[^\x{85}\x{a0}]+`, "free of characters that have the byte 85 or A0 in UTF-8, which Proxmox VE treats as whitespace in the id of a user")
 
 // ACLPath is the API path of the ACL entries.

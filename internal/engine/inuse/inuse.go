@@ -30,15 +30,15 @@ type GuestUse struct {
 	OnNode func(node string) bool
 	// OnlyRunning leaves out the guests that are stopped.
 	OnlyRunning bool
-	// OnlyVMs saves reading the containers.
+	// OnlyVMs skips containers, which saves reading their configurations.
 	OnlyVMs bool
 	// Matches, if set, selects guests in place of Slot, Property and Names.
 	Matches func(*guestconfig.Config) bool
-	// Strands, if set, selects those of the guests that keep the object from being deleted.
+	// Strands, if set, reports whether a guest's use of the object prevents the object's deletion.
 	Strands func(*guestconfig.Config) bool
 }
 
-// AttachedTo returns the use of bridges or VNets by guests' network interfaces.
+// AttachedTo returns a GuestUse that finds the guests with a network device on one of the bridges or VNets.
 func AttachedTo(bridges ...string) GuestUse {
 	return GuestUse{Slot: "net", Property: settings.Prop{Name: "bridge"}, Names: bridges}
 }
@@ -101,7 +101,7 @@ func (u GuestUse) Configs(ctx context.Context, client *proxmox.Client) ([]*guest
 	return slices.DeleteFunc(found, func(config *guestconfig.Config) bool { return config == nil }), err
 }
 
-// UserOf returns a guest as a user.
+// UserOf returns a guest as an entry for the list of an object's users.
 func UserOf(config *guestconfig.Config) objects.User {
 	return objects.Guest(config.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
 }
@@ -116,7 +116,8 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	return users, err
 }
 
-// Find returns the guests that use the object. The summary is the consequence for them.
+// Find returns the guests that use the object, and the texts for a warning about them. summary describes what happens
+// to these guests.
 func (u GuestUse) Find(ctx context.Context, c *objects.Change, summary, object, remedy string) ([]objects.User, objects.Effect) {
 	guests, err := u.guests(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
@@ -129,7 +130,8 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 	c.WarnOfUsers(guests, effect)
 }
 
-// UnlessChanged ends the summary about guests that can leave a deleted object in the same apply.
+// UnlessChanged is appended to the summary of a warning about guests that the same apply may change so that they no
+// longer use the deleted object.
 const UnlessChanged = ", unless this plan changes them"
 
 // MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
@@ -141,8 +143,8 @@ func MoveGuestsFirst(c *objects.Change) string {
 		"guests move to the new object before the old one is deleted. That needs a new name."
 }
 
-// RemovedNodes returns a predicate for the nodes that a change of the "nodes" attribute removes the
-// object from, or nil if there are none. An empty set means all nodes.
+// RemovedNodes returns a function that reports whether the change of the "nodes" attribute removes the object from a
+// node. It returns nil if the change removes no node. An empty set of nodes means all nodes.
 func RemovedNodes(c *objects.Change) func(node string) bool {
 	before, after := c.State.List("nodes"), c.Plan.List("nodes")
 	isUpdate := c.State.Exists() && !c.Deletes
@@ -155,7 +157,8 @@ func RemovedNodes(c *objects.Change) func(node string) bool {
 	}
 }
 
-// NamesWhere returns the names of the list entries that match a condition. Each name is the value of key.
+// NamesWhere reads a list from the API, and returns the sorted values of key in the entries for which holds returns
+// true.
 func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.ObjectPath, key string, holds func(proxmox.Object) bool) ([]string, error) {
 	all, err := client.View.List(ctx, list, nil, nil)
 	if apierrors.IsPermission(err) {

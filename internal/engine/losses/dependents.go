@@ -21,13 +21,14 @@ import (
 
 // dependent is something that PVE deletes with a guest, and that a resource of its own may manage.
 type dependent struct {
-	// text describes it in a warning.
+	// text describes the dependent in a warning.
 	text string
-	// resource is what the plan of its destroy records.
+	// resource is the ID under which the run records it if the resource that manages the dependent is destroyed.
 	resource run.ResourceID
 }
 
-// warnOfDependents warns of the dependents that the plan has not destroyed so far.
+// warnOfDependents warns of the snapshots, firewall, ACL entries and other objects that are lost with the guest. It
+// omits those whose own destroy has been planned so far.
 func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *diag.Diagnostics) {
 	who := l.Who()
 	snapshots, unread := l.snapshots(ctx)
@@ -61,8 +62,8 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 
 const mayLose = "A replaced guest may lose "
 
-// lost describes the dependents whose destroy has not been planned so far. One that follows a replacement is
-// planned after the guest, or not at all under -target.
+// lost describes the dependents whose destroy has not been planned so far. A resource that depends on a replaced guest
+// is planned after the guest, or not at all under -target, so it is still included.
 func (l Loss) lost(dependents []dependent) (texts []string) {
 	for _, each := range dependents {
 		if !l.Data.Run().IsDestroyed(each.resource) {
@@ -76,7 +77,7 @@ func newDependent(resourceType, id, text string) dependent {
 	return dependent{text, run.ResourceID{Type: resourceType, ID: id}}
 }
 
-// snapshots makes no API call if the guest's configuration has no parent snapshot.
+// snapshots returns the guest's snapshots. It makes no API call if the guest's configuration has no parent snapshot.
 func (l Loss) snapshots(ctx context.Context) (found []dependent, err error) {
 	if l.Config.Get("parent") == "" {
 		return nil, nil
@@ -88,8 +89,9 @@ func (l Loss) snapshots(ctx context.Context) (found []dependent, err error) {
 	return found, err
 }
 
-// firewall returns the rules and the options of the guest's firewall. That takes two API calls, so a plain
-// destroy skips it unless a network device has the firewall enabled. A backup contains its guest's firewall.
+// firewall returns the rules and the options of the guest's firewall. Reading them takes two API calls, so a plain
+// destroy skips it unless a network device has the firewall enabled. A restore of the guest's own backup skips it too,
+// because the backup contains the firewall.
 func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	scope := proxmox.FirewallScope{Kind: proxmox.FirewallVM, VMID: l.Guest.VMID, Node: l.Guest.Node}
 	if l.Guest.Kind == guestconfig.KindContainer {
@@ -151,7 +153,7 @@ func (l Loss) aclEntries(ctx context.Context) (found []dependent, err error) {
 // firstWithHARules is the first major version of PVE with HA rules.
 const firstWithHARules = 9
 
-// haRules returns the rules that lose the guest when it leaves HA.
+// haRules returns the HA rules from which PVE removes the guest when it leaves HA.
 func (l Loss) haRules(ctx context.Context) (found []dependent, _ error) {
 	client := l.Data.Client
 	if listed, _, err := client.View.Guest(ctx, l.Guest.VMID); err != nil || listed.HAState == "" {
@@ -163,7 +165,7 @@ func (l Loss) haRules(ctx context.Context) (found []dependent, _ error) {
 	rules, err := client.View.List(ctx, "/cluster/ha/rules", nil, nil)
 	sid := proxmox.HASID(l.Guest.Kind, l.Guest.VMID)
 	for _, rule := range rules {
-		if members := strings.Split(rule["resources"], ","); slices.Contains(members, sid) && l.missesPlaceIn(members) {
+		if members := strings.Split(rule["resources"], ","); slices.Contains(members, sid) && l.mattersIfRemovedFrom(members) {
 			found = append(found, newDependent("ha_rule", rule["rule"], "HA rule "+rule["rule"]+removalEffect(members)))
 		}
 	}
@@ -184,7 +186,7 @@ func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 			found = append(found, newDependent("backup_job", job["id"], "backup job "+job["id"]+effect))
 		}
 		switch members := strings.Split(job["vmid"], ","); {
-		case !l.missesPlaceIn(members):
+		case !l.mattersIfRemovedFrom(members):
 		case slices.Contains(members, id) && l.Guest.Purge:
 			add(removalEffect(members))
 		case slices.Contains(members, id):
@@ -196,9 +198,10 @@ func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 	return found, err
 }
 
-// missesPlaceIn reports whether anything is lost when the guest leaves a rule or job with these members: the new guest's
-// protection, or the rule or job itself.
-func (l Loss) missesPlaceIn(members []string) bool { return l.Replaced || len(members) == 1 }
+// mattersIfRemovedFrom reports whether it matters that the guest leaves an HA rule or backup job with these members. It
+// does if a replacement guest would lack the rule or job, or if the guest is the only member, so that the rule or job
+// is deleted.
+func (l Loss) mattersIfRemovedFrom(members []string) bool { return l.Replaced || len(members) == 1 }
 
 // removalEffect describes what happens to a rule or job with these members when one of them is removed.
 func removalEffect(members []string) string {

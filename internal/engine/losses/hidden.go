@@ -9,8 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// plannedHidden passes the warning about what the new guest lacks from the second plan of a replacement to the destroy
-// of the old guest. The CLI hides that plan's warnings, and under -target no later resource shows them.
+// plannedHidden passes a warning from the second plan of a replacement to the destroy of the old guest. The warning
+// names what the new guest lacks, such as ACL entries. The CLI hides the warnings of that plan, and under -target no
+// later resource shows them.
 const plannedHidden tfbase.PlanField[warning] = "hidden_loss"
 
 type warning struct {
@@ -18,7 +19,8 @@ type warning struct {
 	Detail  string `json:"detail"`
 }
 
-// SaveHidden saves the one of a loss's warnings on which the user can still act after the apply.
+// SaveHidden saves in private state the warning that a replaced guest may lose its firewall, ACL entries or similar. Of
+// the given warnings, it is the only one on which the user can still act after the apply.
 func SaveHidden(ctx context.Context, private tfbase.PrivateWriter, warnings diag.Diagnostics, diags *diag.Diagnostics) {
 	for _, each := range warnings {
 		if strings.HasPrefix(each.Summary(), mayLose) {
@@ -27,7 +29,7 @@ func SaveHidden(ctx context.Context, private tfbase.PrivateWriter, warnings diag
 	}
 }
 
-// Hidden returns what [SaveHidden] has saved.
+// Hidden returns the warning that [SaveHidden] has saved, if any.
 func Hidden(ctx context.Context, from tfbase.PrivateReader, diags *diag.Diagnostics) (warnings diag.Diagnostics) {
 	if hidden, isSaved := plannedHidden.Lookup(ctx, from, diags); isSaved {
 		warnings.AddWarning(hidden.Summary, hidden.Detail)

@@ -16,18 +16,19 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// Loss is a guest that a plan destroys.
+// Loss describes a guest that a plan destroys, for the warnings about what is lost with it.
 type Loss struct {
 	Guest run.ManagedGuest
-	// Replaced is set if a new guest takes its place, KeepsID if that guest is configured with the
+	// Replaced is set if a new guest takes this guest's place. KeepsID is set if the new guest is configured with the
 	// same VMID.
 	Replaced, KeepsID bool
-	// Tainted is set if the guest is tainted, and Guessed if only its name suggests that.
+	// Tainted is set if the guest is tainted. Guessed is set if the provider infers that only from the guest's name.
 	Tainted, Guessed bool
-	// MayBeForgotten is set if such a guest may only be leaving the state. OpenTofu refreshes the guest of a
-	// removed block and does not plan it, as it does with a tainted one.
+	// MayBeForgotten is set if a guest that seems tainted may only be leaving the state. OpenTofu refreshes the guest
+	// of a removed block without planning it, just as it does with a tainted guest.
 	MayBeForgotten bool
-	// Restores is set if the new guest is restored from a backup, and Recovers if that is known to be one of this guest.
+	// Restores is set if the new guest is restored from a backup. Recovers is set if that backup is known to be a
+	// backup of this guest.
 	Restores, Recovers bool
 	// Restored are the slots that get their data from the backup.
 	Restored []string
@@ -55,7 +56,8 @@ func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	l.warnOfDependents(ctx, condition, diags)
 }
 
-// Advice returns what an error that prevents the destroy adds about a replaced guest, or "".
+// Advice returns the text to append to an error that prevents the destroy of a replaced or tainted guest. It returns ""
+// for any other guest.
 func (l Loss) Advice() string {
 	var advice string
 	if l.Tainted {
@@ -73,8 +75,9 @@ func (l Loss) Advice() string {
 // Who names the guest for messages.
 func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID, l.Guest.Name, "") }
 
-// lostDisks describes the volumes whose loss is worth a warning. Only a recovery is expected to keep the system, and
-// a destroy is expected to delete the disks that its resource manages.
+// lostDisks describes the volumes whose loss deserves a warning. The boot disk counts only if the guest is restored
+// from its own backup, because only then does the user expect to keep the system. In a plain destroy, the disks that
+// the resource manages do not count, because the user expects them to be deleted.
 func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 	disks := DataDisks(l.Config)
 	if l.Recovers {
@@ -122,8 +125,8 @@ func DataDisks(config *guestconfig.Config) map[string]string {
 	return volumes
 }
 
-// OwnDisks returns the guest's own volumes by slot, or none for a template. They include those whose
-// names hide their owner.
+// OwnDisks returns the volumes that the guest owns, by slot, or none for a template. It includes volumes whose names do
+// not show their owner.
 func OwnDisks(config *guestconfig.Config) map[string]string {
 	if config.Template() {
 		return nil

@@ -1,7 +1,7 @@
-// Package netmodel tells which card, bond, bridge and VLAN carry the traffic of a node's address or of a guest's
-// network device. The plans of networks and of guests compare that before and after a change.
+// Package netmodel computes which network card, bond, bridge and VLAN carry the traffic of a node's address or of a
+// guest's network device. The plans of networks and of guests compare the result before and after a change.
 //
-// It has three rules of Linux and PVE, and knows nothing of switches and routes:
+// It models three rules of Linux and PVE, and knows nothing of switches and routes:
 //
 //   - A VLAN device takes all frames of its VLAN, before the bond or bridge of its parent sees them.
 //   - The ports of a VLAN-aware bridge carry only the VLANs in its list.
@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Network has the interfaces of a node by name, with the keys of PVE's list.
+// Network has the interfaces of a node by name. Each interface has the keys that PVE's API lists for it.
 type Network map[string]proxmox.Object
 
 // Of returns the network of a node's configuration.
@@ -46,7 +46,7 @@ func (n Network) IsBridge(name string) bool {
 	return strings.HasSuffix(strings.ToLower(n[name]["type"]), "bridge")
 }
 
-// IsAbsentCard reports whether the file has a stanza for a network card that the node lacks.
+// IsAbsentCard reports whether the node's interfaces file configures a network card that the node does not have.
 func (n Network) IsAbsentCard(name string) bool {
 	return slices.Contains([]string{"eth", "ethernet", "OVSPort"}, n[name]["type"]) && n[name]["exists"] != "1"
 }
@@ -83,7 +83,8 @@ func (n Network) masterOf(name string) string {
 	return ""
 }
 
-// parentOf returns what a VLAN device or an internal port is on, and its VLAN. A bridge's port such as bond0.10 needs no stanza.
+// parentOf returns the interface below a VLAN device or an internal port of Open vSwitch, and the VLAN tag. A name such
+// as bond0.10 works as a bridge's port even without its own entry in the interfaces file.
 func (n Network) parentOf(name string) (parent string, vlan int) {
 	parent, id := n[name]["vlan-raw-device"], n[name]["vlan-id"]
 	if at := strings.LastIndex(name, "."); at >= 0 && !n.hasPorts(name) {
@@ -96,7 +97,7 @@ func (n Network) parentOf(name string) (parent string, vlan int) {
 	return parent, vlan
 }
 
-// deviceFor returns the VLAN device that takes a VLAN from an interface, or "".
+// deviceFor returns the VLAN device that receives the frames of a VLAN from the interface parent, or "".
 func (n Network) deviceFor(parent string, vlan int) string {
 	if vlan == 0 {
 		return ""
@@ -111,7 +112,7 @@ func (n Network) deviceFor(parent string, vlan int) string {
 	return ""
 }
 
-// Below returns an interface and all that it depends on, such as its ports and their members.
+// Below returns an interface and all interfaces that it depends on, such as its ports and their members.
 func (n Network) Below(name string) []string {
 	found := []string{name}
 	for i := 0; i < len(found); i++ {
@@ -125,7 +126,8 @@ func (n Network) Below(name string) []string {
 	return found
 }
 
-// PortsMovedSince returns the ports that have left a bridge or bond which stays, for one that is not stacked with it.
+// PortsMovedSince returns the ports that have moved from one bridge or bond to another since the earlier network. A
+// move counts only if the former bridge or bond still exists, and neither of the two is stacked on the other.
 func (n Network) PortsMovedSince(earlier Network) []string {
 	var moved []string
 	for _, name := range n.names() {
@@ -140,10 +142,11 @@ func (n Network) PortsMovedSince(earlier Network) []string {
 	return moved
 }
 
-// deepestStack ends a walk through interfaces that are stacked on themselves.
+// deepestStack limits the recursion through stacked interfaces, so that it ends even if they form a cycle.
 const deepestStack = 8
 
-// MTU returns the MTU of an interface. A VLAN device without one has that of its parent, and a bridge at most the default.
+// MTU returns the MTU of an interface. Without a configured MTU, a VLAN device has the MTU of its parent, and a bridge
+// has the smallest MTU of its ports, but at most the default.
 func (n Network) MTU(name string) int { return n.mtu(name, 0) }
 
 func (n Network) mtu(name string, depth int) int {
@@ -168,7 +171,7 @@ func (n Network) mtu(name string, depth int) int {
 // span is a range of VLANs.
 type span struct{ first, last int }
 
-// spansIn parses a list of ids and ranges, as a bridge or a guest's device has it.
+// spansIn parses a list of VLAN IDs and ranges, as in a bridge's VLAN list or a network device's trunks.
 func spansIn(list string) []span {
 	const lastVLAN = 4094
 	var spans []span

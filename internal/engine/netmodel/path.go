@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Path is the way of some traffic between the node and the switch.
+// Path describes how traffic gets from an interface of the node to the switch.
 type Path struct {
-	// HasCard is set if it leads to a network card that the node has, or to an interface of an unknown kind.
+	// HasCard is set if the path leads to a network card that the node has, or to an interface of an unknown kind.
 	HasCard bool
-	// VLAN is its tag on the cable, or 0.
+	// VLAN is the traffic's VLAN tag on the cable, or 0 if it is untagged.
 	VLAN int
-	// Obstacle is a clause on what keeps the frames of a card from arriving, or "".
+	// Obstacle is a clause for messages that explains why incoming frames do not reach the interface, or "".
 	Obstacle string
 }
 
@@ -32,7 +32,8 @@ func (n Network) PathOf(name string) Path {
 	return p
 }
 
-// GuestPath returns the path of a guest's VLAN, or of its untagged traffic for 0, when PVE connects its device to a bridge.
+// GuestPath returns the path of a guest's traffic when PVE connects its network device to a bridge. vlan is 0 for
+// untagged traffic.
 func (n Network) GuestPath(bridge string, vlan int) Path {
 	var p Path
 	if vlan == 0 || !n.IsPlainBridge(bridge) {
@@ -48,7 +49,7 @@ func (n Network) GuestPath(bridge string, vlan int) Path {
 	return p
 }
 
-// descend follows traffic with a tag from an interface down to the cards.
+// descend follows the traffic of a VLAN from an interface down to the network cards, and records the result in p.
 func (n Network) descend(p *Path, name string, vlan, depth int) {
 	const untagged = 1
 	if n.IsVLANAware(name) && vlan == untagged {
@@ -89,7 +90,8 @@ func (n Network) takes(device, parent string, vlan int) string {
 	return text
 }
 
-// guestsKey has the guests' bridge in the second bridge that PVE builds for their VLAN.
+// guestsKey marks the second bridge that PVE builds for a guest's VLAN on a bridge that is not VLAN-aware. Its value is
+// the name of the guest's configured bridge.
 const guestsKey = "for-guests-of"
 
 func (n Network) describe(name string) string {
@@ -101,7 +103,8 @@ func (n Network) describe(name string) string {
 
 func secondBridge(bridge string, vlan int) string { return bridge + "v" + strconv.Itoa(vlan) }
 
-// isFreeForGuests reports whether PVE can put a VLAN of a port into its second bridge. An address on the VLAN device does not stop it.
+// isFreeForGuests reports whether PVE can attach a port's VLAN device to the second bridge that it builds for a guest's
+// VLAN. An IP address on the VLAN device does not prevent that.
 func (n Network) isFreeForGuests(bridge, port string, vlan int) bool {
 	device := n.deviceFor(port, vlan)
 	master := n.masterOf(device)
@@ -110,7 +113,8 @@ func (n Network) isFreeForGuests(bridge, port string, vlan int) bool {
 	return device == "" || (hasExpectedName && isInNoOtherBridge)
 }
 
-// GuestBridges returns what PVE adds to the network when it connects a guest with a VLAN to a bridge.
+// GuestBridges returns the second bridge that PVE creates when it connects a guest with a VLAN to a bridge that is not
+// VLAN-aware. It returns nil if PVE creates none.
 func (n Network) GuestBridges(bridge string, vlan int) Network {
 	name := secondBridge(bridge, vlan)
 	if vlan == 0 || !n.IsPlainBridge(bridge) || n[name] != nil {
@@ -125,7 +129,7 @@ func (n Network) GuestBridges(bridge string, vlan int) Network {
 	return Network{name: {"iface": name, "type": "bridge", "bridge_ports": strings.Join(devices, " "), guestsKey: bridge}}
 }
 
-// With returns the network with those of some other interfaces that it lacks.
+// With returns a copy of the network that also has the interfaces in others. If both have an interface, n's is kept.
 func (n Network) With(others Network) Network {
 	all := Network{}
 	maps.Copy(all, others)
@@ -133,10 +137,10 @@ func (n Network) With(others Network) Network {
 	return all
 }
 
-// Blocked is an interface with an address whose path has an obstacle.
+// Blocked is an interface that has an IP address, but whose traffic is blocked on its way to the switch.
 type Blocked struct{ Name, Obstacle string }
 
-// BlockedSince returns the interfaces with an address that have an obstacle which they lacked in an earlier network.
+// BlockedSince returns the interfaces with an IP address that are blocked in n, but were not in the earlier network.
 func (n Network) BlockedSince(earlier Network) []Blocked {
 	var found []Blocked
 	for _, name := range n.names() {

@@ -1,8 +1,8 @@
-// Package netreload coordinates the resources that reload a node's network: interfaces and the SDN. Proxmox VE
-// keeps all pending interface changes of a node in one file, and each reload activates it.
+// Package netreload coordinates the resources that reload a node's network: interfaces and the SDN. Proxmox VE keeps
+// all pending interface changes of a node in one file, and each reload activates all of them.
 //
 // Applying the SDN reloads every node, so it takes the same [Lock] as a change of an interface.
-// resources/network/network_foreign.go and package sdnapply handle the pending changes of others.
+// resources/network/network_foreign.go and package sdnapply handle pending changes that others have made.
 package netreload
 
 import (
@@ -16,13 +16,14 @@ import (
 
 var (
 	turns runfacts.Map[string, chan struct{}]
-	// activated has, by node, the pending changes that a reload of this run has found and activated.
+	// activated has, by node, the changes that others had left pending, and that a reload of this run has activated.
 	activated runfacts.Map[string, string]
-	// accepted has the nodes whose pending changes a planned resource activates, whoever made them.
+	// accepted has the nodes for which a plan has announced that it activates all pending changes, whoever made them.
 	accepted runfacts.Set[string]
 )
 
-// Lock waits for this run's other changes of a node's network. While it is held, no pending change is this run's.
+// Lock waits until this run's other changes of a node's network have finished. So any change that is pending when the
+// lock is acquired was made outside this run.
 func Lock(ctx context.Context, client *proxmox.Client, node string) (unlock func(), err error) {
 	turn, _ := turns.Claim(client.Facts, node, make(chan struct{}, 1))
 	select {
@@ -33,7 +34,7 @@ func Lock(ctx context.Context, client *proxmox.Client, node string) (unlock func
 	}
 }
 
-// Read reads a node's network between this run's changes.
+// Read reads a node's network configuration while no change of this run is in progress there.
 func Read(ctx context.Context, client *proxmox.Client, node string) (proxmox.NetworkConfig, error) {
 	unlock, err := Lock(ctx, client, node)
 	if err != nil {
@@ -43,7 +44,7 @@ func Read(ctx context.Context, client *proxmox.Client, node string) (proxmox.Net
 	return client.Nodes.NetworkConfig(ctx, node)
 }
 
-// Hunks returns the diff of the pending changes without its header, which has the times of the files.
+// Hunks returns the diff of the pending changes without its header, which contains the modification times of the files.
 func Hunks(network proxmox.NetworkConfig) string {
 	if at := strings.Index(network.PendingDiff, "\n@@ "); at >= 0 {
 		return strings.TrimSpace(network.PendingDiff[at:])
@@ -51,20 +52,21 @@ func Hunks(network proxmox.NetworkConfig) string {
 	return ""
 }
 
-// RecordActivation records the hunks that were pending before this run, and that it now activates.
+// RecordActivation records the diff of the changes that were pending on a node before this run, and that the run now
+// activates.
 func RecordActivation(client *proxmox.Client, node, hunks string) {
 	if hunks != "" {
 		activated.Claim(client.Facts, node, hunks)
 	}
 }
 
-// Activated returns the hunks of [RecordActivation], or "".
+// Activated returns the diff that [RecordActivation] has recorded for a node, or "".
 func Activated(client *proxmox.Client, node string) string {
 	hunks, _ := activated.Get(client.Facts, node)
 	return hunks
 }
 
-// Accept records that a plan has announced to activate the pending changes of a node.
+// Accept records that a plan has announced that it activates the pending changes of a node.
 func Accept(client *proxmox.Client, node string) { accepted.Add(client.Facts, node) }
 
 // IsAccepted reports whether [Accept] was called for a node.

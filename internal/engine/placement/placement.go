@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/rolling"
 )
 
-// members counts the members of an anti-affinity group on each node, with those that this run creates.
+// members counts the members of an anti-affinity group on each node, including the guests that this run creates.
 func (p *Run) members(ctx context.Context, client *proxmox.Client, group string) (map[string]int, error) {
 	counts := map[string]int{}
 	if group == "" {
@@ -24,7 +24,8 @@ func (p *Run) members(ctx context.Context, client *proxmox.Client, group string)
 		if !IsMember(client, guest, group) || p.vmids[guest.VMID] {
 			continue
 		}
-		// Only stopped guests are read, which most copies and few members are.
+		// An unmanaged copy of a member has the group's tag too, but does not count. Only stopped guests are read to
+		// check for that, because most copies are stopped and most members run.
 		if guest.IsUp() || !rolling.IsCopy(ctx, client, rolling.GuestOf(guest)) {
 			counts[guest.Node]++
 		}
@@ -37,7 +38,8 @@ func (p *Run) members(ctx context.Context, client *proxmox.Client, group string)
 	return counts, err
 }
 
-// RecordCreated records the VMID of a guest that is counted in created.
+// RecordCreated records the VMID of a guest that this run already counts, so that the guest is not counted again from
+// the cluster's list.
 func (p *Run) RecordCreated(vmid int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,10 +52,10 @@ func (p *Run) RecordCreated(vmid int) {
 // Run tracks the node choices of one run.
 type Run struct {
 	mu sync.Mutex
-	// created lists the guests that this run creates, or migrates to a node of its choice. The cluster
-	// lists a new guest late, and at first with its template's node and memory.
+	// created lists the guests that this run creates, or migrates to a node that it has chosen. The cluster's list
+	// cannot be used for them, because it shows a new guest late, and at first with its template's node and memory.
 	created []*Guest
-	// vmids is the set of their VMIDs, once they have one.
+	// vmids has the VMIDs of the guests in created, once they are allocated.
 	vmids map[int]bool
 }
 
@@ -71,7 +73,8 @@ func (p *Run) add(guest *Guest) {
 	}
 }
 
-// Spread sets the node of a guest to the least loaded of the candidates, and counts it there.
+// Spread sets the guest's node to the least loaded of the candidates, and counts the guest on that node in later
+// choices.
 func (p *Run) Spread(ctx context.Context, client *proxmox.Client, guest *Guest, candidates []string) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,8 +90,9 @@ func (p *Run) Forget(guest *Guest) {
 	p.created = slices.DeleteFunc(p.created, func(other *Guest) bool { return other == guest })
 }
 
-// leastLoaded returns the candidate with the fewest members of the group and, among those, the lowest
-// share of its memory allocated once it has the guest. If the token cannot read the memory of all nodes, they are treated as equal in size.
+// leastLoaded returns the candidate node with the fewest members of the guest's anti-affinity group. Among several such
+// nodes, it returns the one with the lowest share of its memory allocated, including the new guest. If the token cannot
+// read the memory of all nodes, they are treated as equal in size.
 func (p *Run) leastLoaded(ctx context.Context, client *proxmox.Client, guest *Guest, candidates []string) (string, error) {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
@@ -132,7 +136,7 @@ func (p *Run) configuredMemory(ctx context.Context, client *proxmox.Client) (map
 	for _, guest := range listed {
 		reported, isKnown := guest.Reported()
 		if !isKnown {
-			continue // The list lacks its memory too.
+			continue // The cluster's list does not have this guest's memory either.
 		}
 		mayBeNew := counted[reported.Name] || guest.Lock != ""
 		isCounted := (client.IDs.IsOurs(guest.VMID) || p.vmids[guest.VMID]) && mayBeNew
@@ -143,7 +147,7 @@ func (p *Run) configuredMemory(ctx context.Context, client *proxmox.Client) (map
 	return memory, nil
 }
 
-// Guest is a guest, its node, its anti-affinity group and its memory in bytes.
+// Guest is a guest for which a node is chosen. Group is its anti-affinity group, and Memory is in bytes.
 type Guest struct {
 	Name, Node, Group string
 	Memory            int64

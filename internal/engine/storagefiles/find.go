@@ -32,7 +32,7 @@ func (f Found) Identity() map[string]attr.Value {
 	return map[string]attr.Value{"volume_id": types.StringValue(f.VolID), "node": types.StringValue(f.Node)}
 }
 
-// Listed returns the file as a list item. It is a [listing.Candidate].
+// Listed returns the file as an item of a list resource. The method can be used as a [listing.Candidate].
 func (f Found) Listed(context.Context) (*listing.Item, error) {
 	return &listing.Item{Name: f.VolID + " on " + f.Node, Identity: f.Identity()}, nil
 }

@@ -33,8 +33,8 @@ type missed struct {
 	err     error
 }
 
-// Search returns the files, sorted by node and volume ID, and an error for each place that could
-// not be read.
+// Search returns the files, sorted by node and volume ID. gaps has an error for each node or storage that could not be
+// read.
 func (c *Inventory) Search(ctx context.Context) (found []Found, gaps []error, err error) {
 	c.shared = map[string]bool{}
 	nodes, err := c.Client.View.Nodes(ctx)
@@ -68,7 +68,7 @@ func (c *Inventory) Search(ctx context.Context) (found []Found, gaps []error, er
 // Shared reports whether a storage is shared and has been read.
 func (c *Inventory) Shared(storage string) bool { return c.shared[storage] }
 
-// searchNode searches the storages of a node that may contain such files.
+// searchNode searches those storages of a node that may contain the wanted files.
 func (c *Inventory) searchNode(ctx context.Context, node proxmox.Node) error {
 	if !node.Online() {
 		return errors.New("it is offline")
