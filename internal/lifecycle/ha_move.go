@@ -74,7 +74,7 @@ func (m HAMove) rejectionOf(ctx context.Context, c *proxmox.Client, guest proxmo
 	case judged.Verdict != gueststate.Proceed:
 		return judged.Cause + ". " + strings.TrimSuffix(judged.Remedy, ".")
 	case slices.Contains(m.affinity.Forbidden, target):
-		detailed, _ := m.Reversal(ctx, c, guest, target, true)
+		detailed, _ := m.WhyHAMovesBack(ctx, c, guest, target, true)
 		return cmp.Or(detailed, "its HA rule does not allow "+target+", or prefers another node while failback is on")
 	}
 	return ""
@@ -125,10 +125,10 @@ func (m HAMove) AlongNames() string {
 	return strings.Join(names, ", ")
 }
 
-// Reversal returns why HA would move the guest away from target again after a migration, or "" if it would not. PVE
+// WhyHAMovesBack returns why HA would move the guest away from target again after a migration, or "" if it would not. PVE
 // may allow such a migration anyway. Without Sys.Audit on /, the HA rules are unknown and the result is "". started
 // is whether the guest will be running.
-func (m HAMove) Reversal(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, started bool) (string, error) {
+func (m HAMove) WhyHAMovesBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, started bool) (string, error) {
 	binding, err := c.HA.Binding(ctx, guest.GuestKind(), guest.VMID)
 	if apierrors.IsPermission(err) {
 		return "", nil

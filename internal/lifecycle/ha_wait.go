@@ -140,9 +140,9 @@ func AwaitHARestart(ctx context.Context, c *proxmox.Client, container proxmox.Gu
 	return awaitHAPower(ctx, c, container, PowerRunning, PowerOptions{})
 }
 
-// InHAError is the end of the error message about a guest in HA's error state. That part of the message is no longer
+// HAErrorSuffix is the end of the error message about a guest in HA's error state. That part of the message is no longer
 // true after [ClearHAError].
-const InHAError = `, and its HA state is now "error". ` + gueststate.HAErrorRemedy
+const HAErrorSuffix = `, and its HA state is now "error". ` + gueststate.HAErrorRemedy
 
 // awaitHAPower waits until HA has started or stopped a guest, on whichever node, and is not about to undo that. It
 // fails if HA reports an error or takes too long. The error then quotes the last task that has failed.
@@ -182,7 +182,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	}
 	switch {
 	case errors.Is(err, gaveUp):
-		err = fmt.Errorf("the HA manager failed to bring %s to the state %s%s", guest, want, InHAError)
+		err = fmt.Errorf("the HA manager failed to bring %s to the state %s%s", guest, want, HAErrorSuffix)
 	case errors.Is(err, late) && state == proxmox.HAFreeze:
 		// A frozen guest was waited for, because the freeze during a node's update is short.
 		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)

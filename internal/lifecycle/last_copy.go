@@ -51,9 +51,9 @@ func DescribeMoveToReplicas(config *guestconfig.Config) string {
 		config.Node, directory, config.VMID)
 }
 
-// RequireOriginals returns an error if a guest's replicas may be the last copy of one of its volumes. Call it before
+// CheckReplicasAreNotLastCopy returns an error if a guest's replicas may be the last copy of one of its volumes. Call it before
 // removing a replication job, which deletes the replicas.
-func RequireOriginals(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
+func CheckReplicasAreNotLastCopy(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
 	missing, err := MissingVolumes(ctx, c, config, list)
 	switch {
 	case err != nil:

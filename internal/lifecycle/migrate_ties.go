@@ -36,8 +36,8 @@ func UsesOfLocalVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	return c.View.ForeignUsesOf(ctx, guest.Node, guest.VMID, local)
 }
 
-// TiedByUses returns why a guest must not migrate, given the result of [UsesOfLocalVolumes], or "" if uses is empty.
-func TiedByUses(uses []proxmox.ForeignUse) string {
+// MigrationBlockedByUses returns why a guest must not migrate, given the result of [UsesOfLocalVolumes], or "" if uses is empty.
+func MigrationBlockedByUses(uses []proxmox.ForeignUse) string {
 	if len(uses) == 0 {
 		return ""
 	}
@@ -48,10 +48,10 @@ func TiedByUses(uses []proxmox.ForeignUse) string {
 	return "another guest would lose a local volume, because " + strings.Join(described, ", and ") + ". Detach the volume from the other guest first"
 }
 
-// TiedByReplication returns why the guest's replication job to the target node would fail, or "" if no reason is
+// MigrationBlockedByReplication returns why the guest's replication job to the target node would fail, or "" if no reason is
 // known. PVE runs that job as part of the migration. If something cannot be read, the migration's task is left to
 // report the problem.
-func TiedByReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) string {
+func MigrationBlockedByReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string) string {
 	jobs, _ := c.View.ReplicationJobs(ctx)
 	runsJob := slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool {
 		return int(job.Guest) == guest.VMID && job.Target == target && job.Removing == ""

@@ -177,5 +177,5 @@ func TestReplicasMayBeTheLastCopyOfOneDisk(t *testing.T) {
 	c := fake.Client(t)
 	config, err := c.VMs.Pending(t.Context(), "pve2", 102)
 	pvetest.NoError(t, err)
-	wantErrorWith(t, RequireOriginals(t.Context(), c, config, c.View.Files), "pve2 does not have tank:vm-102-disk-1, so")
+	wantErrorWith(t, CheckReplicasAreNotLastCopy(t.Context(), c, config, c.View.Files), "pve2 does not have tank:vm-102-disk-1, so")
 }

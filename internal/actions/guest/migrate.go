@@ -96,7 +96,7 @@ var migrate = &operation{
 // checkLocalVolumes rejects a migration that takes a volume away from another guest, or whose replication job fails.
 func checkLocalVolumes(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, target string) error {
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, client, guest)
-	if refusal := cmp.Or(lifecycle.TiedByUses(uses), lifecycle.TiedByReplication(ctx, client, guest, target)); refusal != "" {
+	if refusal := cmp.Or(lifecycle.MigrationBlockedByUses(uses), lifecycle.MigrationBlockedByReplication(ctx, client, guest, target)); refusal != "" {
 		return errors.New(refusal)
 	}
 	return err
@@ -109,7 +109,7 @@ func checkHA(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, t
 	status, err := client.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 	if err == nil && status.HA.Managed {
 		if move, err = lifecycle.CheckHAMove(ctx, client, guest, target); err == nil {
-			reversal, err = move.Reversal(ctx, client, guest, target, status.Running())
+			reversal, err = move.WhyHAMovesBack(ctx, client, guest, target, status.Running())
 		}
 	}
 	explain.AddError(diags, fmt.Sprintf("check whether %s can be migrated to %s", guest, target), err)

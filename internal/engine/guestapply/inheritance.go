@@ -113,7 +113,7 @@ func (h *Inheritance) startRecordLate(ctx context.Context, edit settings.Edit, b
 	if doubtful := slices.DeleteFunc(edit.AddedLines(), func(line settings.Omission) bool { return !edit.MayBeOwnWrite(line) }); len(doubtful) > 0 {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 		defer cancel()
-		name, guest := h.Kind.SourceName(h.Managed, h.State), h.Kind.Resembling(before, h.Plan, h.Decided.Applied)
+		name, guest := h.Kind.SourceName(h.Managed, h.State), h.Kind.ValuesSharedWithSource(before, h.Plan, h.Decided.Applied)
 		// If the source cannot be read, these settings stay unrecorded.
 		source, _ := h.Kind.ReadSource(ctx, h.Client, h.State, name, h.Guest.Node, guest)
 		unrecorded = append(unrecorded, slices.DeleteFunc(doubtful, func(line settings.Omission) bool { return edit.IsInherited(line, source.Values) })...)

@@ -212,7 +212,7 @@ func (l *Location) returnToNode(ctx context.Context) error {
 	if lifecycle.JudgeTarget(ctx, l.Client, target).Verdict == gueststate.Pending {
 		return nil
 	}
-	if reversal, err := (lifecycle.HAMove{}).Reversal(ctx, l.Client, l.Guest, target, true); err != nil || reversal != "" {
+	if reversal, err := (lifecycle.HAMove{}).WhyHAMovesBack(ctx, l.Client, l.Guest, target, true); err != nil || reversal != "" {
 		return err
 	}
 	if _, err := lifecycle.Migrate(ctx, l.Client, l.Guest, nil, target, "", l.Power.Options(ctx)); err != nil {

@@ -21,10 +21,10 @@ import (
 type Replicas struct{ *Apply }
 
 // requireOriginals returns an error if the guest's replicas may be the last copy of a volume. Call it before removing
-// jobs from a guest that stays, which deletes the replicas: see [lifecycle.RequireOriginals].
+// jobs from a guest that stays, which deletes the replicas: see [lifecycle.CheckReplicasAreNotLastCopy].
 func (r *Replicas) requireOriginals(ctx context.Context) error {
 	_, err := lifecycle.Perform(ctx, r.Client, r.Guest, nil, func(own *proxmox.Owned) error {
-		return lifecycle.RequireOriginals(ctx, r.Client, own.Config(), r.Client.Storage.Content)
+		return lifecycle.CheckReplicasAreNotLastCopy(ctx, r.Client, own.Config(), r.Client.Storage.Content)
 	})
 	return err
 }

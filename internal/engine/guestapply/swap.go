@@ -174,18 +174,20 @@ func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
 type RolledBackError struct {
 	// Cause is why the VM did not become ready. Err is the error of the rollback, or nil.
 	Cause, Err error
-	// NotBack is why the VM's turn in the rolling update has not ended, although the VM runs with its old disks again.
+	// OldSystemNotReady is why the VM's turn in the rolling update has not ended, although the VM runs with its old disks again.
 	// It may be nil.
-	NotBack error
+	OldSystemNotReady error
 }
 
-func (e *RolledBackError) Error() string { return errors.Join(e.Cause, e.NotBack, e.Err).Error() }
+func (e *RolledBackError) Error() string {
+	return errors.Join(e.Cause, e.OldSystemNotReady, e.Err).Error()
+}
 
 // report adds the failed reinstall, and the result of its rollback, to the apply's diagnostics.
 func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagnostics) {
 	cause := describeFailure(e.Cause) + "." + explain.TaskLog(e.Cause)
 	if e.Err == nil {
-		cause = strings.ReplaceAll(cause, lifecycle.InHAError, "")
+		cause = strings.ReplaceAll(cause, lifecycle.HAErrorSuffix, "")
 	}
 	switch {
 	case e.Err != nil:
@@ -194,11 +196,11 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 			remedy = "Revert the configuration in the same apply that clears the HA error, or that apply reinstalls the VM again."
 		}
 		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
-			fmt.Sprintf("%s\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.NotBack, e.Err), remedy))
-	case e.NotBack != nil:
+			fmt.Sprintf("%s\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.OldSystemNotReady, e.Err), remedy))
+	case e.OldSystemNotReady != nil:
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back, but the old system is not ready",
 			fmt.Sprintf("%s\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
-				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.NotBack))+quorumRemedy)
+				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.OldSystemNotReady))+quorumRemedy)
 	default:
 		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
 			cause+"\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")

@@ -71,9 +71,9 @@ func (t *Turn) retagging(config *guestconfig.Config, change func(*records.GroupT
 	return proxmox.ConfigUpdate{Set: map[string]string{guests.TagsName: tags.Join(user)}}
 }
 
-// TagSubstitute writes the group's tags to the holder container of a member that is being reinstalled, or to its new
+// TagHolderOrNewContainer writes the group's tags to the holder container of a member that is being reinstalled, or to its new
 // container. The group then knows of the member while the member itself does not exist.
-func (t *Turn) TagSubstitute(ctx context.Context, guest proxmox.Guest) error {
+func (t *Turn) TagHolderOrNewContainer(ctx context.Context, guest proxmox.Guest) error {
 	if !t.IsMember() {
 		return nil
 	}

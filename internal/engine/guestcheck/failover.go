@@ -57,10 +57,10 @@ func isSetToUnknown(device predict.Value, property string) bool {
 	return !device.Open && !device.Knows(property)
 }
 
-// StandingFailover warns of the problems that the refresh has found: a guest that could not start elsewhere if its node
+// FailoverProblemsFromRefresh warns of the problems that the refresh has found: a guest that could not start elsewhere if its node
 // failed, and replication jobs that copy nothing. [Failover] checks a guest that has changes instead. Jobs are not
 // reported if the plan changes the guest's replication.
-func StandingFailover(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+func FailoverProblemsFromRefresh(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil {
 		return
 	}
@@ -181,7 +181,7 @@ func warnOfDelay(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	}
 	for _, device := range c.Before().Wanted.All() {
 		isSameDrive := device.IsCloudInit() && device.Storage() == storage
-		if !c.Creates() && guests.Recovers(c.State) && isSameDrive {
+		if !c.Creates() && guests.HasHAFailover(c.State) && isSameDrive {
 			return
 		}
 	}

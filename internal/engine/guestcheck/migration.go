@@ -60,7 +60,7 @@ func checkHAMove(ctx context.Context, c *guestplan.Change, target string) (move 
 	power := []string{c.Config.Power(), guests.HAPower(c.Plan)}
 	keepsRunning := status.Running() && !slices.Contains(power, guests.PowerStopped)
 	started := slices.Contains(power, guests.PowerRunning) || keepsRunning
-	refusal, err = move.Reversal(ctx, c.Client, guest, target, started)
+	refusal, err = move.WhyHAMovesBack(ctx, c.Client, guest, target, started)
 	return move, refusal, err
 }
 
@@ -135,7 +135,7 @@ func whyVolumesBlockMigration(ctx context.Context, c *guestplan.Change) (refusal
 func whyOtherUsersBlockMigration(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()})
 	uses = slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return c.Data.Run().Guest(use.User.VMID).IsDestroyed })
-	return lifecycle.TiedByUses(uses), err
+	return lifecycle.MigrationBlockedByUses(uses), err
 }
 
 // whyReplicationBlocksMigration returns why the guest cannot migrate if one of its volumes would fail the replication
@@ -145,7 +145,7 @@ func whyReplicationBlocksMigration(ctx context.Context, c *guestplan.Change) str
 		return ""
 	}
 	guest := proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()}
-	return lifecycle.TiedByReplication(ctx, c.Client, guest, c.Plan.Node())
+	return lifecycle.MigrationBlockedByReplication(ctx, c.Client, guest, c.Plan.Node())
 }
 
 // whyLinkedClonesBlockMigration returns why linked clones prevent a template's migration, or "". PVE notices them late:
@@ -178,11 +178,11 @@ func remedyWithoutMigration(c *guestplan.Change) string {
 	return remedy
 }
 
-// IfAddsNode is the last sentence of the error about a target node that lacks a storage or a resource mapping.
-const IfAddsNode = "If this apply provides it on that node, refer to its resource, or name that in depends_on"
+// RemedyIfApplyProvidesIt is the last sentence of the error about a target node that lacks a storage or a resource mapping.
+const RemedyIfApplyProvidesIt = "If this apply provides it on that node, refer to its resource, or name that in depends_on"
 
-// HowToLeaveStorage is [IfAddsNode] with the further remedies for a missing storage.
-const HowToLeaveStorage = IfAddsNode + ". Otherwise set storage of the volumes to one that the node has, which works in the same apply. " +
+// HowToLeaveStorage is [RemedyIfApplyProvidesIt] with the further remedies for a missing storage.
+const HowToLeaveStorage = RemedyIfApplyProvidesIt + ". Otherwise set storage of the volumes to one that the node has, which works in the same apply. " +
 	"A volume that is unused, or that this plan removes, has to be moved or deleted before"
 
 // describeStorageMap returns sentences that name the storages between which the migration moves volumes, including

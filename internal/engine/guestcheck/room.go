@@ -95,7 +95,7 @@ func checkRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		warnOfSharedRoom(ctx, c, f, arrivals)
 		return ""
 	}
-	refusal = "it first copies all volumes of one storage to one storage of the target node, and " + shortage + ". " + guestplan.Detour +
+	refusal = "it first copies all volumes of one storage to one storage of the target node, and " + shortage + ". " + guestplan.SharedStorageRemedy +
 		". Or give all of these volumes the same storage, and move them on in a second apply"
 	if slices.ContainsFunc(arrivals, func(each proxmox.Arrival) bool { return !each.IsWanted && guests.IsDetached(each.Slot) }) {
 		refusal += ". In Proxmox VE, delete an unused volume, or move it to a shared storage"
@@ -159,9 +159,9 @@ func warnOfSharedRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 }
 
-// CloneWay describes the storages that a full clone passes through when it is created on its source's node, and then
+// CloneRoute describes the storages that a full clone passes through when it is created on its source's node, and then
 // migrated to the node that is being checked.
-type CloneWay struct {
+type CloneRoute struct {
 	Source *guestconfig.Config
 	// Beside is the clone's storage on the source's node. Landing is its storage after the migration. With "", each
 	// volume keeps its storage.
@@ -171,7 +171,7 @@ type CloneWay struct {
 }
 
 // Shortage describes a storage that the clone passes through and that lacks the space for it, or returns "".
-func (w CloneWay) Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) string {
+func (w CloneRoute) Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) string {
 	storages, err := c.Client.View.Storages(ctx, w.Source.Node)
 	if f.CouldNotCheck(roomToCheck, err) {
 		return ""
@@ -209,7 +209,7 @@ func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 // RoomForClone rejects a new guest whose clone passes through a storage that lacks the space for it. attribute is the
 // name of the attribute that sets the clone's storage.
 func RoomForClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, beside, landing, attribute string) {
-	way := CloneWay{Source: c.Source, Beside: beside, Landing: landing, Stays: c.MayStayOn}
+	way := CloneRoute{Source: c.Source, Beside: beside, Landing: landing, Stays: c.MayStayOn}
 	if shortage := way.Shortage(ctx, c, f); shortage != "" {
 		f.AddAttributeError(settings.At("node"), fmt.Sprintf("Cannot clone %s %d to %s: a storage on the way has no room", c.Kind, c.Source.VMID, c.Node),
 			fmt.Sprintf("Free space there, or set %s to a storage that has room, such as a shared one. The clone is created on %s, migrated, "+

@@ -47,7 +47,7 @@ func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	destroysGuest := c.Recreates() && !c.ResumesReinstall
 	if removesJob || destroysGuest {
 		if config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()); err == nil { // The apply checks again.
-			explain.AddAttributeError(&f.Diagnostics, here, "remove a replication job", lifecycle.RequireOriginals(ctx, c.Client, config, c.Client.View.Files))
+			explain.AddAttributeError(&f.Diagnostics, here, "remove a replication job", lifecycle.CheckReplicasAreNotLastCopy(ctx, c.Client, config, c.Client.View.Files))
 		}
 	}
 	allowed := c.Config.Values["allowed_nodes"]

@@ -177,8 +177,8 @@ func (c *Change) IsLost() bool {
 	return c.State.Exists() && (c.ownership == proxmox.Gone.String() || c.ownership == proxmox.Unmanaged.String())
 }
 
-// IsTaken reports whether the last refresh found that another guest has taken the VMID in the state.
-func (c *Change) IsTaken() bool { return c.ownership == proxmox.Unmanaged.String() }
+// IsVMIDTaken reports whether the last refresh found that another guest has taken the VMID in the state.
+func (c *Change) IsVMIDTaken() bool { return c.ownership == proxmox.Unmanaged.String() }
 
 // Creates reports whether the plan creates a guest. The CLI plans a replacement twice: first with the state of the old
 // guest, and then as a creation without a state.

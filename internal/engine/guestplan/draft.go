@@ -146,7 +146,7 @@ func (d *Draft) PlanSettings() {
 // guest. Without a refresh, LoadActual makes an API call only for a newly configured setting, which may already be in
 // effect, and for a member of a rolling update group.
 func (d *Draft) LoadActual(ctx context.Context) {
-	if d.Client == nil || d.IsGone() || d.IsTaken() { // If any guest has the VMID now, it is another guest.
+	if d.Client == nil || d.IsGone() || d.IsVMIDTaken() { // If any guest has the VMID now, it is another guest.
 		return
 	}
 	node, vmid := d.State.Node(), d.State.VMID()

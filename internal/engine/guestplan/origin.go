@@ -199,7 +199,7 @@ func (all *origins) lookUp(ctx context.Context, name string) *Origin {
 	if named.Integer(name) != 0 && all.isReinstalled == predict.No {
 		guest, _ = all.readUncached(ctx) // The refresh or the apply reports a guest that cannot be read.
 	}
-	source, err := all.c.Kind.ReadSource(ctx, all.c.Client, named, name, all.c.State.Node(), all.c.Kind.Resembling(guest, all.c.State, all.c.Applied))
+	source, err := all.c.Kind.ReadSource(ctx, all.c.Client, named, name, all.c.State.Node(), all.c.Kind.ValuesSharedWithSource(guest, all.c.State, all.c.Applied))
 	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, all.withoutDropped(source.Values), err
 	origin.IsRebuilt = source.IsRebuilt
 	return origin

@@ -140,7 +140,7 @@ func (n nodePlan) planMigration() {
 		n.Plan.SetNode(online[0])
 	case len(targets) > 0:
 		condition := "is online again and out of maintenance mode"
-		if guests.Recovers(n.State) && len(n.Config.AllowedNodes()) > 1 {
+		if guests.HasHAFailover(n.State) && len(n.Config.AllowedNodes()) > 1 {
 			condition += ", no negative HA rule keeps the guest off that node"
 		}
 		n.Diags.AddAttributeWarning(settings.At("node"), "A guest is not migrated, because the target node is offline or in maintenance mode",
@@ -215,7 +215,7 @@ func (c *Change) HasLeft(ctx context.Context) bool {
 func (k checker) checkOnActualNode(ctx context.Context) {
 	earlier := len(*k.Diags)
 	k.check(ctx)
-	isMovedByHA := k.Moves() && k.Plan.Node() != "" && guests.Recovers(k.State)
+	isMovedByHA := k.Moves() && k.Plan.Node() != "" && guests.HasHAFailover(k.State)
 	if !isMovedByHA || k.Client == nil || !(*k.Diags)[earlier:].HasError() {
 		return
 	}

@@ -96,7 +96,7 @@ func (c *Change) removedVolumes() []Removal {
 	if c.Recreates() || c.ResumesReinstall || wasDestroyedByReinstall {
 		return nil
 	}
-	return slices.DeleteFunc(c.Removals(), func(r Removal) bool { return c.OwnVolume(r.Slot) == "" || c.IsAlsoElsewhere(r.Slot) })
+	return slices.DeleteFunc(c.Removals(), func(r Removal) bool { return c.OwnVolume(r.Slot) == "" || c.IsVolumeInOtherSlot(r.Slot) })
 }
 
 // DeletesMountPoint returns whether a running container is stopped and started to delete a removed mount point that has
@@ -208,9 +208,9 @@ func (d *Draft) announceUnreadVolumes() {
 	}
 }
 
-// IsAlsoElsewhere reports whether the volume in a slot is also in another slot, which can happen after a restore.
+// IsVolumeInOtherSlot reports whether the volume in a slot is also in another slot, which can happen after a restore.
 // Removing the slot then only detaches the volume.
-func (c *Change) IsAlsoElsewhere(slot string) bool {
+func (c *Change) IsVolumeInOtherSlot(slot string) bool {
 	for other, device := range guests.DevicesIn(c.State) {
 		isOtherDrive := other != slot && guestconfig.IsDrive(other) && !guests.IsDetached(other)
 		if isOtherDrive && codec.VolumeIn(device) == c.OwnVolume(slot) {

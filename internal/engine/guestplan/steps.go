@@ -36,7 +36,7 @@ func (c applySteps) steps() predict.Steps {
 		steps.Drops = c.Kind.Dropped(c.Config, c.start.Current.Texts())
 	}
 	for _, r := range c.Removals() {
-		if r.Destroys && !c.IsAlsoElsewhere(r.Slot) {
+		if r.Destroys && !c.IsVolumeInOtherSlot(r.Slot) {
 			steps.Destroys = append(steps.Destroys, r.Slot)
 		}
 	}

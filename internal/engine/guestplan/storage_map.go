@@ -210,7 +210,7 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 		return "a container is reinstalled before it migrates. First apply node and storage, and reinstall it in a second apply"
 	}
 	if t.from.Shared {
-		return "a migration copies no volume from a shared storage. " + Detour
+		return "a migration copies no volume from a shared storage. " + SharedStorageRemedy
 	}
 	for _, v := range t.volumes {
 		switch {
@@ -228,7 +228,7 @@ func (t transfer) obstacle(ctx context.Context, c *Change) string {
 	}
 	status, err := c.Client.Status(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()) // The check of the migration reports an error.
 	if isDoubtfulShortcut := err != nil && !t.isNeeded; isDoubtfulShortcut || bool(status.HA.Managed) {
-		return "HA's migrations cannot change a storage. " + Detour + ". Or take the guest out of HA in the first"
+		return "HA's migrations cannot change a storage. " + SharedStorageRemedy + ". Or take the guest out of HA in the first"
 	}
 	return ""
 }
@@ -240,8 +240,8 @@ func (c *Change) mirrors(v StoredVolume) bool {
 	return isLive && isMirrorable
 }
 
-// Detour is the advice for a migration that cannot change a volume's storage.
-const Detour = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
+// SharedStorageRemedy is the advice for a migration that cannot change a volume's storage.
+const SharedStorageRemedy = "First apply a storage that both nodes have, such as a shared one, and change node in a second apply"
 
 // howToDetour returns the advice for a volume that the migration cannot copy.
 func (v StoredVolume) howToDetour() string {
@@ -251,7 +251,7 @@ func (v StoredVolume) howToDetour() string {
 	case guests.IsDetached(v.Slot):
 		return "In Proxmox VE, delete that unused volume, or move it to a storage that both nodes have"
 	}
-	return Detour
+	return SharedStorageRemedy
 }
 
 // blockingSnapshots returns the snapshots that prevent the transfer, because the new storage stores snapshots in

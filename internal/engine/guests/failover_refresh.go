@@ -16,8 +16,8 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// Recovers reports whether the ha attribute of a plan or state lets HA restart the guest on another node.
-func Recovers(d settings.Document) bool {
+// HasHAFailover reports whether the ha attribute of a plan or state lets HA restart the guest on another node.
+func HasHAFailover(d settings.Document) bool {
 	ha := settings.Fields(d.Values[guestschema.HA.Name])
 	return ha != nil && !slices.Contains([]string{proxmox.HADisabled, proxmox.HAIgnored}, settings.TextOf(ha["state"]))
 }
@@ -26,7 +26,7 @@ func Recovers(d settings.Document) bool {
 // ha.check_failover is unknown.
 func ChecksFailover(d settings.Document) bool {
 	choice := settings.Field(d.Values[guestschema.HA.Name], guestschema.CheckFailoverName)
-	return Recovers(d) && !settings.IsFalse(choice) && !settings.IsUnknown(choice)
+	return HasHAFailover(d) && !settings.IsFalse(choice) && !settings.IsUnknown(choice)
 }
 
 // RecordUnchecked records, for the plans of HA rules, that a planned HA guest has its failover warnings turned off. All

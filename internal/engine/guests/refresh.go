@@ -133,7 +133,7 @@ func (f *Refresh) canContinue(ctx context.Context) bool {
 	case proxmox.Stub:
 		// It is still being created, so the state keeps the planned values.
 	case proxmox.Unreachable:
-		if Recovers(state) {
+		if HasHAFailover(state) {
 			f.warnOfHAState(ctx, state)
 		}
 		if inspection.NodeRemoved {

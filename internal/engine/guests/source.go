@@ -119,10 +119,10 @@ func ValuesOfCopy(source *guestconfig.Config) map[string]string {
 	return EffectiveValues(&guestconfig.Config{Kind: source.Kind, Current: source.Current})
 }
 
-// Resembling returns the guest's configuration without its configured settings, which leaves the values that it should
+// ValuesSharedWithSource returns the guest's configuration without its configured settings, which leaves the values that it should
 // share with its source. [Kind.ReadSource] uses them to distinguish the source from another guest with the same VMID.
 // The result is nil for a reinstalled guest, which keeps the creation time of its first template.
-func (k *Kind) Resembling(guest *guestconfig.Config, state settings.Document, applied settings.Applied) *guestconfig.Config {
+func (k *Kind) ValuesSharedWithSource(guest *guestconfig.Config, state settings.Document, applied settings.Applied) *guestconfig.Config {
 	if guest == nil || !settings.IsNull(state.Values["reinstallation"]) {
 		return nil
 	}

@@ -97,7 +97,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	if l.Guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
 	}
-	if l.Recovers {
+	if l.HasHAFailover {
 		return nil, nil
 	}
 	destroysUnfilteredGuest := !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs())

@@ -27,9 +27,9 @@ type Loss struct {
 	// MayBeForgotten is set if a guest that seems tainted may only be leaving the state. OpenTofu refreshes the guest
 	// of a removed block without planning it, just as it does with a tainted guest.
 	MayBeForgotten bool
-	// Restores is set if the new guest is restored from a backup. Recovers is set if that backup is known to be a
+	// Restores is set if the new guest is restored from a backup. HasHAFailover is set if that backup is known to be a
 	// backup of this guest.
-	Restores, Recovers bool
+	Restores, HasHAFailover bool
 	// Restored are the slots that get their data from the backup.
 	Restored []string
 
@@ -47,7 +47,7 @@ func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	}
 	switch disks := l.lostDisks(ctx); {
 	case len(disks) == 0:
-	case l.Recovers:
+	case l.HasHAFailover:
 		diags.AddWarning("The restore of "+who+" does not bring back some volumes",
 			"These volumes are destroyed, and the backup has no data for them:\n"+Bullets(disks)+"\n\nCopy the data that you need before you apply."+condition)
 	default:
@@ -80,7 +80,7 @@ func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID
 // the resource manages do not count, because the user expects them to be deleted.
 func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 	disks := DataDisks(l.Config)
-	if l.Recovers {
+	if l.HasHAFailover {
 		disks = OwnDisks(l.Config)
 		maps.DeleteFunc(disks, func(slot, _ string) bool { return slices.Contains(l.Restored, slot) })
 	} else if !l.Replaced {

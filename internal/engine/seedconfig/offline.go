@@ -29,7 +29,7 @@ func WarnLeft(diags *diag.Diagnostics, node, volid, unless string) {
 		fmt.Sprintf("When %s is back, run \"pvesm free %s\" there. The seed may contain secrets, and cannot be deleted while the node is offline.%s", node, volid, unless))
 }
 
-// WarnDue warns that an update deletes outdated seed images, which its diff does not show.
-func WarnDue(diags *diag.Diagnostics, what string) {
+// WarnOfOutdatedSeedDeletion warns that an update deletes outdated seed images, which its diff does not show.
+func WarnOfOutdatedSeedDeletion(diags *diag.Diagnostics, what string) {
 	diags.AddWarning("An outdated seed is deleted by this apply", "This update deletes "+what+", which an earlier apply had to keep.")
 }

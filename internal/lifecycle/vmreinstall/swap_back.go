@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// CanReturn reports whether a VM's unfinished reinstall can be undone: the VM still has all disks from before the
+// CanUndo reports whether a VM's unfinished reinstall can be undone: the VM still has all disks from before the
 // reinstall, and at least one of them is detached.
-func (s Swap) CanReturn(config *guestconfig.Config) bool {
+func (s Swap) CanUndo(config *guestconfig.Config) bool {
 	detached := false
 	for slot, volid := range s.Originals {
 		isUnused := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0
@@ -58,8 +58,8 @@ func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 	return slices.Compact(volids)
 }
 
-// ErrNoWayBack reports that the disks from before a reinstall are gone.
-var ErrNoWayBack = errors.New("the VM no longer has all of its old disks")
+// ErrCannotUndo reports that the disks from before a reinstall are gone.
+var ErrCannotUndo = errors.New("the VM no longer has all of its old disks")
 
 // SwapBack undoes an unfinished reinstall: it attaches the original disks to the stopped VM again, in one API call.
 // The disks that they replace become unused, and [FinishSwap] deletes these, except for the [Swap.Irreplaceable]
@@ -72,8 +72,8 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, finge
 		if returned != "" && swap.Source == returned && swap.Swapped(config) {
 			return proxmox.ConfigUpdate{}, nil // The response to an earlier attempt was lost.
 		}
-		if !swap.CanReturn(config) {
-			return proxmox.ConfigUpdate{}, ErrNoWayBack
+		if !swap.CanUndo(config) {
+			return proxmox.ConfigUpdate{}, ErrCannotUndo
 		}
 		update, kept := proxmox.ConfigUpdate{Set: map[string]string{}}, swap.Irreplaceable(config)
 		for slot, volid := range swap.Originals {

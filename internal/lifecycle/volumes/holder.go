@@ -59,9 +59,9 @@ func (v HeldVolume) OldCopies() []string {
 	return copies
 }
 
-// Remainder returns the holder VM's other volumes, because of which the holder is not destroyed together with v. It
+// VolumesKeepingHolder returns the holder VM's other volumes, because of which the holder is not destroyed together with v. It
 // returns nil if the holder also has another volume that its notes list.
-func (v HeldVolume) Remainder() []string {
+func (v HeldVolume) VolumesKeepingHolder() []string {
 	if slices.ContainsFunc(OwnDisks(v.config), func(other HeldVolume) bool { return other.Name != "" && other.Slot != v.Slot }) {
 		return nil
 	}

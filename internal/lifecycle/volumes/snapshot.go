@@ -99,9 +99,9 @@ func FindSnapshot(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return all[i], true, nil
 }
 
-// SeekSnapshot is like [FindSnapshot]. But if the snapshot is missing, or isExpected rejects it, the result is
+// FindSnapshotWithQuorum is like [FindSnapshot]. But if the snapshot is missing, or isExpected rejects it, the result is
 // confirmed on a node that has quorum.
-func SeekSnapshot(
+func FindSnapshotWithQuorum(
 	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, isExpected func(proxmox.Snapshot) bool,
 ) (found proxmox.Snapshot, exists bool, err error) {
 	_, err = c.FindWithQuorum(ctx, func(ctx context.Context) (_ bool, err error) {
@@ -154,7 +154,7 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	var stale *lifecycle.StaleLockError
 	var foreign []string
 	config, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
-		found, exists, err := SeekSnapshot(ctx, c, own.Config(), name, isExpected)
+		found, exists, err := FindSnapshotWithQuorum(ctx, c, own.Config(), name, isExpected)
 		same = !exists || isExpected(found)
 		if err != nil || !exists || !same {
 			return err

@@ -52,7 +52,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		WasRunning:      a.Power.RunsAfterReinstall(),
 		ForceHolder:     !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.Turn.IsMember(),
 		ChangesTemplate: ctmodel.ChangesTemplate(a.Plan, a.State),
-		Tag:             a.Turn.TagSubstitute,
+		Tag:             a.Turn.TagHolderOrNewContainer,
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
 			return a.renew(ctx, had, config, made)
 		},

@@ -39,7 +39,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	d.checkGuests(ctx, r.Data)
 	if !d.creates && !d.uploads() && privateDue.Get(ctx, req.Private, d.diags) {
 		d.plan.Size = types.Int64Unknown() // Without a diff, the CLI would not call the update.
-		seedconfig.WarnDue(d.diags, "the unused predecessors of "+d.state.VolumeID.ValueString())
+		seedconfig.WarnOfOutdatedSeedDeletion(d.diags, "the unused predecessors of "+d.state.VolumeID.ValueString())
 	}
 	if d.uploads() && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		if d.config.Node.IsNull() && r.Data.Client.View.IsRemoved(ctx, d.state.Node.ValueString()) {

@@ -170,7 +170,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	var found proxmox.Snapshot
 	var exists bool
 	if err == nil {
-		found, exists, err = volumes.SeekSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.matches)
+		found, exists, err = volumes.FindSnapshotWithQuorum(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.matches)
 	}
 	switch {
 	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):

@@ -118,7 +118,7 @@ func replicatedGuest(ctx context.Context, c *objects.Change) *guestconfig.Config
 // refuseLastCopy keeps a job whose guest is on a node without its volumes.
 func refuseLastCopy(ctx context.Context, c *objects.Change) {
 	if config := replicatedGuest(ctx, c); config != nil {
-		explain.AddError(c.Diags, "remove the replication job", lifecycle.RequireOriginals(ctx, c.Client, config, c.Client.View.Files))
+		explain.AddError(c.Diags, "remove the replication job", lifecycle.CheckReplicasAreNotLastCopy(ctx, c.Client, config, c.Client.View.Files))
 	}
 }
 

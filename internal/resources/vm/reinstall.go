@@ -372,8 +372,8 @@ func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.Rol
 	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
 	patience, cancel := context.WithTimeout(ctx, r.Turn.RollbackTimeout())
 	defer cancel()
-	if result.NotBack = r.wait(patience); result.NotBack == nil {
-		result.NotBack = r.Turn.AwaitReady(patience)
+	if result.OldSystemNotReady = r.wait(patience); result.OldSystemNotReady == nil {
+		result.OldSystemNotReady = r.Turn.AwaitReady(patience)
 	}
 	ctx, cancel = r.Afterwards(expired)
 	defer cancel()

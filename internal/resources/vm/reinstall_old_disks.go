@@ -68,7 +68,7 @@ func (r *reinstallWork) proveOldDisks(ctx context.Context, swap *vmreinstall.Swa
 	swap.Forget(config, differing...)
 	r.unproven = swap.WithoutFingerprint(config)
 	for _, volid := range slices.Concat(differing, r.unproven) {
-		cannotRestore := r.Decided.RestoresOldDisks && !swap.CanReturn(config)
+		cannotRestore := r.Decided.RestoresOldDisks && !swap.CanUndo(config)
 		if r.Decided.Deletes.Has(volid) || cannotRestore {
 			return guests.NewChangedError([]string{volid + " is no longer proven to be the disk that a reinstall has replaced"})
 		}

@@ -41,7 +41,7 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	}
 	known := settings.BookkeepingIn(state).Known
 	isBeingDeleted := slices.ContainsFunc(guests.DeletableLeftovers(known), func(volid string) bool { return slices.Contains(saved.Detached, volid) })
-	if swap.CanReturn(config) && !isBeingDeleted {
+	if swap.CanUndo(config) && !isBeingDeleted {
 		saved.From, saved.Originals = swap.From, slices.Sorted(maps.Values(swap.Originals))
 	}
 	vmmodel.PrivateReinstall.Set(ctx, to, saved, diags)

@@ -400,7 +400,7 @@ func (r *Resource) checkDelete(ctx context.Context, state *model, ref reference,
 
 // warnOfRemainder warns of a holder that outlives its last volume.
 func warnOfRemainder(v volumes.HeldVolume, diags *diag.Diagnostics) {
-	if others := v.Remainder(); len(others) > 0 {
+	if others := v.VolumesKeepingHolder(); len(others) > 0 {
 		diags.AddWarning("The holder VM of a deleted volume is kept",
 			fmt.Sprintf("%s also owns %s, which Terraform does not manage. If you do not need that data, turn off the VM's protection and remove it in Proxmox VE.",
 				v.Holder, strings.Join(others, ", ")))

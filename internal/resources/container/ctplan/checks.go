@@ -15,7 +15,7 @@ var checks = guestplan.Checks{
 		guestcheck.ReplacedImages,
 		guestcheck.SharedAddresses,
 		guestcheck.Groups,
-		guestcheck.StandingFailover,
+		guestcheck.FailoverProblemsFromRefresh,
 	},
 	Settings: []guestplan.Check{
 		guestcheck.ProviderSettings,

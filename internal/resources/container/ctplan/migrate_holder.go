@@ -111,7 +111,7 @@ func describeHolderMigration(ctx context.Context, c *guestplan.Change, f *guestp
 		return nil, refusal, err
 	}
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, c.Client, holder)
-	return copied, cmp.Or(lifecycle.TiedByUses(uses), guestcheck.Shortage(ctx, c, f, target, arrivals)), err
+	return copied, cmp.Or(lifecycle.MigrationBlockedByUses(uses), guestcheck.Shortage(ctx, c, f, target, arrivals)), err
 }
 
 // describeCopied returns the sentence about the volumes that a migration copies, after a space.

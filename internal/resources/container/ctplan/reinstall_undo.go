@@ -41,7 +41,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	}
 	d.holders = holders
 	d.checkStillKept(holders)
-	if d.HasHolder && d.IsTaken() {
+	if d.HasHolder && d.IsVMIDTaken() {
 		d.Diags.AddWarning("Another guest has the VMID of an unfinished reinstall",
 			fmt.Sprintf("The apply fails unless you free VMID %d. The kept volumes are safe in %s: back them up before you replace or destroy this container.",
 				guest.VMID, holders[0].Guest))

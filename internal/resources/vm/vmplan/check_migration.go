@@ -87,7 +87,7 @@ func (v *vmFacts) describeMigration(ctx context.Context, c *guestplan.Change) (_
 	if lacks := migration.Refused[target]; refusal != "" && len(lacks.UnavailableStorages) > 0 && !c.Kind.OnlyTemplates {
 		refusal += ". " + guestcheck.HowToLeaveStorage
 	} else if refusal != "" && len(lacks.UnavailableStorages)+len(lacks.UnavailableResources) > 0 {
-		refusal += ". " + guestcheck.IfAddsNode
+		refusal += ". " + guestcheck.RemedyIfApplyProvidesIt
 	}
 	if refusal == "" && len(foreign) > 0 {
 		refusal = fmt.Sprintf("its CD-ROM drives contain images on a storage that is not shared, %s, which have to be ejected first. %s",
@@ -154,7 +154,7 @@ func howToLeaveLVM(c *guestplan.Change, disk proxmox.LocalDisk) string {
 	case bool(disk.CDROM):
 		return `First apply a cloud_init.drive_storage that both nodes have and that is not LVM, with reboot = "auto" if the VM runs, and change node in a second apply`
 	case disk.Slot == vmsettings.TPMGroup.Device:
-		return guestplan.Detour
+		return guestplan.SharedStorageRemedy
 	}
 	return `First apply format = "raw" or a shared storage to ` + disk.Slot + ", and change node in a second apply"
 }

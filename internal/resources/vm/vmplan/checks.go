@@ -29,7 +29,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			warnOfSecondDrive,
 			guestcheck.SharedAddresses,
 			guestcheck.Groups,
-			guestcheck.StandingFailover,
+			guestcheck.FailoverProblemsFromRefresh,
 		},
 		Settings: []guestplan.Check{
 			guestcheck.ProviderSettings,

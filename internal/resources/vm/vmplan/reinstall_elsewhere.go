@@ -38,7 +38,7 @@ func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *
 	if err != nil || route.Local == "" { // checkTemplateElsewhere reports an error.
 		return
 	}
-	way := guestcheck.CloneWay{Source: template, Beside: route.Storage, Landing: route.Landing, Stays: func(slot, storage string) bool {
+	way := guestcheck.CloneRoute{Source: template, Beside: route.Storage, Landing: route.Landing, Stays: func(slot, storage string) bool {
 		current := codec.Disk{Volume: v.reinstalled.Volumes()[slot]}.Storage()
 		return c.NewDisks[slot] != "" && cmp.Or(current, storage) == storage && c.MayStayOn(slot, storage)
 	}}

@@ -90,7 +90,7 @@ func (d *vmDraft) planGivenSeed(ctx context.Context) {
 func (d *vmDraft) planDueSeeds() {
 	if due := d.seed.Due(); len(due) > 0 && len(d.Replaces) == 0 {
 		d.Plan.SetUnknown(settings.AppliedName)
-		seedconfig.WarnDue(d.Diags, strings.Join(due, ", "))
+		seedconfig.WarnOfOutdatedSeedDeletion(d.Diags, strings.Join(due, ", "))
 	}
 }
 
