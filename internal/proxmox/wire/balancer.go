@@ -95,9 +95,9 @@ func (s *memberships) withDoubt(ctx context.Context, host string, m Membership, 
 			of.survey = survey{}
 		}
 	}
-	isSingleHealthyNode := seesAll && !m.HasOtherResponder
+	hasOneHealthyResponder := seesAll && !m.HasOtherResponder
 	switch {
-	case isSingleHealthyNode && (earlier == nil || mayHaveHealed):
+	case hasOneHealthyResponder && (earlier == nil || mayHaveHealed):
 		if mayHaveHealed {
 			of.survey = survey{}
 		}

@@ -27,8 +27,8 @@ func warnOfChainsOnOldMachine(ctx context.Context, c *guestplan.Change, f *guest
 		if f.CouldNotCheck("whether the disks have volume chains", err) {
 			return
 		}
-		defaultsToQCOW2 := format == "" && storage.Type == "lvm"
-		isChained := bool(storage.VolumeChains) && (format == "qcow2" || defaultsToQCOW2)
+		hasLVMDefaultFormat := format == "" && storage.Type == "lvm"
+		isChained := bool(storage.VolumeChains) && (format == "qcow2" || hasLVMDefaultFormat)
 		if isChained {
 			f.WillNotStart(c, forecast.Settings.Finds(settings.At("machine"), "Volume chains need machine version 10.0 or later",
 				fmt.Sprintf(`Proxmox VE would not start VM %q as %s, because %s is a qcow2 disk on storage %s. Raise the version in machine.type, or set format = "raw" for the disk.`,
