@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// Additions returns the attributes of the object prior that gain a setting or device, with those added.
-// They are what prior lacks, and what differs between the objects before and after.
+// Additions finds the settings and devices that differ between the objects before and after, and that the object
+// prior lacks. It returns each attribute of prior that gains such a setting or device, with the additions included.
 func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value {
 	has, was, is, added := Fields(prior), Fields(before), Fields(after), map[string]attr.Value{}
 	for i := range g.Settings {
@@ -24,7 +24,7 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 	}
 	for _, sub := range g.Groups {
 		if sub.Slots == nil {
-			if object := sub.extended(has[sub.Name], was[sub.Name], is[sub.Name]); object != nil {
+			if object := sub.withAdditions(has[sub.Name], was[sub.Name], is[sub.Name]); object != nil {
 				added[sub.Name] = object
 			}
 			continue
@@ -32,7 +32,7 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 		entries, earlier, gains := map[string]attr.Value{}, Entries(was[sub.Name]), false
 		maps.Copy(entries, Entries(has[sub.Name]))
 		for slot, entry := range Entries(is[sub.Name]) {
-			if object := sub.extended(entries[slot], earlier[slot], entry); object != nil {
+			if object := sub.withAdditions(entries[slot], earlier[slot], entry); object != nil {
 				entries[slot], gains = object, true
 			}
 		}
@@ -43,8 +43,8 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 	return added
 }
 
-// extended returns one object with its [Group.Additions], or nil if it has none.
-func (g *Group) extended(prior, before, after attr.Value) attr.Value {
+// withAdditions returns the object prior with its [Group.Additions], or nil if there are no additions.
+func (g *Group) withAdditions(prior, before, after attr.Value) attr.Value {
 	switch {
 	case !IsKnown(after):
 		return nil
@@ -66,7 +66,8 @@ func (g *Group) extended(prior, before, after attr.Value) attr.Value {
 	return g.Object(fields)
 }
 
-// ChangedPaths returns the paths of the settings and devices of the object after that differ from before.
+// ChangedPaths returns the paths of the settings and devices that the object after has, and that differ from the
+// object before.
 func (g *Group) ChangedPaths(before, after attr.Value) Applied {
 	changed := Document{Types: g.ObjectType().AttrTypes}
 	changed.Values = changed.Nulls()

@@ -8,15 +8,15 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Applied is the set of setting and slot paths that were applied from the configuration. Only these
-// are reverted when they are no longer configured.
+// Applied is the set of attribute paths, of settings and device slots, that an apply has written from the
+// configuration. Only these paths are reverted when they are removed from the configuration.
 type Applied map[string]bool
 
 // Has reports whether the path was applied.
 func (a Applied) Has(at path.Path) bool { return len(a) > 0 && a[at.String()] }
 
-// namesIn returns the applied attributes of the object at a path. Printing the path of each of its
-// settings for [Applied.Has] takes much longer.
+// namesIn returns the names of the applied attributes of the object at a path. It is much faster than formatting the
+// path of every setting for [Applied.Has].
 func (a Applied) namesIn(at path.Path) []string {
 	prefix := at.String()
 	if prefix != "" {
@@ -31,7 +31,8 @@ func (a Applied) namesIn(at path.Path) []string {
 	return names
 }
 
-// Take makes a path applied if it is in from, and otherwise removes it.
+// Take copies the status of one path from another set: it adds the path if from contains it, and otherwise removes
+// it.
 func (a Applied) Take(from Applied, at string) {
 	for _, each := range []string{at, at + EmptyMark} {
 		delete(a, each)
@@ -41,7 +42,7 @@ func (a Applied) Take(from Applied, at string) {
 	}
 }
 
-// Forget removes a path and those below it.
+// Forget removes a path and all paths nested in it.
 func (a Applied) Forget(at path.Path) {
 	maps.DeleteFunc(a, func(each string, _ bool) bool {
 		rest, found := strings.CutPrefix(each, at.String())
@@ -62,11 +63,12 @@ func (a Applied) hasBelow(at string) bool {
 	return false
 }
 
-// EmptyMark follows the path of a slot that is configured without any setting. Earlier releases
-// applied a null entry like an empty one, and recorded neither with the mark.
+// EmptyMark is appended to the path of a slot that is configured as an empty object, as in net1 = {}. Earlier
+// releases applied a null map entry like an empty object, and recorded both without this suffix.
 const EmptyMark = "{}"
 
-// MarkEmptySlots marks the slots that have no settings, except those of null entries.
+// MarkEmptySlots adds a path with [EmptyMark] for each applied slot that has no settings, unless the slot's map entry
+// is null.
 func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
 	for _, each := range slices.Collect(maps.Keys(a)) {
 		isNull := func(at path.Path) bool { return at.String() == each }
@@ -76,7 +78,8 @@ func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
 	}
 }
 
-// IsUnmarkedEmptySlot reports whether an earlier release may have applied a slot for a null entry.
+// IsUnmarkedEmptySlot reports whether a slot was applied without settings and without [EmptyMark]. An earlier release
+// may have recorded such a slot for a null map entry.
 func (a Applied) IsUnmarkedEmptySlot(at path.Path) bool {
 	return a.Has(at) && !a.HasBelow(at) && !a[at.String()+EmptyMark]
 }

@@ -10,20 +10,22 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-// The CLI prints the whole of "applied" whenever it changes, so its words are abbreviated. Each becomes
-// the code of its pattern, grouped by slot: `name memory.mib disks["scsi0"] disks["scsi0"].size_gib`
-// is stored as "2:al,scsi0=pq", after a label. A word without a pattern is stored as it is, as in earlier releases.
+// The CLI prints the whole attribute "applied" whenever it changes, so the list of words in it is abbreviated. A
+// word's pattern is the word with [] in place of its slot, and each known pattern has a short code. The codes are
+// grouped by slot: `name memory.mib disks["scsi0"] disks["scsi0"].size_gib` is stored as "2:al,scsi0=pq", after a
+// label. A word without a known pattern is stored in full, as in earlier releases.
 
-// appliedPatterns has a pattern on each line, with [] for the slot. States store the positions, so the
-// file never changes; a new setting needs no line.
+// appliedPatterns lists the attribute paths that have a short code, one per line, with [] for the slot. Users' states
+// store codes that are derived from the line numbers, so the file must never change. A new setting needs no entry.
 //
 //go:embed applied_patterns.txt
 var appliedPatterns string
 
 const (
-	// label tells the reader of a diff what the value is. Earlier releases take its words for paths that no setting has.
+	// label starts the attribute's value, and explains it to the reader of a diff. Earlier releases treat the label's
+	// words as paths that match no setting.
 	label = "configured settings, encoded; safe to ignore: "
-	// formerLabel is in released states.
+	// formerLabel is the label in states that earlier releases have written.
 	formerLabel = "bookkeeping, safe to ignore: "
 	codesMark   = "2:"
 	slotMark    = "[]"
@@ -31,13 +33,14 @@ const (
 )
 
 var (
-	// slotInWord matches the slot in a path, or in the word for a volume.
+	// slotInWord matches the slot in an attribute path, such as disks["scsi0"], or in a word such as volume:scsi0.
 	slotInWord = lazyregexp.New(`\["([\w.-]+)"\]|^` + volumeMark + `([\w.-]+)$`)
 
 	codeOf, patternOf = numberPatterns()
 )
 
-// numberPatterns gives the first, most common patterns a letter, and the others a digit and a letter.
+// numberPatterns assigns a code to each of the appliedPatterns, and returns the maps in both directions. The first
+// patterns, which are the most common, get one letter, and the rest get a digit and a letter.
 func numberPatterns() (codes, patterns map[string]string) {
 	codes, patterns = map[string]string{}, map[string]string{}
 	for i, pattern := range strings.Fields(appliedPatterns) {
@@ -50,7 +53,7 @@ func numberPatterns() (codes, patterns map[string]string) {
 	return codes, patterns
 }
 
-// splitSlot returns the pattern of a word, and its slot or "".
+// splitSlot returns a word with [] in place of its slot, and the slot. The slot is "" if the word has none.
 func splitSlot(word string) (pattern, slot string) {
 	switch found := slotInWord.FindStringSubmatch(word); {
 	case found == nil:
@@ -70,7 +73,7 @@ func joinSlot(pattern, slot string) string {
 	return strings.Replace(pattern, slotMark, `["`+slot+`"]`, 1)
 }
 
-// abbreviate returns the text that stores the words.
+// abbreviate encodes a list of words, such as attribute paths, as the short text that the state stores.
 func abbreviate(words []string) string {
 	bySlot := map[string]string{}
 	var plain []string
@@ -95,7 +98,7 @@ func abbreviate(words []string) string {
 	return label + strings.Join(plain, " ")
 }
 
-// expand returns the words that a text stores.
+// expand decodes a text from [abbreviate] into its list of words.
 func expand(text string) (words []string) {
 	for word := range strings.FieldsSeq(strings.TrimPrefix(strings.TrimPrefix(text, label), formerLabel)) {
 		groups, isAbbreviated := strings.CutPrefix(word, codesMark)
@@ -118,7 +121,7 @@ func expandGroup(group string) (words []string) {
 	start := 0
 	for i, char := range codes {
 		if !strings.ContainsRune(codeLetters, char) {
-			continue // A code ends with its letter.
+			continue // Each code ends with a letter, so this digit only starts a code.
 		}
 		if pattern, exists := patternOf[codes[start:i+1]]; exists {
 			words = append(words, joinSlot(pattern, slot))

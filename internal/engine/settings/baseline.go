@@ -13,27 +13,30 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// Baseline is what a guest had in place of the settings and devices that are no longer configured, with the rest of
-// its configuration written over that. The plan works it out, and the apply writes it.
+// Baseline holds the values to which a guest returns when settings and devices are removed from its configuration.
+// They are the values that the guest had before, with the remaining configuration applied on top. The plan computes
+// the baseline, and the apply writes it.
 type Baseline struct {
-	// Values has, by the path of each of those settings, the value of its key.
+	// Values maps the path of each removed setting to the baseline value of the PVE key that stores the setting.
 	Values map[string]predict.Value `json:",omitempty"`
-	// Staying are the slots that keep their devices, although their entries are deleted.
+	// Staying lists the slots that keep their devices, although their entries were removed from the configuration.
 	Staying []string `json:",omitempty"`
-	// Returning are the [Keep] settings that get the baseline's value.
+	// Returning lists the settings that are reverted to the baseline, although their policy could [Keep] their value.
 	Returning Applied `json:",omitempty"`
-	// Unlisted has the names that leave a [ForGuest.ByName] setting, by its key.
+	// Unlisted maps the PVE key of a [ForGuest.ByName] setting to the item names that were removed from the
+	// configuration.
 	Unlisted map[string][]string `json:",omitempty"`
-	// Corrected are the lines whose results replace what the guest's [Inheritance] has for them.
+	// Corrected lists the removed settings that return to the template's value instead of the value in the guest's
+	// [Inheritance]. The apply updates the inheritance with their new values.
 	Corrected Units `json:",omitempty"`
 }
 
-// Clone returns a baseline that shares no map or list with this one.
+// Clone returns a copy of the baseline that shares no map or list with the original.
 func (b Baseline) Clone() Baseline {
 	return Baseline{maps.Clone(b.Values), slices.Clone(b.Staying), maps.Clone(b.Returning), maps.Clone(b.Unlisted), maps.Clone(b.Corrected)}
 }
 
-// Of returns the baseline's value of an omitted setting, which may be null or unknown.
+// Of returns the value to which a removed setting returns. The value may be null or unknown.
 func (b Baseline) Of(o Omission) attr.Value {
 	value := o.Row.Predicted(b.Values[o.At.String()])
 	if o.Row.ByName && IsKnown(value) {
@@ -42,30 +45,32 @@ func (b Baseline) Of(o Omission) attr.Value {
 	return value
 }
 
-// In is like [Baseline.Of], but takes a default that depends on other settings from the resulting guest.
+// In is like [Baseline.Of], but also handles a default that depends on other settings. It reads those settings from
+// guest, which is the configuration predicted for after the apply.
 func (b Baseline) In(guest predict.Values, o Omission, isOnARMNode bool) attr.Value {
 	own := b.Values[o.At.String()]
 	if value := b.Of(o); o.Row.Otherwise == nil || value.IsUnknown() || o.Row.textIn(own.Text) != "" {
 		return value
 	}
-	isOpen := false
+	hasUnknownInput := false
 	value := o.Row.Omitted(Surroundings{Own: own.Text, Get: withNode(isOnARMNode, func(key string) string {
-		isOpen = isOpen || !guest.Get(key).IsKnown()
+		hasUnknownInput = hasUnknownInput || !guest.Get(key).IsKnown()
 		return guest.Get(key).Text
 	})})
-	if isOpen {
+	if hasUnknownInput {
 		return o.Row.Form.Unknown()
 	}
 	return value
 }
 
-// sharedPlace is a place that shares a property with another setting.
+// sharedPlace is implemented by the places of two settings that share one property, such as an IP address and its
+// method.
 type sharedPlace interface {
-	// Revert returns value with that property as the baseline has it.
+	// Revert returns value with the shared property set as it is in baseline.
 	Revert(value, baseline string) (string, error)
 }
 
-// revert gives a setting that is no longer configured the value of the baseline.
+// revert writes the baseline's value for a setting that was removed from the configuration.
 func (w *Writer) revert(to target) {
 	baseline := w.Baseline.Values[to.at.String()]
 	shared, isShared := to.row.Place.(sharedPlace)
@@ -80,18 +85,21 @@ func (w *Writer) revert(to target) {
 	}
 }
 
-// Omission is a setting or a device that was applied, and is no longer configured.
+// Omission is a setting or a device that an earlier apply has written, and that is no longer in the configuration.
+// [Group.Lines] also uses this type for settings and devices that are still configured.
 type Omission struct {
-	// Row is nil for a device. Group is the one that has the row, or the device's.
+	// Row is the setting, or nil for a device. Group is the group that contains the setting, or that describes the
+	// device.
 	Row   *Setting
 	Group *Group
 	At    path.Path
 	Key   string
-	// Prior is its value in the state.
+	// Prior is the value of the setting or device in the state.
 	Prior attr.Value
 }
 
-// String returns the line that was deleted. For a device, that is the shortest entry which keeps it.
+// String returns the removed setting as it was written in the configuration. For a device, it returns the shortest
+// entry that would keep the device.
 func (o Omission) String() string {
 	if o.Row != nil {
 		return o.With(o.Prior)
@@ -115,7 +123,7 @@ func (o Omission) String() string {
 // MaskedValue is printed in place of the value of a [Masked] setting.
 const MaskedValue = "(not shown)"
 
-// With returns the line of a setting with a value. A long one, such as an SSH key, is cut off.
+// With formats the setting as "path = value" for a message. A long value, such as an SSH key, is truncated.
 func (o Omission) With(value attr.Value) string {
 	const longest = 60
 	line := o.At.String() + " = "
@@ -131,15 +139,16 @@ func (o Omission) With(value attr.Value) string {
 	return line + value.String()
 }
 
-// Omissions is what a configuration no longer has.
+// Omissions lists the settings and devices that were removed from a configuration.
 type Omissions struct {
-	// Settings includes those of the Devices, and those that only lose names.
+	// Settings also includes the settings of the removed Devices, and [ForGuest.ByName] settings that only lose some
+	// items.
 	Settings, Devices []Omission
-	// IsUndecided is set if an unknown value may turn out to omit more.
+	// IsUndecided is set if the configuration has an unknown value that may turn out to remove more.
 	IsUndecided bool
 }
 
-// Setting returns the omitted setting at a path, if there is one.
+// Setting returns the removed setting at a path, and whether there is such a setting.
 func (o Omissions) Setting(at path.Path) (Omission, bool) {
 	i := slices.IndexFunc(o.Settings, func(each Omission) bool { return each.At.Equal(at) })
 	if i < 0 {
@@ -148,14 +157,14 @@ func (o Omissions) Setting(at path.Path) (Omission, bool) {
 	return o.Settings[i], true
 }
 
-// Omissions compares a configuration with what was applied.
+// Omissions returns the settings and devices that were applied earlier, and that config no longer contains.
 func (g *Group) Omissions(applied Applied, config, state Document) Omissions {
 	var found Omissions
 	addOmissions(&found, applied, Omission{Group: g, At: path.Empty(), Prior: state.Object()}, config.Object())
 	return found
 }
 
-// addOmissions adds what is omitted in one object.
+// addOmissions adds to o the settings and devices that were removed from one object or its nested objects.
 func addOmissions(o *Omissions, applied Applied, in Omission, config attr.Value) {
 	if !IsKnown(in.Prior) {
 		return
@@ -193,8 +202,8 @@ func addOmissions(o *Omissions, applied Applied, in Omission, config attr.Value)
 	}
 }
 
-// WithPartners returns the omission, followed by the settings that return together with it because they share its
-// property, as a method does with an address.
+// WithPartners returns the removed setting, followed by the unconfigured settings that are reverted with it because
+// they share its property. For example, an IP method is reverted with the address.
 func (o Omission) WithPartners(config Document) []Omission {
 	all := []Omission{o}
 	if _, isShared := o.Row.Place.(sharedPlace); !isShared {
@@ -209,7 +218,7 @@ func (o Omission) WithPartners(config Document) []Omission {
 	return all
 }
 
-// Plan sets the omitted setting in a plan, unless that lacks its parent.
+// Plan writes the value of the removed setting into a plan, unless the enclosing object is missing.
 func (o Omission) Plan(plan Document, value attr.Value) {
 	if plan.At(o.At) != nil {
 		put(plan.Values, o.At.Steps(), value)

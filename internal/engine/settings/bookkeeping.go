@@ -12,42 +12,48 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// AppliedName is the attribute that stores a guest's [Bookkeeping]. It
-// is not in private state, because Terraform keeps the state but drops private state if the
-// provider is killed during an update. It also cannot be a constant: turning it unknown is how a
-// plan forces an update, and earlier releases read from it which volumes a destroy may delete.
+// AppliedName is the attribute that stores a guest's [Bookkeeping]. The data is not in private state, because
+// Terraform keeps the state but drops private state if the provider is killed during an update. The attribute's value
+// also cannot be a constant: a plan forces an update by marking it unknown, and earlier releases read from it which
+// volumes a destroy may delete.
 const AppliedName = "applied"
 
-// The attribute is a list of words. One without a mark is a path.
+// The attribute "applied" is a list of words. A word that starts with none of these prefixes is an attribute path.
 const (
 	adoptsMark = "adopts:"
-	// volumeMark is followed by a slot, or by the ID of a leftover.
+	// volumeMark is followed by a slot, or by the ID of a volume that an apply could not delete.
 	volumeMark = "volume:"
-	// fingerprintMark is followed by both parts of a [proxmox.VolumeFingerprint], the first of digestLength.
+	// fingerprintMark is followed by both parts of a [proxmox.VolumeFingerprint]. The first part has digestLength
+	// characters.
 	fingerprintMark = volumeMark + "copy-"
 	digestLength    = 12
-	// sizeMark starts the size of a leftover, which earlier releases wrote. It proves nothing.
+	// sizeMark is followed by the size of a volume that could not be deleted. Earlier releases wrote such words. They
+	// are ignored, because a size does not identify a volume.
 	sizeMark = volumeMark + "left-"
-	// sentMark and sentEnd enclose the paths of a guest that is not configured yet. Earlier releases treat a guest with
-	// any path as configured. To them, as to [expand], this word is a slot without codes, which they skip.
+	// sentMark and sentEnd enclose the applied paths of a new guest that is not fully configured yet. The paths are
+	// hidden in this way because earlier releases treat a guest with any path as configured. Those releases, like
+	// [expand], read the whole word as a slot without codes, and skip it.
 	sentMark, sentEnd = codesMark + "sent:", "="
 )
 
-// Bookkeeping is what a guest's state records of its import and its applies.
+// Bookkeeping is what a guest's state records about its import and its applies, in the attribute "applied".
 type Bookkeeping struct {
-	// Applied has, until the guest is configured, the paths that its creation may have written.
+	// Applied lists the paths that were applied. Until a new guest is fully configured, it lists the paths that the
+	// creation may have written.
 	Applied Applied
 	Known   proxmox.KnownVolumes
-	// AdoptedUID is the uid of a guest that was imported without a marker, until an apply has configured it.
+	// AdoptedUID is the uid of a guest that was imported without an ownership marker. It is set until an apply has
+	// configured the guest.
 	AdoptedUID string
-	// WasConfigured is set unless the guest is new, and no apply has written all of its settings.
+	// WasConfigured is false only for a new guest whose settings no apply has completely written yet.
 	WasConfigured bool
 }
 
-// IsAsCopied reports whether a guest is new and not configured yet. It may still have all devices of its source.
+// IsAsCopied reports whether a guest is new and not configured yet. Such a guest may still have all devices of the
+// template or backup that it was copied from.
 func (b Bookkeeping) IsAsCopied() bool { return !b.WasConfigured }
 
-// BookkeepingIn reads the bookkeeping of a state.
+// BookkeepingIn decodes the attribute "applied" of a state.
 func BookkeepingIn(state Document) Bookkeeping {
 	b := Bookkeeping{Applied: Applied{}}
 	for _, word := range expand(state.Text(AppliedName)) {
@@ -57,7 +63,8 @@ func BookkeepingIn(state Document) Bookkeeping {
 			b.AdoptedUID = word[len(adoptsMark):]
 		case !isVolume:
 			b.Applied[word] = true
-		case strings.Contains(volume, ":"): // The name of a storage may start like a mark.
+		// This is a volume ID. Its storage's name may start like one of the prefixes below.
+		case strings.Contains(volume, ":"):
 			b.Known.Leftovers = append(b.Known.Leftovers, volume)
 		case isFingerprint && len(digests) >= digestLength:
 			b.Known.Fingerprints = append(b.Known.Fingerprints, proxmox.VolumeFingerprint{IDDigest: digests[:digestLength], Value: digests[digestLength:]})
@@ -67,7 +74,7 @@ func BookkeepingIn(state Document) Bookkeeping {
 	}
 	b.WasConfigured = state.Provisioned() || len(b.Applied) > 0 || b.AdoptedUID != ""
 	if _, sent, found := strings.Cut(state.Text(AppliedName), sentMark); found {
-		sent, _ = url.QueryUnescape(strings.TrimSuffix(sent, sentEnd)) // A damaged word has no paths.
+		sent, _ = url.QueryUnescape(strings.TrimSuffix(sent, sentEnd)) // A word that cannot be decoded yields no paths.
 		for _, at := range expand(sent) {
 			b.Applied[at] = true
 		}

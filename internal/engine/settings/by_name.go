@@ -9,7 +9,8 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// The items of a [ForGuest.ByName] setting are added to those that a guest has from elsewhere.
+// A [ForGuest.ByName] setting is a set of NAME=value items. The configured items are merged with the items that the
+// guest has from elsewhere, such as its template.
 
 func itemName(item string) string {
 	name, _, _ := strings.Cut(item, "=")
@@ -23,18 +24,19 @@ func itemNames(value attr.Value) (names []string) {
 	return names
 }
 
-// UnlistedNames returns the names that one set of NAME=value items has, and the next one lacks.
+// UnlistedNames compares two sets of NAME=value items, and returns the names that are in prior but not in next.
 func UnlistedNames(prior, next attr.Value) []string {
 	listed := itemNames(next)
 	return slices.DeleteFunc(itemNames(prior), func(name string) bool { return slices.Contains(listed, name) })
 }
 
-// onlyNamed returns the items of a set that have one of some names.
+// onlyNamed returns the NAME=value items of a set whose name is in names.
 func onlyNamed(value attr.Value, names []string) attr.Value {
 	return TextSetOf(slices.DeleteFunc(ItemsOf(value), func(item string) bool { return !slices.Contains(names, itemName(item)) })...)
 }
 
-// merge writes the items of a target over those of the same names, and reverts the names that are no longer listed.
+// merge writes a set of NAME=value items. Configured items replace the guest's items with the same names, and names
+// that were removed from the configuration return to their baseline.
 func (w *Writer) merge(to target) {
 	s, baseline, unlisted := to.row, w.Baseline.Values[to.at.String()], w.Baseline.Unlisted[to.key]
 	if w.predicted != nil && (!w.predicted.Get(to.key).IsKnown() || !baseline.IsKnown()) {

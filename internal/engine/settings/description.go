@@ -10,8 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-// NoDefault is the [Setting.Default] of a row whose Absent value should not be documented as a
-// default.
+// NoDefault is the [Setting.Default] of a setting whose Absent value should not be documented as a default.
 const NoDefault = "-"
 
 // Description returns the setting's documentation, with its allowed values and its default.
@@ -59,7 +58,7 @@ func SplitDescription(description string) (opening, rest string) {
 	return description[:end[0]+1], strings.TrimSpace(description[end[0]+1:])
 }
 
-// Literal formats a known value as it is configured, but a string without its quotes.
+// Literal formats a known value as it is written in a configuration, except that a string has no quotes.
 func Literal(value attr.Value) string {
 	text := value.String()
 	switch v := value.(type) {
@@ -73,7 +72,7 @@ func Literal(value attr.Value) string {
 	return text
 }
 
-// literal formats a value as Markdown code, or returns "" for an empty one.
+// literal formats a value as Markdown code. It returns "" for an empty string or collection.
 func literal(value attr.Value) string {
 	text := Literal(value)
 	if text == "" || text == "[]" {
@@ -82,8 +81,8 @@ func literal(value attr.Value) string {
 	return "`" + text + "`"
 }
 
-// WriteOnlyNote ends the description of a write-only attribute. trigger is the attribute whose change
-// makes a new value take effect, or "" if there is none.
+// WriteOnlyNote returns the last sentence of a write-only attribute's description. trigger is the attribute that the
+// user has to change for a new value to take effect, or "" if there is no such attribute.
 func WriteOnlyNote(trigger string) string {
 	const note = " Changing only this value causes no diff"
 	if trigger == "" {

@@ -16,15 +16,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
-// Document is a whole resource: its configuration, plan or state.
+// Document holds all attributes of a resource's configuration, plan or state.
 type Document struct {
 	Types map[string]attr.Type
 	// Values is nil for a resource that does not exist.
 	Values map[string]attr.Value
-	// listed contains the attributes that have null entries, as the CLI sent them.
-	listed map[string]attr.Value
-	// loaded contains the values of source, which an unchanged document is saved as. It is nil if
-	// there are null entries.
+	// withNulls holds the attributes that contain null map entries, as the CLI sent them. Values omits those entries.
+	withNulls map[string]attr.Value
+	// loaded holds the values as they were decoded from source. If Values still equals loaded, Save reuses source
+	// instead of encoding again. loaded is nil if the document has null map entries.
 	loaded map[string]attr.Value
 	source tftypes.Value
 }
@@ -45,10 +45,10 @@ func Load[T tfsdk.Config | tfsdk.Plan | tfsdk.State](ctx context.Context, from T
 		}
 		d.Values[name], err = values.FromTerraform(ctx, typ, raw[name])
 		if err == nil && hasNullEntry(raw[name]) {
-			if d.listed == nil {
-				d.listed = map[string]attr.Value{}
+			if d.withNulls == nil {
+				d.withNulls = map[string]attr.Value{}
 			}
-			d.listed[name], d.Values[name] = d.Values[name], withoutNullEntries(At(name), d.Values[name], nil)
+			d.withNulls[name], d.Values[name] = d.Values[name], withoutNullEntries(At(name), d.Values[name], nil)
 		}
 	}
 	if err != nil {
@@ -73,10 +73,11 @@ func (d Document) all(raw any) map[string]attr.Value {
 	return all
 }
 
-// valueOf converts null or unknown to a value of typ. That never fails for this provider's types.
+// valueOf returns the null value of typ if raw is nil, or its unknown value if raw is [tftypes.UnknownValue]. The
+// conversion never fails for this provider's types.
 func valueOf(typ attr.Type, raw any) attr.Value {
 	ctx := context.Background()
-	switch typ := typ.(type) { // The framework would walk the whole type, twice.
+	switch typ := typ.(type) { // This shortcut is faster than the framework, which walks the whole type twice.
 	case types.ObjectType:
 		if raw == nil {
 			return types.ObjectNull(typ.AttrTypes)
@@ -95,12 +96,12 @@ func valueOf(typ attr.Type, raw any) attr.Value {
 	return value
 }
 
-// UnknownLike returns an unknown value of another's type.
+// UnknownLike returns an unknown value of the same type as value.
 func UnknownLike(value attr.Value) attr.Value {
 	return valueOf(value.Type(context.Background()), tftypes.UnknownValue)
 }
 
-// Save writes the document to a response's plan or state, which supplies the type.
+// Save writes the document to a response's plan or state. The existing value of to supplies the type.
 func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagnostics) {
 	if d.loaded != nil && maps.EqualFunc(d.loaded, d.Values, IsSame) {
 		*to = d.source
@@ -109,7 +110,7 @@ func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagn
 	all := d.Values
 	if d.HasNullEntries() {
 		all = maps.Clone(all)
-		for name, listed := range d.listed {
+		for name, listed := range d.withNulls {
 			all[name] = withNullEntries(all[name], listed)
 		}
 	}
@@ -124,12 +125,12 @@ func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagn
 // Exists reports whether the resource exists.
 func (d Document) Exists() bool { return d.Values != nil }
 
-// Object returns the document as an object, for the table's functions.
+// Object returns the document as one object value, which the methods of [Group] accept.
 func (d Document) Object() attr.Value {
 	if !d.Exists() {
 		return types.ObjectNull(d.Types)
 	}
-	return whole{d.Types, d.Values}
+	return rootObject{d.Types, d.Values}
 }
 
 // IsFullyKnown reports whether the document contains no unknown value.
@@ -185,15 +186,15 @@ func nameOf(step path.PathStep) string {
 	return step.String()
 }
 
-// KeepPrior sets the planned value at a path to that of the state, unless that is null or the
-// planned parent is unknown. The CLI accepts it there in place of any configured value.
+// KeepPrior sets the planned value at a path to the state's value, unless the state's value is null or the planned
+// parent is absent or unknown. The CLI accepts the state's value in place of any configured value.
 func (d Document) KeepPrior(at path.Path, state Document) {
 	if prior := state.At(at); !IsNull(prior) && d.At(at) != nil {
 		put(d.Values, at.Steps(), prior)
 	}
 }
 
-// SetAt sets the value at a path whose parent exists.
+// SetAt sets the value at a path. The enclosing object or map must exist.
 func (d Document) SetAt(at path.Path, value attr.Value) { put(d.Values, at.Steps(), value) }
 
 func put(into map[string]attr.Value, steps path.PathSteps, value attr.Value) {
@@ -263,6 +264,7 @@ func IsSame(a, b attr.Value) bool {
 	return isCopy(a, b) || a.Equal(b)
 }
 
-// isCopy reports whether one value was assigned from the other, as most of a plan is from the state. The framework
-// would compare their types and contents at every level. False proves nothing.
+// isCopy reports whether one value was assigned from the other, as most values of a plan are from the state. This is
+// much faster than the framework's Equal, which compares types and contents at every level. Values for which it
+// returns false may still be equal.
 func isCopy(a, b attr.Value) bool { return reflect.ValueOf(a) == reflect.ValueOf(b) }

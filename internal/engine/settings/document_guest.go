@@ -7,13 +7,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// The attributes of guests that are read everywhere. Each accessor returns the zero value if its
-// attribute is null or unknown, or if the kind of guest does not have it.
+// This file has accessors for the most widely used attributes of guests. Each returns the zero value if its attribute
+// is null or unknown, or if the guest's resource type does not have the attribute.
 
 // VMID returns the guest's VMID.
 func (d Document) VMID() int { return d.Integer("vmid") }
 
-// UID returns the uid in the guest's marker.
+// UID returns the unique id in the guest's ownership marker.
 func (d Document) UID() string { return d.Text("uid") }
 
 // Name returns the name of a VM or a template.
@@ -34,10 +34,10 @@ func (d Document) Pool() string { return d.Text("pool") }
 // Power returns the power state that the guest should have.
 func (d Document) Power() string { return d.Text("power") }
 
-// Status returns the state that the guest was found in.
+// Status returns the guest's status in PVE, such as "running", at the last read.
 func (d Document) Status() string { return d.Text("status") }
 
-// SetStatus sets the state that the guest was found in.
+// SetStatus records the guest's status in PVE, such as "running".
 func (d Document) SetStatus(status string) { d.Values["status"] = types.StringValue(status) }
 
 // Provisioned reports whether the guest is fully provisioned.
@@ -49,7 +49,7 @@ func (d Document) WaitFor() string { return d.Text("wait_for") }
 // RebootRequired returns the keys whose changes are pending until the guest's next start.
 func (d Document) RebootRequired() []string { return d.List("reboot_required") }
 
-// EmptySlot is the entry of "devices" for a slot that the plan listed, and that the apply found empty.
+// EmptySlot is the value in the attribute "devices" for a slot that the plan listed, but that the apply found empty.
 var EmptySlot = types.StringValue("")
 
 // Devices returns the property strings of the guest's devices, by slot.
@@ -74,7 +74,7 @@ func (d Document) Network() map[string]attr.Value { return Entries(d.Values["net
 // Addresses returns the addresses of the guest's network devices, by slot.
 func (d Document) Addresses() map[string]attr.Value { return Entries(d.Values["addresses"]) }
 
-// Seed returns the attributes of a VM's seed.
+// Seed returns the attributes of a VM's seed image, which contains its cloud-init data.
 func (d Document) Seed() map[string]attr.Value { return Fields(d.Values["seed"]) }
 
 // Reinstall returns the attributes of the guest's reinstall object.

@@ -5,14 +5,16 @@ import (
 	"strings"
 )
 
-// WithEffects returns a copy of a guest's table, for its schema, whose descriptions also say when a
-// change takes effect and what it requires. What holds for a whole group is said once, on the group.
+// WithEffects returns a copy of a guest's settings table for use in the schema. The copy's descriptions also state
+// when a change takes effect and what it requires. A sentence that applies to a whole group appears once, on the
+// group.
 func (g *Group) WithEffects() *Group { return g.withEffects(nil) }
 
-// withEffects leaves out the effects that an enclosing group has described.
+// withEffects implements [Group.WithEffects]. It omits the effects in described, which an enclosing group already
+// mentions.
 func (g *Group) withEffects(described []effect) *Group {
 	copied := *g
-	var shared []effect // All stored settings of the group have these.
+	var shared []effect // The effects that all stored settings of the group have in common.
 	if stored := g.storedSettings(); len(stored) > 0 {
 		shared = slices.DeleteFunc(stored[0].effects(), func(e effect) bool {
 			return slices.ContainsFunc(stored, func(s *Setting) bool { return !slices.Contains(s.effects(), e) })
@@ -36,10 +38,12 @@ func (g *Group) withEffects(described []effect) *Group {
 	return &copied
 }
 
-// effect is a sentence about a setting. A description that contains the keyword says it already.
+// effect is a sentence to append to a setting's description. It is skipped if the description already contains the
+// keyword.
 type effect struct{ sentence, keyword string }
 
-// describe appends the effects that neither doc nor an enclosing group describes.
+// describe returns doc followed by the sentences of the effects, except those that doc or an enclosing group already
+// mentions.
 func describe(doc string, effects, described []effect) string {
 	sentences := []string{doc}
 	for _, e := range effects {
@@ -101,8 +105,8 @@ func (s *Setting) IsRootOnly() bool {
 	return s.Root != nil && !slices.ContainsFunc([]string{"socket", "spice"}, func(value string) bool { return !s.Root(value) })
 }
 
-// restartEffect says when the subject needs a restart. It has no sentence if the change is
-// immediate, or if the description has to explain it.
+// restartEffect returns the sentence that states when the subject, such as "A change", needs a restart. The sentence
+// is empty if the change is immediate, or if the setting's own description has to explain the timing.
 func restartEffect(subject string, live Live) effect {
 	condition := ""
 	switch live {

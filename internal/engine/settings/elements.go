@@ -25,10 +25,10 @@ func containsUnknown(value attr.Value) bool {
 	return value.IsUnknown() || slices.ContainsFunc(elementsOf(value), containsUnknown)
 }
 
-// canStandFor reports whether a plan may keep the state's value instead of the configured one.
-// A null element of a list or map may have been unknown in the plan that the apply repeats, and
-// the CLI does not let it vanish.
-func canStandFor(f Form, state, config attr.Value) bool {
+// canKeepStateValue reports whether a plan may keep the state's value in place of an equivalent configured value. It
+// may not if a configured list or map has a null element: the element may have been unknown in the first plan, and
+// the CLI does not let it vanish when the apply plans again.
+func canKeepStateValue(f Form, state, config attr.Value) bool {
 	if containsUnknown(config) {
 		return false
 	}
@@ -37,7 +37,7 @@ func canStandFor(f Form, state, config attr.Value) bool {
 	return !hasNullElement && Satisfies(f, state, config)
 }
 
-// Devices returns a group's devices by slot. A group without slots has at most one.
+// Devices returns the devices in a group's value, by slot. A group without slots has at most one device.
 func (g *Group) Devices(value attr.Value) map[string]attr.Value {
 	if g.Slots != nil || IsNull(value) {
 		return Entries(value)

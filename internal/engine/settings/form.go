@@ -18,7 +18,7 @@ import (
 // mode contains the schema flags of an attribute.
 type mode struct{ required, optional, computed, secret bool }
 
-// Form is the type of a setting, and the syntax of its values in PVE.
+// Form is the Terraform type of a setting, together with the syntax of its values in PVE.
 type Form interface {
 	Attribute(doc string, m mode) schema.Attribute
 	Typ() attr.Type
@@ -33,8 +33,8 @@ type Form interface {
 	Same(a, b attr.Value) bool
 }
 
-// Boolean is a flag. It is written as 1 or 0, unless On and Off are set because PVE uses words or
-// stores the opposite.
+// Boolean is the form of a flag. It is written as 1 or 0. Set On and Off if PVE uses words instead, or stores the
+// opposite value.
 type Boolean struct{ On, Off string }
 
 // Negated is a flag that PVE stores inverted, such as "disable".
@@ -85,8 +85,8 @@ func (f Boolean) Print(value attr.Value) string {
 // Same reports whether two values are equivalent.
 func (Boolean) Same(a, b attr.Value) bool { return a.Equal(b) }
 
-// Gib is a size in GiB. PVE writes sizes in the largest unit that gives a whole number (3584M), so
-// a template's size may be a fraction.
+// Gib is the form of a size in GiB. PVE writes sizes in the largest unit that gives a whole number (3584M), so a
+// template's size may be a fraction of a GiB.
 type Gib struct{ Validators []validator.Float64 }
 
 // Attribute returns the schema of a setting of this form.
@@ -120,7 +120,7 @@ func (Gib) Print(value attr.Value) string { return BytesOf(value).String() }
 // Same reports whether two values are equivalent.
 func (Gib) Same(a, b attr.Value) bool { return BytesOf(a) == BytesOf(b) }
 
-// InGiB converts a size to GiB as it is configured, with a fraction of whole MiB.
+// InGiB converts a size to the number of GiB that a configuration would use. Any fraction is a whole number of MiB.
 func InGiB(size codec.Size) float64 { return float64(size.WholeMiB()) / (1 << 30) }
 
 // BytesOf converts a value in GiB to a size in bytes.
@@ -129,15 +129,15 @@ func BytesOf(value attr.Value) codec.Size {
 	return codec.Size(number.ValueFloat64() * (1 << 30))
 }
 
-// Text is a string.
+// Text is the form of a string setting.
 type Text struct {
-	// Stored is how PVE stores it.
+	// Stored is how PVE encodes the string, and which strings it cannot store.
 	Stored Stored
-	// Formats are PVE's requirements for it.
+	// Formats check PVE's requirements for the string.
 	Formats []Format
 	// Fold normalizes a text for comparison. If it is nil, only surrounding whitespace is ignored.
 	Fold func(string) string
-	// Covers reports whether a more specific text satisfies a general one, see [Satisfies]. It may be nil.
+	// Covers reports whether a more specific text satisfies a general text, see [Satisfies]. It may be nil.
 	Covers func(general, special string) bool
 	// Words lists the allowed values; nil allows any.
 	Words      []string
@@ -185,8 +185,8 @@ func (f Text) Print(value attr.Value) string {
 // Same reports whether two values are equivalent.
 func (f Text) Same(a, b attr.Value) bool { return f.folded(a) == f.folded(b) }
 
-// Satisfies reports whether an actual value is the wanted one, or a more specific form of it. The reverse
-// does not count: a machine type without a version does not satisfy one that is pinned.
+// Satisfies reports whether the actual value is the wanted value, or a more specific form of it. The reverse does not
+// count: a machine type without a version does not satisfy a machine type with a pinned version.
 func Satisfies(f Form, actual, wanted attr.Value) bool {
 	if f.Same(actual, wanted) {
 		return true
@@ -210,13 +210,13 @@ func TextOf(value attr.Value) string {
 	return text.ValueString()
 }
 
-// TextList is an ordered list of strings.
+// TextList is the form of an ordered list of strings.
 type TextList struct {
 	Spelling   ListSpelling
 	Validators []validator.List
 }
 
-// TextSet is a set of strings.
+// TextSet is the form of a set of strings.
 type TextSet struct {
 	Spelling ListSpelling
 	// Words lists the allowed items; nil allows any.
@@ -344,8 +344,8 @@ func (s ListSpelling) folded(value attr.Value) []string {
 	return items
 }
 
-// ItemsOf returns the strings of a list or set, without null elements. An unknown one is "". Those
-// of a set are sorted.
+// ItemsOf returns the strings of a list or set, without null elements. An unknown element is returned as "". The
+// strings of a set are sorted.
 func ItemsOf(value attr.Value) []string {
 	var items []string
 	for _, item := range elementsOf(value) {
@@ -359,7 +359,7 @@ func ItemsOf(value attr.Value) []string {
 	return items
 }
 
-// Texts converts strings to values.
+// Texts converts Go strings to Terraform string values.
 func Texts(items []string) []attr.Value {
 	values := make([]attr.Value, 0, len(items))
 	for _, item := range items {

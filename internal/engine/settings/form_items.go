@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Items is a set of objects, such as the devices of a mapping. PVE writes each as a property string
-// on its own line.
+// Items is the form of a set of objects, such as the devices of a resource mapping. PVE writes each object as a
+// property string on its own line.
 type Items struct {
 	// Of contains the settings of one item, each mapped to a property.
 	Of *Group
@@ -57,7 +57,8 @@ func (f Items) Parse(text string) (attr.Value, error) {
 // Print formats a value as PVE's text, sorted.
 func (f Items) Print(value attr.Value) string { return f.Rewrite("", value) }
 
-// Rewrite is Print for a value that replaces a text. An item that stays keeps the properties that have no setting.
+// Rewrite formats a value like Print, as the replacement for PVE's current text. An item that is already in that text
+// keeps the properties for which the provider has no setting.
 func (f Items) Rewrite(text string, value attr.Value) string {
 	set, _ := value.(types.Set)
 	items := set.Elements()
@@ -76,8 +77,9 @@ func (f Items) Rewrite(text string, value attr.Value) string {
 	return strings.Join(lines, "\n")
 }
 
-// linesOf returns the old line of each item, or "". That is the line with the same required settings or, among
-// the rest, one with the same first setting, such as the node of a mapping's entry.
+// linesOf returns, for each item, the line of PVE's old text that stores it, or "". It first matches lines on all
+// required settings. It then matches the remaining lines on the first setting alone, such as the node of a mapping's
+// entry.
 func (f Items) linesOf(items []attr.Value, old []string) []string {
 	lines := make([]string, len(items))
 	for _, compared := range [][]Setting{f.Of.Settings, f.Of.Settings[:1]} {
@@ -90,7 +92,7 @@ func (f Items) linesOf(items []attr.Value, old []string) []string {
 	return lines
 }
 
-// hasRequired reports whether a line has an item's values of those settings that are required.
+// hasRequired reports whether a property string has the same values as an item for all required settings in the list.
 func hasRequired(line string, item attr.Value, of []Setting) bool {
 	for i := range of {
 		s := &of[i]

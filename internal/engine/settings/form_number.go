@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Integer is an integer from Least to Most; a Most of 0 means no maximum.
+// Integer is the form of an integer from Least to Most; a Most of 0 means no maximum.
 type Integer struct {
 	Least, Most int64
-	// ZeroIsUnset makes 0 remove the setting, also where null would inherit it.
+	// ZeroIsUnset makes the value 0 remove the setting from PVE, even where null would inherit a value.
 	ZeroIsUnset bool
 }
 
@@ -61,7 +61,7 @@ func (f Integer) Print(value attr.Value) string {
 // Same reports whether two values are equivalent.
 func (Integer) Same(a, b attr.Value) bool { return a.Equal(b) }
 
-// Number is a floating-point number from Least to Most; a Most of 0 means no maximum.
+// Number is the form of a floating-point number from Least to Most; a Most of 0 means no maximum.
 type Number struct{ Least, Most float64 }
 
 // Attribute returns the schema of a setting of this form.
@@ -100,8 +100,7 @@ func (Number) Print(value attr.Value) string {
 	return strconv.FormatFloat(number.ValueFloat64(), 'f', -1, 64)
 }
 
-// Same compares the values as float64, because a configured 0.1 has more digits than one read from
-// PVE.
+// Same compares the values as float64, because a configured 0.1 has more digits than the 0.1 that is read from PVE.
 func (Number) Same(a, b attr.Value) bool {
 	left, _ := a.(types.Float64)
 	right, _ := b.(types.Float64)

@@ -17,7 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Integers is a set of integers, such as VMIDs, which PVE separates with commas.
+// Integers is the form of a set of integers, such as VMIDs, which PVE separates with commas.
 type Integers struct{ Validators []validator.Set }
 
 // Attribute returns the schema of a setting of this form.
@@ -75,7 +75,7 @@ func integerOf(value attr.Value) int64 {
 	return number.ValueInt64()
 }
 
-// Priorities maps names to integers. PVE writes it as "pve1:2,pve2", omitting a priority of 0.
+// Priorities is the form of a map from names to integers. PVE writes it as "pve1:2,pve2", omitting a priority of 0.
 type Priorities struct{ Validators []validator.Map }
 
 // Attribute returns the schema of a setting of this form.

@@ -15,8 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Pairs is a map of strings that PVE stores as one line per key: "name=KEY,value=BASE64". For
-// secrets, PVE returns only the names.
+// Pairs is the form of a map of strings that PVE stores as one line per key: "name=KEY,value=BASE64". For secrets,
+// PVE returns only the names.
 type Pairs struct{ Validators []validator.Map }
 
 // Attribute returns the schema of a setting of this form.
@@ -67,7 +67,7 @@ func (Pairs) Print(value attr.Value) string {
 // Same reports whether two values are equivalent.
 func (f Pairs) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
 
-// SameNames reports whether PVE's text has the keys that a value would write.
+// SameNames reports whether PVE's text contains exactly the map keys that writing value would store.
 func (f Pairs) SameNames(value attr.Value, text string) bool {
 	wanted, _ := f.Parse(f.Print(value))
 	parsed, err := f.Parse(text)

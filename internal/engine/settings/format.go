@@ -8,18 +8,20 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-// Format checks one of PVE's rules for a text as it is sent. It returns the problem as the end of a
-// sentence about the attribute, or "". Unlike a validator, it is not applied to a blank text, which
-// sets nothing, or to one that is already in the state.
+// Format checks one of PVE's rules for a text, in the encoding in which the text is sent. It returns "" for a valid
+// text, and otherwise the end of a sentence about the attribute, such as "must be a DNS name". Unlike a validator, a
+// format is not applied to a blank text, which sets nothing, or to a text that is already in the state.
 type Format func(sent string) (problem string)
 
-// Matching accepts texts that match the whole pattern; want describes them.
+// Matching returns a format that accepts the texts that match the whole pattern. want completes the error "must be
+// …".
 func Matching(pattern, want string) Format {
 	whole := lazyregexp.New(`^(?:` + pattern + `)$`)
 	return Accepting(whole.MatchString, want)
 }
 
-// Accepting accepts the texts for which accepts returns true; want describes them.
+// Accepting returns a format that accepts the texts for which accepts returns true. want completes the error "must be
+// …".
 func Accepting(accepts func(string) bool, want string) Format {
 	return func(sent string) string {
 		if accepts(sent) {
@@ -29,7 +31,7 @@ func Accepting(accepts func(string) bool, want string) Format {
 	}
 }
 
-// AtMost accepts texts up to a length.
+// AtMost returns a format that limits a text to a number of characters.
 func AtMost(characters int) Format {
 	return func(sent string) string {
 		if length := utf8.RuneCountInString(sent); length > characters {
@@ -56,5 +58,5 @@ var CalendarEvent = Accepting(func(text string) bool {
 	return true
 }, `a calendar event such as "02:30", "*/15" or "mon..fri 22:00"`)
 
-// TimeZone accepts texts that look like a time zone. The node decides which ones exist.
+// TimeZone accepts texts that look like a time zone. Only the node knows which time zones exist.
 var TimeZone = Matching(`[A-Z][\w+/-]+`, `a time zone such as "Europe/Berlin" or "UTC"`)

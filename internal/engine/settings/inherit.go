@@ -6,33 +6,35 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// Reporting plans the values that appear in the state without being configured. It runs after the
-// [Planner], on a plan that has changes.
+// Reporting plans the values that appear in the state without being configured, such as a generated MAC address. It
+// runs after the [Planner], and only on a plan that has changes.
 type Reporting struct {
-	// Inherited reports every setting, not only those that are [ForGuest.Filled].
+	// Inherited is set if the state reports every inherited setting, not only the [ForGuest.Filled] settings.
 	Inherited bool
-	// Relocated is set if volumes may get a different storage or name.
+	// Relocated is set if the apply may give the guest's volumes a different storage or name.
 	Relocated bool
 }
 
-// Object marks those values of a planned object as unknown; prior is its state.
+// Object returns a planned object in which the unconfigured values that the apply will read from PVE are unknown.
+// prior is the object in the state.
 func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Value {
 	if !IsKnown(planned) {
 		return planned
 	}
 	given, fields, had := Fields(config), Fields(planned), Fields(prior)
-	// opens reports whether a value is new, or no longer configured.
-	opens := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
+	// isNewlyUnset reports whether an attribute is planned as null, and either its object is new or it had a value
+	// before.
+	isNewlyUnset := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
 	for i := range g.Settings {
 		s := &g.Settings[i]
 		isReported := r.Inherited || s.Filled || s.IsDerived()
 		mayMove := s.Filled && s.Source == Structural && r.Relocated
 		switch {
 		case s.Source == Secret || !IsNull(given[s.Name]):
-		case s.Source == Local && r.Inherited && opens(s.Name):
+		case s.Source == Local && r.Inherited && isNewlyUnset(s.Name):
 			fields[s.Name] = s.None()
 		case s.Source == Local:
-		case isReported && opens(s.Name), mayMove:
+		case isReported && isNewlyUnset(s.Name), mayMove:
 			fields[s.Name] = s.Form.Unknown()
 		}
 	}
@@ -40,14 +42,14 @@ func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Valu
 		switch name := sub.Name; {
 		case !IsNull(fields[name]):
 			fields[name] = r.group(sub, given[name], fields[name], had[name])
-		case !r.Inherited || sub.Presence || !opens(name):
+		case !r.Inherited || sub.Presence || !isNewlyUnset(name):
 		case sub.AllLocal():
 			fields[name] = (&Reader{Purpose: Importing}).Object(sub, "", nil)
 		default:
 			fields[name] = sub.unknown()
 		}
 	}
-	return g.planned(fields)
+	return g.objectOrRoot(fields)
 }
 
 func (r Reporting) group(g *Group, config, planned, prior attr.Value) attr.Value {
@@ -58,8 +60,8 @@ func (r Reporting) group(g *Group, config, planned, prior attr.Value) attr.Value
 	return g.MapSlots(config, planned, func(slot string, device attr.Value) attr.Value { return r.Object(g, given[slot], device, had[slot]) })
 }
 
-// MapSlots applies change to each device of a planned map. The CLI accepts slots that a configured
-// map does not name only while the whole map is unchanged, so they are dropped once it changes.
+// MapSlots applies change to each device of a planned map. If any device changes, it drops the slots that the
+// configured map does not list, because the CLI accepts such slots only while the whole map is unchanged.
 func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, device attr.Value) attr.Value) attr.Value {
 	devices, changed := Entries(planned), false
 	for slot, device := range devices {
@@ -75,16 +77,16 @@ func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, de
 	return g.Mapping(devices)
 }
 
-// Inherit replaces the values of object that isOpen selects with those from all, which contains
-// every setting of the guest. A map keeps its slots.
-func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) attr.Value {
+// Inherit fills in the values of object that needsValue selects. It takes them from all, which contains every setting
+// of the guest. A map that is not selected itself gains and loses no slots.
+func (g *Group) Inherit(object, all attr.Value, needsValue func(attr.Value) bool) attr.Value {
 	if !IsKnown(object) || !IsKnown(all) {
 		return object
 	}
 	fields, actual := Fields(object), Fields(all)
 	for i := range g.Settings {
 		switch s := &g.Settings[i]; {
-		case s.IsDerived() || !isOpen(fields[s.Name]):
+		case s.IsDerived() || !needsValue(fields[s.Name]):
 		case s.Source == Local:
 			fields[s.Name] = s.None()
 		default:
@@ -94,13 +96,13 @@ func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) at
 	for _, sub := range g.Groups {
 		value, has := fields[sub.Name], actual[sub.Name]
 		switch {
-		case isOpen(value) && !sub.Presence:
+		case needsValue(value) && !sub.Presence:
 			value = has
 		case sub.Slots == nil:
-			value = sub.Inherit(value, has, isOpen)
+			value = sub.Inherit(value, has, needsValue)
 		default:
 			value = sub.MapSlots(nil, value, func(slot string, device attr.Value) attr.Value {
-				return sub.Inherit(device, Entries(has)[slot], isOpen)
+				return sub.Inherit(device, Entries(has)[slot], needsValue)
 			})
 		}
 		fields[sub.Name] = value
@@ -108,11 +110,11 @@ func (g *Group) Inherit(object, all attr.Value, isOpen func(attr.Value) bool) at
 	return g.Object(fields)
 }
 
-// Own returns an object with only the group's attributes from a document.
+// Own returns an object with only those attributes of a document that belong to the group.
 func (g *Group) Own(d Document) attr.Value {
 	own := make(map[string]attr.Value, len(g.Settings)+len(g.Groups))
 	for name := range g.ObjectType().AttrTypes {
 		own[name] = d.Values[name]
 	}
-	return g.planned(own)
+	return g.objectOrRoot(own)
 }

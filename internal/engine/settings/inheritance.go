@@ -10,39 +10,42 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// Inheritance is a guest's record of what its lines have replaced, so that deleting one needs no source. A line is a
-// configured setting or a device's entry. States store this type as JSON, so its form does not change.
+// Inheritance records the values that a guest had before its settings and devices were configured. Removing a setting
+// from the configuration can then restore the earlier value without reading the template or backup. States store this
+// type as JSON, so its format must not change.
 //
-// The record has the whole guest from before its first line, and not only the values that were overwritten. A line
-// that repeats a value overwrites nothing, and the boot order depends on the devices.
+// It records the guest's whole configuration from before the first apply, not only the values that were overwritten.
+// A setting that repeats an existing value overwrites nothing, and the boot order depends on the devices.
 type Inheritance struct {
 	Start Start `json:"start,omitempty"`
-	// Values is the guest's configuration at the start, by PVE's key.
+	// Values is the guest's configuration when the recording began, by PVE's key.
 	Values map[string]string `json:"values,omitempty"`
-	// Replaced has, by the [Omission.Unit] of a line, what its key had before it, if Values does not tell that.
+	// Replaced maps the [Omission.Unit] of a setting or device to the value that its PVE key had before it was
+	// configured. There is an entry only if Values does not already give that value.
 	Replaced map[string]string `json:"replaced,omitempty"`
-	// Unrecorded are the lines of which it is not known what they have replaced.
+	// Unrecorded lists the configured settings and devices whose earlier value is not known.
 	Unrecorded Units `json:"unrecorded,omitempty"`
-	// Repeated are the lines that only repeat an imported value. Deleting one is the way to unset that value, so it
-	// is treated like an unrecorded line.
+	// Repeated lists the configured settings that only repeat an imported value. Removing such a setting is the
+	// user's way to unset the value, so it is treated like an Unrecorded setting.
 	Repeated Units `json:"repeated,omitempty"`
 }
 
-// Start is when the record of a guest began.
+// Start is the event at which the provider began to record a guest's [Inheritance].
 type Start string
 
 const (
 	// AtCreation is for a guest that was created without a source, and inherits nothing.
 	AtCreation Start = ""
-	// AtCopy is for a guest that was cloned or restored.
+	// AtCopy is for a guest that was cloned or restored from a backup.
 	AtCopy Start = "copy"
 	// AtImport is for an imported guest.
 	AtImport Start = "import"
-	// AtUpdate is for a guest that an earlier release has created, or whose record a killed apply has lost.
+	// AtUpdate is for a guest that an earlier release has created, or whose inheritance was lost when an apply was
+	// killed.
 	AtUpdate Start = "update"
 )
 
-// Units is a set of [Omission.Unit] values. It is stored with the abbreviations of [Applied].
+// Units is a set of attribute paths from [Omission.Unit]. It is stored with the same abbreviations as [Applied].
 type Units map[string]bool
 
 // MarshalText implements [encoding.TextMarshaler].
@@ -59,8 +62,8 @@ func (u *Units) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Unit returns the path under which a line is recorded. The address, gateway and method of one family are recorded
-// together, because writing one of them changes the others.
+// Unit returns the path under which an [Inheritance] records the setting or device. The address, gateway and method
+// of one IP family share their parent's path, because writing one of them changes the others.
 func (o Omission) Unit() string {
 	if o.isPartOfAddress() {
 		return o.At.ParentPath().String()
@@ -75,12 +78,13 @@ func (o Omission) isPartOfAddress() bool {
 	})
 }
 
-// wasApplied reports whether an earlier apply had a line of the same unit.
+// wasApplied reports whether an earlier apply has written this setting or device, or another with the same
+// [Omission.Unit].
 func (o Omission) wasApplied(applied Applied) bool {
 	return applied.Has(o.At) || (o.isPartOfAddress() && applied.HasBelow(o.At.ParentPath()))
 }
 
-// Repeats reports whether a value of the line's key already has what the line sets.
+// Repeats reports whether value, which is a value of the setting's PVE key, already contains the configured value.
 func (o Omission) Repeats(value string) bool {
 	actual := o.Row.Predicted(predict.Value{Text: value})
 	if IsNull(actual) {
@@ -89,7 +93,8 @@ func (o Omission) Repeats(value string) bool {
 	return Satisfies(o.Row.Form, actual, o.Prior)
 }
 
-// differsIn reports whether two values of the line's key differ in its unit.
+// differsIn reports whether two values of the setting's PVE key differ in this setting. For an IP address, gateway or
+// method, it compares all three.
 func (o Omission) differsIn(one, other string) bool {
 	for i := range o.Group.Settings {
 		s := &o.Group.Settings[i]
@@ -104,13 +109,14 @@ func (o Omission) differsIn(one, other string) bool {
 	return false
 }
 
-// Lines returns the lines of a plan or state, as if all of them were deleted. [Omission.Prior] is a line's value.
+// Lines returns all applied settings and devices of a plan or state, as if all were removed from the configuration.
+// [Omission.Prior] holds the value of each.
 func (g *Group) Lines(applied Applied, d Document) Omissions {
 	return g.Omissions(applied, Document{Types: d.Types}, d)
 }
 
-// NewInheritance starts a record with a guest's configuration. It leaves out what no line can return to, and the
-// [Confidential] settings that the guest has no line for.
+// NewInheritance starts an [Inheritance] from a guest's configuration in PVE. It omits the keys that no setting or
+// device can be reverted to, and the [Confidential] settings that are not configured.
 func (g *Group) NewInheritance(start Start, values map[string]string, lines Omissions) Inheritance {
 	r := Inheritance{Start: start, Values: map[string]string{}}.Clone()
 	for key, value := range values {
@@ -133,7 +139,8 @@ func (g *Group) NewInheritance(start Start, values map[string]string, lines Omis
 	return r
 }
 
-// isInheritedFrom reports whether an [Inheritance] has to record a value of the setting's key for the setting.
+// isInheritedFrom reports whether an [Inheritance] has to record this value of the setting's PVE key, so that the
+// setting can be reverted to it.
 func (s *Setting) isInheritedFrom(value string) bool {
 	if s.Source != Configured || s.IsConfidential() {
 		return false
@@ -141,10 +148,11 @@ func (s *Setting) isInheritedFrom(value string) bool {
 	return s.textIn(value) != "" || s.Key == "boot"
 }
 
-// LegacyBootKey names the boot disk of a VM whose boot order has PVE's legacy form.
+// LegacyBootKey is the PVE key that names the boot disk of a VM whose boot order has the legacy format.
 const LegacyBootKey = "bootdisk"
 
-// Clone returns a record that shares no map with this one, and whose maps can all be written to.
+// Clone returns a copy that shares no map with the original. None of the copy's maps is nil, so all can be written
+// to.
 func (r Inheritance) Clone() Inheritance {
 	copied := Inheritance{r.Start, map[string]string{}, map[string]string{}, Units{}, Units{}}
 	maps.Copy(copied.Values, r.Values)
@@ -154,7 +162,7 @@ func (r Inheritance) Clone() Inheritance {
 	return copied
 }
 
-// Before returns what the key of a line had before that line.
+// Before returns the value that the PVE key of a setting or device had before the setting or device was configured.
 func (r Inheritance) Before(line Omission) string {
 	if value, isReplaced := r.Replaced[line.Unit()]; isReplaced {
 		return value
@@ -162,17 +170,19 @@ func (r Inheritance) Before(line Omission) string {
 	return r.Values[line.Key]
 }
 
-// Edit is an update of a guest, as far as its record needs it.
+// Edit holds the facts about a guest's update that are needed to update its [Inheritance].
 type Edit struct {
-	// Applied and State are those from before the update, and Lines are those of its plan.
+	// Applied and State are from before the update. Lines lists the settings and devices that the update's plan
+	// configures.
 	Applied Applied
 	State   Document
 	Lines   Omissions
-	// Guest is the configuration before the update's first write.
+	// Guest is the guest's configuration in PVE before the update's first write.
 	Guest map[string]string
 }
 
-// AddedLines returns the settings and devices that the update is the first to configure, apart from new devices.
+// AddedLines returns the settings and devices that this update configures for the first time. It omits devices that
+// the update creates, and their settings.
 func (e Edit) AddedLines() []Omission {
 	return slices.DeleteFunc(slices.Concat(e.Lines.Devices, e.Lines.Settings), func(line Omission) bool {
 		return line.wasApplied(e.Applied) || e.isOfNewDevice(line)
@@ -183,12 +193,14 @@ func (e Edit) isOfNewDevice(line Omission) bool {
 	return e.Guest[line.Key] == "" && slices.ContainsFunc(e.Lines.Devices, func(device Omission) bool { return device.Key == line.Key })
 }
 
-// MayBeOwnWrite reports whether the guest already has what an added line sets, as after a killed update.
+// MayBeOwnWrite reports whether the guest already has the value of a newly configured setting or device. An earlier
+// update that was killed may have written that value.
 func (e Edit) MayBeOwnWrite(line Omission) bool {
 	return line.Row == nil || line.Repeats(e.Guest[line.Key])
 }
 
-// IsInherited reports whether a source has the same as the guest in the place of a line.
+// IsInherited reports whether the guest's value for a setting or device matches source, which is the configuration
+// that the guest was copied from. For a device, it only checks that source has one in the same slot.
 func (e Edit) IsInherited(line Omission, source map[string]string) bool {
 	if line.Row == nil {
 		return source[line.Key] != ""
@@ -196,8 +208,9 @@ func (e Edit) IsInherited(line Omission, source map[string]string) bool {
 	return !line.differsIn(e.Guest[line.Key], source[line.Key])
 }
 
-// Add records what the added lines of an update replace. The guest's value counts if it differs from both the record
-// and the line, so an operator's value returns unless the line has only repeated it.
+// Add records the values that the newly configured settings and devices of an update overwrite. It records the
+// guest's current value if that differs from both the recorded and the configured value. So a value that an operator
+// has set is restored later, unless the configuration only repeated it.
 func (r Inheritance) Add(e Edit) {
 	for _, device := range e.Lines.Devices {
 		if !device.wasApplied(e.Applied) && e.isOfNewDevice(device) {
@@ -210,7 +223,8 @@ func (r Inheritance) Add(e Edit) {
 		switch {
 		case r.Unrecorded[unit]:
 		case line.Row == nil:
-			if isByHand := r.Values[line.Key] == ""; isByHand && line.Group.Volume == nil { // A detached volume has its own warning.
+			// A volume is not recorded, because detaching it has its own warning.
+			if isByHand := r.Values[line.Key] == ""; isByHand && line.Group.Volume == nil {
 				r.Replaced[unit] = value
 			}
 		case line.Row.ByName, line.Row.Policy.AlwaysKeeps():
@@ -232,7 +246,8 @@ func (r Inheritance) Add(e Edit) {
 	}
 }
 
-// replaceItems records the items that a [ForGuest.ByName] line is the first to name. earlier is its previous value.
+// replaceItems records the guest's current items for the names that a [ForGuest.ByName] setting lists for the first
+// time. earlier is the setting's value before the update, and value is the guest's value of the PVE key.
 func (r Inheritance) replaceItems(line Omission, earlier attr.Value, value string, withRepeated bool) {
 	parse := func(text string) attr.Value { return line.Row.Predicted(predict.Value{Text: text}) }
 	added := UnlistedNames(line.Prior, earlier)
@@ -249,8 +264,8 @@ func (r Inheritance) setItems(line Omission, items attr.Value) {
 	}
 }
 
-// forgetDevice forgets an earlier device in the slot of a new one. What a source has there still counts, because a new
-// guest would inherit it.
+// forgetDevice forgets what was recorded about an earlier device in the slot of a new device. It keeps the device
+// that the template or backup had in that slot, because a new guest would inherit that device too.
 func (r Inheritance) forgetDevice(device Omission) {
 	isOfDevice := func(unit string) bool { return unit == device.Unit() || strings.HasPrefix(unit, device.Unit()+".") }
 	maps.DeleteFunc(r.Replaced, func(unit, _ string) bool { return isOfDevice(unit) })
@@ -261,7 +276,7 @@ func (r Inheritance) forgetDevice(device Omission) {
 	}
 }
 
-// ForgetKeys forgets keys that a reinstall takes from another image.
+// ForgetKeys forgets the recorded values of the PVE keys that a reinstall takes from another image.
 func (r Inheritance) ForgetKeys(lines Omissions, keys []string) {
 	for _, line := range lines.Settings {
 		if slices.Contains(keys, line.Key) {
@@ -271,7 +286,8 @@ func (r Inheritance) ForgetKeys(lines Omissions, keys []string) {
 	maps.DeleteFunc(r.Values, func(key, _ string) bool { return slices.Contains(keys, key) })
 }
 
-// ForgetMasked keeps of each [Masked] line only that it has replaced something.
+// ForgetMasked erases the recorded earlier value of each [Masked] setting. It keeps only the fact that a value was
+// overwritten.
 func (r Inheritance) ForgetMasked(table *Group) {
 	for i := range table.Settings {
 		if s := &table.Settings[i]; s.IsMasked() && r.Replaced[s.Name] != "" {
@@ -280,8 +296,9 @@ func (r Inheritance) ForgetMasked(table *Group) {
 	}
 }
 
-// Settle brings the record up to date once an update has written all its lines. earlier are the lines from before it, and
-// baseline has what the deleted ones have returned to.
+// Settle updates the inheritance once an update has written all settings. lines lists the settings and devices that
+// are configured now, and earlier those that were configured before the update. baseline has the values to which the
+// removed settings have returned.
 func (r Inheritance) Settle(table *Group, lines, earlier Omissions, baseline Baseline) {
 	configured, changes := Units{}, Units{}
 	for _, line := range lines.Settings {

@@ -8,16 +8,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// KeptRemoval is a [Keep] setting that is removed from the configuration. That changes nothing in
-// PVE, so the plan warns. It also plans an update, because the CLI saves nothing of an empty plan, and
-// every later plan would warn again.
+// KeptRemoval is a setting with the policy [Keep] that was removed from the configuration. The removal changes
+// nothing in PVE, so the plan warns about it. The plan also shows an update, because the CLI saves nothing from an
+// empty plan, and every later plan would warn again.
 type KeptRemoval struct {
 	At      path.Path
 	setting *Setting
 	value   attr.Value
 }
 
-// KeptRemovals returns the applied settings that are no longer configured, and keep a value other than
+// KeptRemovals returns the applied settings that were removed from the configuration, but keep a value other than
 // their default.
 func (g *Group) KeptRemovals(applied Applied, config, plan, state Document) (removals []KeptRemoval) {
 	g.eachKept(state, func(s *Setting, at path.Path) {
@@ -30,16 +30,17 @@ func (g *Group) KeptRemovals(applied Applied, config, plan, state Document) (rem
 	return removals
 }
 
-// KeptPaths returns the paths of the [Keep] settings in a configuration.
+// KeptPaths returns the paths of the configured settings whose policy may [Keep] their value after a removal.
 func (g *Group) KeptPaths(config Document) Applied {
 	paths := Applied{}
 	g.eachKept(config, func(_ *Setting, at path.Path) { paths[at.String()] = true })
 	return paths
 }
 
-// RepeatedKept returns the paths at which a configuration only repeats a value that PVE has generated or kept,
-// such as a MAC address. The CLI passes that as configured if ignore_changes lists it. The state of an imported
-// guest also has the values that are really configured.
+// RepeatedKept returns the paths at which a configuration only repeats a value that PVE has generated or kept, such
+// as a MAC address. The CLI passes such a value as if it were configured when ignore_changes lists the attribute. For
+// an imported guest, only values that PVE assigns itself count, because its state also has the values that the user
+// really configures.
 func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported bool) (paths path.Paths) {
 	g.eachKept(config, func(s *Setting, at path.Path) {
 		mayBeIgnored := s.Filled || (!isImported && s.Policy != KeepAttached)
@@ -50,7 +51,8 @@ func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported
 	return paths
 }
 
-// RestoreKept undoes [KeptRemoval.PlanUnknown] for the apply, and reports whether the plan had such a value.
+// RestoreKept puts the state's values back where [KeptRemoval.PlanUnknown] has marked them unknown. The apply calls
+// it. It reports whether the plan had any such value.
 func (g *Group) RestoreKept(plan, state Document) (restored bool) {
 	g.eachKept(state, func(_ *Setting, at path.Path) {
 		if planned := plan.At(at); planned != nil && planned.IsUnknown() {
@@ -72,18 +74,18 @@ func (g *Group) eachKept(d Document, visit func(*Setting, path.Path)) {
 	})
 }
 
-// PlanUnknown makes an update of a plan that has no other attribute to show the removal.
+// PlanUnknown marks the removed setting unknown, so that the plan shows an update even if no other attribute changes.
 func (r KeptRemoval) PlanUnknown(plan Document) {
 	put(plan.Values, r.At.Steps(), r.setting.Form.Unknown())
 }
 
-// Warn says that the setting stays as it is. owner names the guest or object.
+// Warn adds a warning that the removed setting keeps its value in PVE. owner names the guest or object.
 func (r KeptRemoval) Warn(diags *diag.Diagnostics, owner string) {
 	detail := fmt.Sprintf("%s of %s stays %s. The apply records that the attribute is no longer configured, and does not reset it.", r.At, owner, r.value)
 	diags.AddAttributeWarning(r.At, "A removed attribute keeps its value in Proxmox VE", detail)
 }
 
-// HasReturning reports whether a configuration has a [RevertIfKnown] setting.
+// HasReturning reports whether a configuration sets any setting with the policy [RevertIfKnown].
 func (g *Group) HasReturning(config Document) (found bool) {
 	g.eachKept(config, func(s *Setting, _ path.Path) { found = found || s.Policy == RevertIfKnown })
 	return found

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// MayStay reports whether a planned value may turn out to change nothing once all of it is known. It
-// ignores the entries that only the state's maps have, and may err toward true.
+// MayStay reports whether a planned value may turn out to equal the state once it is fully known. It ignores map
+// entries that only the state has. In doubt, it returns true.
 func MayStay(planned, state attr.Value) bool {
 	switch parts := members(planned); {
 	case IsUnknown(planned), IsNull(planned) && IsNull(state):
@@ -28,9 +28,9 @@ func MayStay(planned, state attr.Value) bool {
 	return containsUnknown(planned) || planned.Equal(state)
 }
 
-// mayStandFor reports whether the state's value may turn out to be another spelling of a configured
-// collection with unknown elements: the state has all that the known ones contain.
-func mayStandFor(f Form, state, config attr.Value) bool {
+// mayKeepStateValue reports whether a configured collection with unknown elements may turn out to be equivalent to
+// the state's value. That is possible if the state contains every item of the known elements.
+func mayKeepStateValue(f Form, state, config attr.Value) bool {
 	var items func(attr.Value) []string
 	switch f := f.(type) {
 	case TextList:
@@ -45,7 +45,7 @@ func mayStandFor(f Form, state, config attr.Value) bool {
 			return strings.Split(f.Print(types.SetValueMust(f.Typ().(types.SetType).ElemType, known)), "\n")
 		}
 	default:
-		return false // Its values have only one spelling.
+		return false // The values of other forms have only one spelling.
 	}
 	had := items(state)
 	return !slices.ContainsFunc(items(config), func(item string) bool {

@@ -8,18 +8,18 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// PVE compares texts. It leaves a change pending, or reconnects a network device, even if a default is only
-// spelled out. So the settings of a guest are compared by what they mean.
+// PVE compares configuration values as text. It leaves a change pending, or reconnects a network device, even if a
+// write only spells out a default. This file therefore compares the settings of a guest by their meaning.
 
-// Surroundings is what the default of a setting may depend on.
+// Surroundings gives access to the other values of a guest, on which the default of a setting may depend.
 type Surroundings struct {
-	// Own is the value of the setting's own key.
+	// Own is the whole value of the PVE key that stores the setting.
 	Own string
-	// Get returns the value of another key, or "".
+	// Get returns the value of another PVE key of the guest, or "" if that key is not set.
 	Get func(key string) string
 }
 
-// Omitted returns the value that a setting has if a guest's configuration omits it.
+// Omitted returns the value that a setting has if the guest's configuration in PVE omits it.
 func (s *Setting) Omitted(in Surroundings) attr.Value {
 	if s.Otherwise != nil {
 		if value := s.Otherwise(in); value != nil {
@@ -29,15 +29,15 @@ func (s *Setting) Omitted(in Surroundings) attr.Value {
 	return s.None()
 }
 
-// StorageType is the key for which [Surroundings.Get] returns the type of the storage that the setting's disk is on,
-// or "" if that is not known. It is not known for a removed setting, which would otherwise stay in the guest, and
-// follow the disk to a storage with another default.
+// StorageType is a pseudo key for [Surroundings.Get]. Its value is the type of the storage that the setting's disk is
+// on, or "" if the type is not known. The type is withheld for a setting that is being removed. Otherwise the setting
+// would stay in the guest's configuration, and follow the disk to a storage with another default.
 const StorageType = "(storage type)"
 
-// OnARMNode is the key for which [Surroundings.Get] returns "1" if the guest's node is known to be an ARM node.
+// OnARMNode is a pseudo key for [Surroundings.Get]. Its value is "1" if the guest's node is known to be an ARM node.
 const OnARMNode = "(on an ARM node)"
 
-// withNode returns a [Surroundings.Get] that also has the key [OnARMNode].
+// withNode wraps get as a [Surroundings.Get] that also supports the pseudo key [OnARMNode].
 func withNode(isARM bool, get func(key string) string) func(string) string {
 	return func(key string) string {
 		switch {
@@ -53,13 +53,14 @@ func withNode(isARM bool, get func(key string) string) func(string) string {
 // DiskStorage is the storage that a disk is on after an apply.
 type DiskStorage struct {
 	Name string `json:"name"`
-	// Type is [predict.Unnamed] if the plan cannot tell which defaults the disk will have.
+	// Type is the storage's type, or [predict.Unnamed] if the plan cannot determine which defaults the disk will
+	// have.
 	Type string `json:"type"`
-	// PriorType is the type before that apply.
+	// PriorType is the type of the storage that the disk was on before the apply.
 	PriorType string `json:"prior_type"`
 }
 
-// storageTypeOf returns the [StorageType] of a slot.
+// storageTypeOf returns the type of the storage of the disk in a slot, as the value for [StorageType].
 func (w *Writer) storageTypeOf(slot string) string {
 	if w.predicted == nil && w.Storages[slot].Type == predict.Unnamed {
 		return ""
@@ -67,39 +68,43 @@ func (w *Writer) storageTypeOf(slot string) string {
 	return w.Storages[slot].Type
 }
 
-// isImplied tells whether a text means the same as omitting the setting, and returns the other keys which decide that.
+// isImplied reports whether writing text means the same to PVE as omitting the setting. It also returns the other
+// keys on which the result depends.
 func (t target) isImplied(text string, values predict.Values) (holds predict.Fact, inputs []string) {
 	s := t.row
 	if s.Implied == nil {
 		value, err := s.Form.Parse(text)
 		return predict.Known(err == nil && s.IsAbsent(value)), nil
 	}
-	isOpen := false
+	hasUnknownInput := false
 	get := func(key string) string {
 		other, isKnown := values.Get(key).Plain()
 		if key == StorageType {
 			other, isKnown = t.storageType, t.storageType != predict.Unnamed
 		}
-		inputs, isOpen = append(inputs, key), isOpen || !isKnown
+		inputs, hasUnknownInput = append(inputs, key), hasUnknownInput || !isKnown
 		return other
 	}
 	isDefault := s.Implied(text, Surroundings{Own: values.Get(t.key).Text, Get: withNode(t.isOnARMNode, get)})
-	return predict.Known(isDefault).Unless(isOpen), inputs
+	return predict.Known(isDefault).Unless(hasUnknownInput), inputs
 }
 
-// isReadIfOmitted reports whether a guest with these values reads as the target's text if it omits the setting.
+// isReadIfOmitted reports whether a refresh would read the target's text from a guest that has these values and omits
+// the setting.
 func (t target) isReadIfOmitted(values predict.Values) bool {
 	get := func(key string) string { return values.Get(key).Text }
 	omitted := t.row.Omitted(Surroundings{Own: get(t.key), Get: withNode(t.isOnARMNode, get)})
 	return IsKnown(omitted) && t.row.Form.Print(omitted) == t.text
 }
 
-// isMetBy tells whether a value of the target's key means what the target does, and returns the other keys which decide that.
+// isMetBy reports whether value, a value of the target's PVE key, already means the same as the target's text. It
+// also returns the other keys on which the result depends.
 func (t target) isMetBy(value string, values predict.Values) (holds predict.Fact, inputs []string) {
 	text := t.row.textIn(value)
 	switch {
 	case text == "" && t.text == "":
-		return predict.No, nil // Dropping the setting also clears a form that the row cannot read.
+		// Write anyway: dropping the setting also clears a value in a syntax that the setting cannot read.
+		return predict.No, nil
 	case text == "" || t.text == "":
 		return t.isImplied(text+t.text, values)
 	}
@@ -112,7 +117,7 @@ func (t target) isMetBy(value string, values predict.Values) (holds predict.Fact
 	return predict.Known(form.Same(actual, wanted) || (!t.isExact && Satisfies(form, actual, wanted))), nil
 }
 
-// textIn returns the setting's text in a value of its key, or "".
+// textIn extracts the setting's text from a value of its PVE key. It returns "" if the value omits the setting.
 func (s *Setting) textIn(value string) string {
 	if text, isSet := s.Place.Get(value); isSet {
 		return text
@@ -120,7 +125,8 @@ func (s *Setting) textIn(value string) string {
 	return ""
 }
 
-// assign gives a setting of a guest the meaning of its target.
+// assign writes the target's text to a guest's setting, unless the current value already means the same. If that
+// depends on other settings, the write is deferred until those settings are written.
 func (w *Writer) assign(to target) {
 	_, inputs := to.isMetBy(w.Desired[to.key], w.values())
 	predictsVaryingDefault := w.predicted != nil && to.row.Otherwise != nil
@@ -135,11 +141,12 @@ func (w *Writer) assignNow(to target) {
 	values := w.values()
 	isMet, _ := to.isMetBy(w.Desired[to.key], values)
 	isUnread := w.predicted != nil && to.row.Predicted(values.Get(to.key)).IsUnknown()
-	// A row without a fixed default reads as null if it is omitted, so the result depends on how the guest spells it.
+	// A setting without a fixed default reads as null if it is omitted. The result then depends on whether the
+	// guest's configuration spells out the value.
 	lacksFixedDefault := to.row.Implied != nil && to.row.Absent == nil
 	mayEndUpOmitted := isMet != predict.No || to.text == ""
 	dependsOnSpelling := isUnread && lacksFixedDefault && mayEndUpOmitted
-	// The same goes for a value that an omitted setting reads as because of other settings.
+	// The result also depends on the spelling if other settings can make the omitted setting read as this value.
 	mayReadOtherwise := isUnread && to.row.Otherwise != nil
 	if mayReadOtherwise && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
 		dependsOnSpelling = dependsOnSpelling || isMet != predict.No || to.isReadIfOmitted(values)
@@ -148,13 +155,14 @@ func (w *Writer) assignNow(to target) {
 	case dependsOnSpelling, isMet == predict.Maybe && !isUnread:
 		w.predictSetting(to.row, to.key, false)
 	case isMet == predict.No, isUnread:
-		w.edit(to, w.asRunning(to))
+		w.edit(to, w.editWithRunningSpelling(to))
 	}
 }
 
-// asRunning returns the edit for a target. If that takes back a pending change, it has the spelling of the value in
-// effect, or else PVE would keep the change pending.
-func (w *Writer) asRunning(to target) func(string) (string, error) {
+// editWithRunningSpelling returns the function that writes the target into a value of its key. If the write undoes a
+// pending change, it uses the spelling of the running guest's value, because PVE would otherwise keep the change
+// pending.
+func (w *Writer) editWithRunningSpelling(to target) func(string) (string, error) {
 	running, isPending := w.Running[to.key]
 	if !isPending {
 		return to.into
@@ -173,7 +181,8 @@ func (w *Writer) asRunning(to target) func(string) (string, error) {
 	}
 }
 
-// keepMeaning writes a setting that the plan does not change, if it was left out as a default which other changes end.
+// keepMeaning handles a setting that the plan does not change. If the guest omits the setting because its value was
+// the default, and other changes give it a different default, keepMeaning writes the value explicitly.
 func (w *Writer) keepMeaning(to target) {
 	if to.row.Implied == nil || to.text == "" {
 		return
@@ -187,7 +196,7 @@ func (w *Writer) keepMeaning(to target) {
 		switch {
 		case was == predict.No, is == predict.Yes, was == predict.Maybe && !slices.ContainsFunc(inputs, hasChanged):
 			return
-		case now.Get(to.key).Open: // The state does not tell whether it was left out.
+		case now.Get(to.key).Open: // The state does not show whether the guest omits the setting.
 			w.predictSetting(to.row, to.key, false)
 		case to.row.textIn(w.Desired[to.key]) == "":
 			w.assignNow(to)

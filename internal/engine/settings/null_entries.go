@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 )
 
-// A null entry of a map of objects, as in net1 = var.dmz ? {…} : null, is not listed. [Load] removes
-// such entries, so no other code sees them. The CLI requires a plan to have the keys of its
-// configuration, and a result those of its plan, so [Document.Save] puts them back.
+// A null entry in a map of objects, as in net1 = var.dmz ? {…} : null, counts as not configured. [Load] removes such
+// entries, so no other code sees them. [Document.Save] puts them back, because the CLI requires a plan to have the
+// same map keys as its configuration, and an apply's result to have the same keys as its plan.
 
 // hasNullEntry reports whether a value contains a null entry of a map of objects.
 func hasNullEntry(raw tftypes.Value) bool {
@@ -41,15 +41,15 @@ func isNullEntry(parent, member attr.Value) bool {
 	return inMap && isObject && member.IsNull()
 }
 
-// withoutNullEntries removes the null entries of a value. Those that keep selects become empty
-// objects instead.
+// withoutNullEntries removes the null map entries from a value. The entries that keep selects become empty objects
+// instead.
 func withoutNullEntries(at path.Path, value attr.Value, keep func(path.Path) bool) attr.Value {
 	all := members(value)
 	if all == nil {
 		return value
 	}
 	for name, member := range all {
-		switch here := below(at, value, name); {
+		switch here := memberPath(at, value, name); {
 		case !isNullEntry(value, member):
 			all[name] = withoutNullEntries(here, member, keep)
 		case keep != nil && keep(here):
@@ -61,21 +61,21 @@ func withoutNullEntries(at path.Path, value attr.Value, keep func(path.Path) boo
 	return withMembers(value, all)
 }
 
-// emptyObject returns an object of the same type whose attributes are all null.
+// emptyObject returns an object of the same type as like, whose attributes are all null.
 func emptyObject(like types.Object) attr.Value {
 	empty := Document{Types: like.AttributeTypes(context.Background())}
 	return types.ObjectValueMust(empty.Types, empty.Nulls())
 }
 
-// below returns the path of a member of an object or a map.
-func below(at path.Path, parent attr.Value, name string) path.Path {
+// memberPath returns the path of an attribute of an object, or of an entry of a map.
+func memberPath(at path.Path, parent attr.Value, name string) path.Path {
 	if _, isMap := parent.(types.Map); isMap {
 		return at.AtMapKey(name)
 	}
 	return at.AtName(name)
 }
 
-// withNullEntries adds the null entries of listed to a value.
+// withNullEntries returns value with the null map entries of listed added.
 func withNullEntries(value, listed attr.Value) attr.Value {
 	all := members(value)
 	if all == nil {
@@ -91,31 +91,31 @@ func withNullEntries(value, listed attr.Value) attr.Value {
 	return withMembers(value, all)
 }
 
-// KeepNullEntries turns the null entries that keep selects into empty objects.
+// KeepNullEntries turns the null map entries that keep selects into empty objects, so that they count as configured.
 func (d Document) KeepNullEntries(keep func(path.Path) bool) {
-	for name, listed := range d.listed {
+	for name, listed := range d.withNulls {
 		d.Values[name] = withoutNullEntries(path.Root(name), listed, keep)
 	}
 }
 
-// HasNullEntries reports whether the document was loaded with null entries.
-func (d Document) HasNullEntries() bool { return len(d.listed) > 0 }
+// HasNullEntries reports whether the document had null map entries when it was loaded.
+func (d Document) HasNullEntries() bool { return len(d.withNulls) > 0 }
 
-// ListedAs returns a plan that is saved with the null entries of its configuration.
+// ListedAs returns a copy of a plan that includes the null map entries of its configuration, ready to be saved.
 func (d Document) ListedAs(config, state Document) Document {
 	if !config.HasNullEntries() && !state.HasNullEntries() {
 		return d
 	}
 	d = d.Clone()
-	d.listed = nil
+	d.withNulls = nil
 	for name, planned := range d.Values {
-		d.Values[name] = listedAs(planned, config.Values[name], config.listed[name], state.listed[name])
+		d.Values[name] = listedAs(planned, config.Values[name], config.withNulls[name], state.withNulls[name])
 	}
 	return d
 }
 
-// listedAs adds the configured null entries to a planned value. A map with entries that are not
-// configured gets the prior ones instead, because the CLI accepts it only if it is unchanged.
+// listedAs adds the configuration's null map entries to a planned value. If a planned map has entries that are not
+// configured, it gets the state's null entries instead, because the CLI accepts such a map only if it is unchanged.
 func listedAs(planned, config, listedConfig, listedState attr.Value) attr.Value {
 	if entries := Entries(planned); entries != nil {
 		given := Entries(config)
@@ -137,11 +137,12 @@ func listedAs(planned, config, listedConfig, listedState attr.Value) attr.Value 
 	return withMembers(planned, fields)
 }
 
-// Unlisted returns a plan that is saved without null entries. An unknown entry may turn out null and
-// could then not be dropped, so its whole map is planned as unknown, which undecided reports.
+// Unlisted returns a copy of a plan that is saved without null map entries. An unknown entry may turn out to be null,
+// and could then no longer be dropped, so its whole map is planned as unknown. undecided reports whether that
+// happened.
 func (d Document) Unlisted(config Document) (plan Document, undecided bool) {
-	var open func(planned, config attr.Value) attr.Value
-	open = func(planned, config attr.Value) attr.Value {
+	var markUnknownMaps func(planned, config attr.Value) attr.Value
+	markUnknownMaps = func(planned, config attr.Value) attr.Value {
 		for _, entry := range Entries(config) {
 			if _, isObject := entry.(types.Object); isObject && entry.IsUnknown() {
 				undecided = true
@@ -153,14 +154,14 @@ func (d Document) Unlisted(config Document) (plan Document, undecided bool) {
 			return planned
 		}
 		for name, field := range fields {
-			fields[name] = open(field, given[name])
+			fields[name] = markUnknownMaps(field, given[name])
 		}
 		return withMembers(planned, fields)
 	}
 	plan = d.Clone()
-	plan.listed = nil
+	plan.withNulls = nil
 	for name, planned := range plan.Values {
-		plan.Values[name] = open(planned, config.Values[name])
+		plan.Values[name] = markUnknownMaps(planned, config.Values[name])
 	}
 	return plan, undecided
 }

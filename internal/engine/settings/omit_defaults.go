@@ -23,7 +23,7 @@ func (g *Group) OmitDefaults(value attr.Value) attr.Value {
 	return g.Mapping(elements)
 }
 
-// omitObjectDefaults removes the defaults from one object. If kept is set, the object stays even when
+// omitObjectDefaults removes the default values from one object. If kept is set, the object stays even when it is
 // empty, because its presence is meaningful.
 func (g *Group) omitObjectDefaults(value attr.Value, kept bool) attr.Value {
 	fields := Fields(value)
@@ -47,7 +47,7 @@ func (g *Group) omitObjectDefaults(value attr.Value, kept bool) attr.Value {
 	return withMembers(value, fields)
 }
 
-// isDefault reports whether a value equals the one that applies when none is configured.
+// isDefault reports whether a value equals the default that applies when the setting is not configured.
 func (s *Setting) isDefault(value attr.Value) bool {
 	if !IsKnown(value) {
 		return false
@@ -56,8 +56,7 @@ func (s *Setting) isDefault(value attr.Value) bool {
 	return imported || s.IsAbsent(value)
 }
 
-// IsAbsent reports whether a known value equals the one that applies when PVE's configuration omits
-// the setting.
+// IsAbsent reports whether a known value equals the default that applies when PVE's configuration omits the setting.
 func (s *Setting) IsAbsent(value attr.Value) bool {
 	return !IsNull(s.Absent) && s.Form.Same(value, s.Absent)
 }

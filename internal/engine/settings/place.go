@@ -16,14 +16,14 @@ type place interface {
 	Put(value, text string) (string, error)
 	// Drop returns value without the setting, or "" if nothing is left.
 	Drop(value string) (string, error)
-	// Properties returns the names that PVE accepts for the setting in a property string, the
-	// primary name first. It is nil for a setting that is the whole value, and empty for one that
-	// is only derived from it.
+	// Properties returns the names that PVE accepts for the setting in a property string, the primary name first. The
+	// result is nil for a setting that is the key's whole value, and empty for a setting that is only derived from
+	// the value.
 	Properties() []string
 }
 
-// Whole is a setting that is a key's whole value. A value that was set to empty reads back as one
-// space.
+// Whole is the place of a setting that is the whole value of its key. PVE returns a value that was set to empty as
+// one space.
 type Whole struct{}
 
 // Get returns the setting's text.
@@ -38,18 +38,18 @@ func (Whole) Drop(string) (string, error) { return "", nil }
 // Properties returns nil, because the setting is the whole value.
 func (Whole) Properties() []string { return nil }
 
-// Prop is a setting that is one property of a property string.
+// Prop is the place of a setting that is one property of a property string.
 type Prop struct {
 	Name string
-	// Aliases are other names that PVE accepts for it.
+	// Aliases are other names that PVE accepts for the property.
 	Aliases []string
 	// Bare is set if the property may be written first, without its name.
 	Bare bool
-	// Off is written instead of dropping the property while others remain, if PVE requires it
-	// alongside them.
+	// Off is the value to write instead of dropping the property, if PVE requires this property as long as the string
+	// has any others.
 	Off string
-	// Head is a bare property that PVE requires alongside this one. If it is missing, its Off value
-	// is written.
+	// Head is a bare property that PVE requires together with this property. If the string lacks Head, Put adds it
+	// with its Off value.
 	Head *Prop
 	// Essential is set if the key cannot exist without this property, so that dropping it drops the
 	// key.
@@ -104,8 +104,8 @@ func (p Prop) Drop(value string) (string, error) {
 // Properties returns the name and its aliases.
 func (p Prop) Properties() []string { return append([]string{p.Name}, p.Aliases...) }
 
-// keyIn returns the property's key in props: the name or alias that is present, otherwise "" if
-// it may be bare, otherwise its name.
+// keyIn returns the name under which props stores the property. That is the name or alias that is present. If neither
+// is present, it is "" for a bare property, and otherwise the primary name.
 func (p Prop) keyIn(props codec.Props) string {
 	for _, name := range p.Properties() {
 		if _, named := props.Get(name); named {
@@ -127,26 +127,26 @@ func Render(props codec.Props) string {
 	return strings.Join(parts, ",")
 }
 
-// IPAddress and IPMethod share a property of ipconfigN, which contains either a CIDR address or the
-// name of a method.
+// IPAddress and IPMethod are the places of two settings that share a property of ipconfigN. The property contains
+// either a CIDR address or the name of a method, such as dhcp.
 type (
-	// IPAddress is the static address.
+	// IPAddress is the place of the static address.
 	IPAddress struct {
 		Prop
-		// Gateway is the property that PVE rejects without a static address, or "" if it accepts that.
+		// Gateway names the gateway property if PVE rejects a gateway without a static address, and is "" otherwise.
 		Gateway string
 	}
-	// IPMethod is how the address is assigned.
+	// IPMethod is the place of the method by which the address is assigned.
 	IPMethod struct {
 		Prop
-		// Gateway is the property that is allowed only with a static address.
+		// Gateway names the gateway property, which is allowed only with a static address.
 		Gateway string
-		// Others are the methods besides static. PVE stores "manual" for a VM too, but has no use for it.
+		// Others lists the methods besides static. PVE also stores "manual" for a VM, but does not use it there.
 		Others []string
 	}
 )
 
-// MethodStatic is the method of a configured address.
+// MethodStatic is the IP method of a device that has a static address.
 const MethodStatic = "static"
 
 // Get returns the address, if the property contains one.
@@ -179,7 +179,7 @@ func (p IPMethod) Put(value, text string) (string, error) {
 	return value, nil
 }
 
-// Drop removes the method. It keeps an address, which belongs to the other setting.
+// Drop removes the method. It keeps a static address, which belongs to the [IPAddress] setting.
 func (p IPMethod) Drop(value string) (string, error) {
 	if current, ok := p.Prop.Get(value); ok && strings.Contains(current, "/") {
 		return value, nil
@@ -187,7 +187,7 @@ func (p IPMethod) Drop(value string) (string, error) {
 	return p.Prop.Drop(value)
 }
 
-// Revert gives the property its address or method in the baseline.
+// Revert sets the shared property to the address or method that it has in baseline.
 func (p IPAddress) Revert(value, baseline string) (string, error) {
 	value, err := p.copyFrom(value, baseline)
 	if _, isStatic := p.Get(value); isStatic || p.Gateway == "" || err != nil {
@@ -196,7 +196,8 @@ func (p IPAddress) Revert(value, baseline string) (string, error) {
 	return Prop{Name: p.Gateway}.Drop(value)
 }
 
-// Revert gives the property its address or method in the baseline, and brings back the gateway that another method has removed.
+// Revert sets the shared property to the address or method that it has in baseline. It also restores the gateway,
+// which a method other than static has removed.
 func (p IPMethod) Revert(value, baseline string) (string, error) {
 	gateway := Prop{Name: p.Gateway}
 	value, err := p.copyFrom(value, baseline)
@@ -206,7 +207,7 @@ func (p IPMethod) Revert(value, baseline string) (string, error) {
 	return gateway.copyFrom(value, baseline)
 }
 
-// copyFrom returns value with the property as another value has it.
+// copyFrom returns value with this property copied from other, or dropped if other lacks it.
 func (p Prop) copyFrom(value, other string) (string, error) {
 	if text, isSet := p.Get(other); isSet {
 		return p.Put(value, text)

@@ -1,17 +1,19 @@
 package settings
 
 // Policy decides what happens to PVE's value of a setting that the configuration does not set: because it never did,
-// because its line was deleted, or because the resource was imported. ARCHITECTURE.md compares the policies in a table.
+// because the attribute was removed, or because the resource was imported. ARCHITECTURE.md compares the policies in a
+// table.
 type Policy int
 
 // The policies for both guests and objects.
 const (
-	// Revert is the default. A guest inherits a setting that was never configured, and deleting the line restores the
-	// value from before the line. An object's setting is reset to PVE's default whenever it is not configured.
+	// Revert is the default. A guest inherits a setting that was never configured, and removing the attribute
+	// restores the value from before it was configured. An object's setting is reset to PVE's default whenever it is
+	// not configured.
 	Revert Policy = iota
-	// Keep leaves the value as it is when the line is deleted, and the plan warns of that. It is for settings that
-	// have no default in PVE, or that describe how a device was created. A [Reported] setting with this policy keeps
-	// a value that PVE returns only once, such as a token's secret.
+	// Keep leaves the value as it is when the attribute is removed, and the plan warns of that. It is for settings
+	// that have no default in PVE, or that describe how a device was created. A [Reported] setting with this policy
+	// keeps a value that PVE returns only once, such as a token's secret.
 	Keep
 )
 
@@ -32,15 +34,16 @@ const (
 	ResetOnceSetOrImported Policy = KeepAttached + 1 + iota
 	// ResetOnceWritten keeps an imported value until an update of the object runs while the setting is configured.
 	ResetOnceWritten
-	// ResetOnceConfigured keeps an imported value until the setting is configured. If the configured value is the
-	// imported one, the plan shows an update of the attribute "reapply" that only records that.
+	// ResetOnceConfigured keeps an imported value until the setting is configured. If the configured value equals the
+	// imported value, the plan shows an update of the attribute "reapply", which only records that the setting is now
+	// managed.
 	ResetOnceConfigured
 )
 
-// MayKeep reports whether deleting the setting's line can leave PVE's value as it is.
+// MayKeep reports whether removing the attribute from the configuration can leave PVE's value as it is.
 func (p Policy) MayKeep() bool { return p.AlwaysKeeps() || p == RevertIfKnown }
 
-// AlwaysKeeps reports whether deleting the setting's line never changes PVE's value.
+// AlwaysKeeps reports whether removing the attribute from the configuration never changes PVE's value.
 func (p Policy) AlwaysKeeps() bool { return p == Keep || p == KeepAttached }
 
 // StartsUnmanaged reports whether the provider ignores PVE's value until the setting is configured or imported.

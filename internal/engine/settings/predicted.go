@@ -13,13 +13,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Predict writes a table like [Writer.Guest], into values that are known only in part. What is unknown in the
-// configuration becomes unknown there. create returns the initial value of a slot that is empty, or may be.
+// Predict simulates [Writer.Guest] during the plan: it writes a table's settings into values, which may be partly
+// unknown. An unknown value in the configuration becomes unknown in values. create returns the initial value for a
+// slot that is empty, or may be empty.
 func (w *Writer) Predict(table *Group, values *predict.Values, config, planned attr.Value, create func(g *Group, slot string) predict.Value) {
 	w.predicted, w.Desired = values, values.Texts()
 	w.Create = func(g *Group, slot string, _ attr.Value) (string, error) {
 		key, value := g.keyOf(slot), create(g, slot)
-		if values.Get(key).Exists() == predict.Maybe { // The guest may inherit the device.
+		if values.Get(key).Exists() == predict.Maybe { // The guest may inherit a device in this slot.
 			value = predict.Value{Text: value.Text, Open: true}
 			if g.Volume != nil {
 				value = value.With("file", "volume")
@@ -31,7 +32,7 @@ func (w *Writer) Predict(table *Group, values *predict.Values, config, planned a
 	w.Guest(table, config, planned)
 }
 
-// keyOf returns the configuration key of one of a group's slots, or of its device.
+// keyOf returns PVE's configuration key for one of the group's slots, or for the group's single device.
 func (g *Group) keyOf(slot string) string {
 	if g.Slots == nil {
 		return g.Device
@@ -39,7 +40,7 @@ func (g *Group) keyOf(slot string) string {
 	return g.Slots.KeyOf(slot)
 }
 
-// keys returns the prefixes of the configuration keys of a map.
+// keys returns the prefixes of the PVE keys that store the map's devices, such as "net".
 func (s *Slots) keys() guestconfig.Slots {
 	if s.Key != "" {
 		return guestconfig.Slots{s.Key}
@@ -47,13 +48,13 @@ func (s *Slots) keys() guestconfig.Slots {
 	return s.Names
 }
 
-// derivedPlace is a place that has no property of its own.
+// derivedPlace is the place of a setting that has no property of its own, but is derived from other properties.
 type derivedPlace interface {
-	// Inputs returns the properties that the setting follows from.
+	// Inputs returns the properties from which the setting is derived.
 	Inputs() []string
 }
 
-// properties returns the names by which a [predict.Value] knows the setting.
+// properties returns the property names under which a [predict.Value] tracks whether the setting is known.
 func (s *Setting) properties() []string {
 	names := s.Place.Properties()
 	if names == nil {
@@ -68,7 +69,7 @@ func (s *Setting) properties() []string {
 	return names
 }
 
-// someDevice is the text of a device that exists, although none of its settings is known.
+// someDevice is the placeholder text for a device that is predicted to exist, although none of its settings is known.
 const someDevice = predict.Unnamed + "=1"
 
 func (w *Writer) predictSetting(s *Setting, key string, isKnown bool) {
@@ -92,7 +93,8 @@ func (w *Writer) predictSetting(s *Setting, key string, isKnown bool) {
 	}
 }
 
-// predictUnknownDevices predicts a map or a device whose configuration is unknown as a whole.
+// predictUnknownDevices predicts the result for a map of devices, or a single device, whose whole configured value is
+// unknown.
 func (w *Writer) predictUnknownDevices(g *Group, at path.Path) {
 	if g.Slots == nil {
 		w.predictUnknownDevice(g, at, g.Device)
@@ -104,19 +106,21 @@ func (w *Writer) predictUnknownDevices(g *Group, at path.Path) {
 	w.predicted.Open(g.Slots.keys())
 }
 
-// predictUnknownDevice predicts a device that may turn out to be null. That removes only one that was applied.
+// predictUnknownDevice predicts the result for a device whose configured value is unknown, and may turn out to be
+// null. A null value removes the device only if an earlier apply has configured it.
 func (w *Writer) predictUnknownDevice(g *Group, at path.Path, key string) {
 	value := predict.Unknown
 	if prior := w.predicted.Get(key); prior.Exists() == predict.Yes && (g.NeverRemoved || !w.Applied.Has(at)) {
 		value.Text = prior.Text
-		if guestconfig.IsDrive(key) && !prior.IsCDROM() { // No other volume can take its slot.
+		if guestconfig.IsDrive(key) && !prior.IsCDROM() { // No other volume can replace the disk in this slot.
 			value = prior.WithUnknownOptions()
 		}
 	}
 	w.predicted.Write(key, value)
 }
 
-// Predicted returns the value that a setting has in that of its key, which is unknown if that is.
+// Predicted extracts the setting's value from the predicted value of its PVE key. The result is unknown if the
+// setting's part of that value is unknown.
 func (s *Setting) Predicted(value predict.Value) attr.Value {
 	text, isSet := s.Place.Get(value.Text)
 	isUnknown := func(property string) bool { return property != "" && !value.Knows(property) }
@@ -131,8 +135,8 @@ func (s *Setting) Predicted(value predict.Value) attr.Value {
 	return s.None()
 }
 
-// PredictedAt returns the setting at a path such as "cpu.cores" or "pci.hostpci0.pcie". It is nil for a setting of a
-// device that does not exist.
+// PredictedAt returns the predicted value of the setting at a path such as "cpu.cores" or "pci.hostpci0.pcie". It
+// returns nil for a setting of a device that does not exist.
 func (g *Group) PredictedAt(values predict.Values, at string) attr.Value {
 	key := ""
 	for {
@@ -152,12 +156,13 @@ func (g *Group) PredictedAt(values predict.Values, at string) attr.Value {
 	}
 }
 
-// Sub returns the member of a group that is a group itself. It panics for another name.
+// Sub returns the nested group with the given name. It panics if there is no such group.
 func (g *Group) Sub(name string) *Group {
 	return g.Groups[slices.IndexFunc(g.Groups, func(sub *Group) bool { return sub.Name == name })]
 }
 
-// PredictedSlots returns the sorted slots of a map that are known to be filled, and whether there are no others.
+// PredictedSlots returns the sorted slots of a map that are known to contain a device, and whether that list is
+// complete.
 func (g *Group) PredictedSlots(values predict.Values) (slots []string, isComplete bool) {
 	for _, key := range values.Keys(g.Slots.keys()) {
 		if slot, holds := g.Slots.SlotOf(key, values.Get(key).Text); holds && values.Get(key).Exists() == predict.Yes {
@@ -167,7 +172,8 @@ func (g *Group) PredictedSlots(values predict.Values) (slots []string, isComplet
 	return slots, values.KnowsSlots(g.Slots.keys())
 }
 
-// RowsOf visits the settings that are stored in a key with some text, each with the name of its top-level attribute.
+// RowsOf iterates over the settings that are stored in a PVE key whose value is text. It yields each setting with the
+// name of its top-level attribute.
 func (g *Group) RowsOf(key, text string) iter.Seq2[string, *Setting] {
 	return func(yield func(string, *Setting) bool) { g.rowsOf("", key, text, false, yield) }
 }
@@ -194,8 +200,8 @@ func (g *Group) rowsOf(attribute, key, text string, isInSlot bool, yield func(st
 	return true
 }
 
-// ChangedAttributes returns the sorted attributes with a setting that takes effect in one way, and that changes
-// from one configuration to another, or may.
+// ChangedAttributes returns the sorted names of the top-level attributes in which a setting changes, or may change,
+// from before to after. It considers only settings whose [ForGuest.Live] equals live.
 func (g *Group) ChangedAttributes(before, after predict.Values, live Live) []string {
 	var names []string
 	for _, key := range after.Changed(before) {
@@ -211,7 +217,7 @@ func (g *Group) ChangedAttributes(before, after predict.Values, live Live) []str
 	return slices.Compact(names)
 }
 
-// HasDevice reports whether a key is that of a device of one of a table's attributes.
+// HasDevice reports whether a PVE key, such as "net0", stores a device of one of the table's attributes.
 func (g *Group) HasDevice(key string) bool {
 	return slices.ContainsFunc(g.Groups, func(sub *Group) bool { return sub.Has(key) })
 }

@@ -15,8 +15,7 @@ type Setting struct {
 	Name string
 	Doc  string
 	Form Form
-	// Key is PVE's configuration key. It is empty inside a map of slots, where the slot determines
-	// it.
+	// Key is PVE's configuration key. It is empty inside a map of slots, where the slot determines the key.
 	Key string
 	// Place locates the setting within the key's value.
 	Place place
@@ -110,7 +109,8 @@ func (s *Setting) SupportedIn(version proxmox.Version) bool {
 	return err == nil && version.AtLeast(since.Major, since.Minor)
 }
 
-// IsRewritten reports whether a configuration write takes a Structural setting from its text to a planned value, or may.
+// IsRewritten reports whether a plain configuration write can change a [Structural] setting from its current text to
+// the planned value. For an unknown planned value, it reports whether that may be possible.
 func (s *Setting) IsRewritten(text string, planned attr.Value) bool {
 	if s.Rewritable == nil || IsNull(planned) || !s.Rewritable(text) {
 		return false
@@ -140,13 +140,13 @@ const (
 	// HotplugDisk changes take effect immediately if the VM's hotplug setting includes the feature
 	// and the guest OS cooperates.
 	HotplugDisk
-	// HotplugNetwork is like [HotplugDisk], for its own feature.
+	// HotplugNetwork is like [HotplugDisk], for the hotplug feature "network".
 	HotplugNetwork
-	// HotplugUSB is like [HotplugDisk], for its own feature.
+	// HotplugUSB is like [HotplugDisk], for the hotplug feature "usb".
 	HotplugUSB
-	// HotplugCPU is like [HotplugDisk], for its own feature.
+	// HotplugCPU is like [HotplugDisk], for the hotplug feature "cpu".
 	HotplugCPU
-	// HotplugMemory is like [HotplugDisk], for its own feature.
+	// HotplugMemory is like [HotplugDisk], for the hotplug feature "memory".
 	HotplugMemory
 )
 
@@ -157,12 +157,12 @@ const (
 	// Configured settings are stored in PVE's configuration, and inherited from the template unless
 	// they are set.
 	Configured source = iota
-	// Required settings are like configured ones, but must be set.
+	// Required settings are like [Configured] settings, but must be set.
 	Required
-	// Structural settings are read like configured ones, but changed by calls other than a
-	// configuration write: a disk's size and its storage.
+	// Structural settings are read like [Configured] settings, but are changed by API calls other than a
+	// configuration write. Examples are a disk's size and its storage.
 	Structural
-	// Local settings are provider-side; PVE does not store them.
+	// Local settings exist only in the provider; PVE does not store them.
 	Local
 	// Reported settings are computed at refresh and cannot be configured.
 	Reported

@@ -35,10 +35,10 @@ func members(value attr.Value) map[string]attr.Value {
 	return Entries(value)
 }
 
-// withMembers returns an object or a map like value, with other members.
+// withMembers returns an object or a map of the same type as value, with the given attributes or entries.
 func withMembers(value attr.Value, members map[string]attr.Value) attr.Value {
-	if outermost, is := value.(whole); is {
-		return whole{outermost.types, members}
+	if outermost, is := value.(rootObject); is {
+		return rootObject{outermost.types, members}
 	}
 	if object, isObject := value.(types.Object); isObject {
 		return types.ObjectValueMust(object.AttributeTypes(context.Background()), members)
@@ -46,8 +46,8 @@ func withMembers(value attr.Value, members map[string]attr.Value) attr.Value {
 	return types.MapValueMust(value.(types.Map).ElementType(context.Background()), members)
 }
 
-// Select returns the planned values that the configuration sets, and its write-only values. All
-// others are null, and maps have only the configured entries.
+// Select returns the planned values of the attributes that the configuration sets, plus the write-only values. All
+// other attributes are null, and maps have only the configured entries.
 func (s Shape) Select(plan Document, writeOnly tfbase.WriteOnly) Document {
 	selected := plan.Clone()
 	s.selectFields(path.Empty(), selected.Values, writeOnly)

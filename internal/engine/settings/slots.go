@@ -10,17 +10,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Slots are the keys of a map of devices.
+// Slots describes the keys of a map of devices, such as net0 and net1.
 type Slots struct {
-	// Names are the slot prefixes, without numbers.
+	// Names are the slot prefixes without numbers, such as "net".
 	Names guestconfig.Slots
-	// Keys validates the keys of a map that is not keyed by numbered slots. It is nil for slots.
+	// Keys validates the keys of a map that is not keyed by numbered slots. It is nil for numbered slots.
 	Keys validator.String
-	// Key is the prefix of the configuration keys, if it differs from the slots'.
+	// Key is the prefix of PVE's configuration keys, if it differs from the prefix of the slots.
 	Key string
-	// Holds reports whether a value is a device of this kind; nil accepts all.
+	// Holds reports whether the value of a PVE key is a device that belongs in this map; nil accepts all values.
 	Holds func(value string) bool
-	// MayBeEmpty is set for slots that are not devices. PVE does not store one that has no values.
+	// MayBeEmpty is set if the map's entries are not devices. PVE does not store such an entry if it has no values.
 	MayBeEmpty bool
 }
 
@@ -43,7 +43,8 @@ func (s *Slots) KeyOf(slot string) string {
 	return s.Key + strings.TrimPrefix(slot, s.Names[0])
 }
 
-// SlotOf returns the slot for a configuration key, if it contains a device of this kind.
+// SlotOf returns the slot for a PVE configuration key, and whether the key contains a device that belongs in this
+// map.
 func (s *Slots) SlotOf(key, value string) (slot string, ok bool) {
 	if s.Key != "" {
 		number, ok := strings.CutPrefix(key, s.Key)
@@ -53,7 +54,7 @@ func (s *Slots) SlotOf(key, value string) (slot string, ok bool) {
 	return key, s.Names.Has(key) && (s.Holds == nil || s.Holds(value))
 }
 
-// Found lists the slots of this kind in a configuration, sorted.
+// Found returns the sorted slots of this map that a guest's configuration contains.
 func (s *Slots) Found(values map[string]string) []string {
 	var found []string
 	for key, value := range values {

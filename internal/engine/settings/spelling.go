@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// Separated returns the spelling of a list that is written with one separator and read with any of
-// the accepted ones.
+// Separated returns the [ListSpelling] of a list that is joined with the separator written, and split at any of the
+// characters in accepted.
 func Separated(written, accepted string) ListSpelling {
 	return ListSpelling{
 		Split: func(text string) ([]string, error) { return codec.SplitAny(text, accepted), nil },
@@ -30,8 +30,8 @@ func sorted(written, accepted string) ListSpelling {
 	return spelling
 }
 
-// TagList is how PVE writes tags. PVE also accepts commas and spaces, and sorts them. Most clusters
-// also lowercase them, which is not handled here.
+// TagList is how PVE writes tags. PVE also accepts commas and spaces as separators, and sorts the tags. Most clusters
+// also convert tags to lower case, which is not handled here.
 var TagList = sorted(";", ";, ")
 
 // BlankList is how PVE writes name servers and search domains.
@@ -44,9 +44,9 @@ var SemicolonList = Separated(";", "; ")
 // semicolons, and returns some lists as lines.
 var NameList = sorted(",", ",; \n")
 
-// KeyList is how PVE writes SSH keys: one per line, percent-encoded as a whole in addition to the
-// form's own encoding. An element may contain several keys, like a key file. Its comments are
-// dropped, because PVE would reject them.
+// KeyList is how PVE writes SSH keys: one per line, percent-encoded as a whole in addition to the form's own
+// encoding. An element may contain several keys, like an authorized_keys file. Comment lines are dropped, because PVE
+// would reject them.
 var KeyList = ListSpelling{
 	Split: func(text string) ([]string, error) {
 		decoded, err := url.PathUnescape(text)

@@ -18,7 +18,7 @@ import (
 // never causes a diff, since PVE trims most texts.
 type Stored uint8
 
-// Plain texts come back as they were sent, line breaks included.
+// Plain texts are returned by PVE as they were sent, line breaks included.
 const Plain Stored = 0
 
 const (
@@ -26,29 +26,27 @@ const (
 	OneLine Stored = 1 << iota
 	// NotZero texts cannot be "0", which PVE treats as empty.
 	NotZero
-	// NotEmpty texts cannot be unset with an empty string. That also applies to every row with a
-	// default.
+	// NotEmpty texts cannot be unset with an empty string. The same applies to every setting that has a default.
 	NotEmpty
 	// ASCII texts may contain only ASCII.
 	ASCII
 	// Bytes texts are written to a file without encoding, and used by programs that expect UTF-8:
 	// paths, commands, LDAP names. They are encoded with [codec.ToBytes].
 	Bytes
-	// Latin1 texts are stored in such a file too, but are displayed to users. Text that fits
-	// Latin-1 is sent unchanged, so that the web interface shows it correctly; any other is encoded
-	// like [Bytes].
+	// Latin1 texts are also written to a file without encoding, but are displayed to users. Text that fits Latin-1 is
+	// sent unchanged, so that the web interface shows it correctly. Any other text is encoded like [Bytes].
 	Latin1
-	// Percent texts are percent-decoded by PVE when it receives them. It returns them decoded:
-	// pass them through [Stored.Encode] before they are read.
+	// Percent texts are percent-decoded by PVE when it receives them. PVE returns them decoded, so pass a response
+	// through [Stored.Encode] before it is parsed.
 	Percent
-	// Base64 texts are sent and returned in base64. One that is already encoded is sent as it is.
+	// Base64 texts are sent and returned in base64. A text that is already encoded is sent as it is.
 	Base64
 )
 
 // Comment is how PVE stores the comment of a section in a configuration file.
 const Comment = OneLine | NotZero
 
-// Encode returns what is sent to PVE for a text.
+// Encode returns a text in the encoding in which it is sent to PVE.
 func (s Stored) Encode(text string) string {
 	switch {
 	case s&Percent != 0:
@@ -75,7 +73,7 @@ func (s Stored) Decode(value string) string {
 		text = codec.FromBytes(value)
 	}
 	if s.Encode(text) != value {
-		return value // It was not encoded this way, or the row has no encoding.
+		return value // The value was not encoded this way, or the setting has no encoding.
 	}
 	return text
 }
@@ -119,8 +117,8 @@ func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 func (s *Setting) textProblem(value attr.Value) string {
 	var stored Stored
 	var formats []Format
-	// written are the texts as configured, sent as PVE receives them: one element may contain
-	// several items.
+	// written holds the texts as they are configured, and sent holds them as PVE receives them. The two differ if one
+	// element contains several items.
 	var written, sent []string
 	switch form := s.Form.(type) {
 	case Text:

@@ -13,7 +13,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// Group is an object of settings or, with slots, a map of such objects.
+// Group describes a nested object of settings or, if Slots is set, a map of such objects. A resource's whole table of
+// settings is a Group too.
 type Group struct {
 	Name string
 	Doc  string
@@ -26,26 +27,27 @@ type Group struct {
 	// Volume reports whether a device's value is a volume that was added explicitly and is
 	// destroyed with the guest; nil means none is.
 	Volume func(value string) bool
-	// NeverRemoved devices are never removed: one that is no longer configured only has its settings
+	// NeverRemoved is set if the device stays when it is removed from the configuration. Only its settings are then
 	// reset.
 	NeverRemoved bool
 	// Live is when adding or removing a device takes effect in a running VM.
 	Live Live
-	// Uses lists the capabilities that changing anything in the group requires.
+	// Uses lists the capabilities, and thus the privileges, that changing anything in the group requires.
 	Uses []Use
-	// Presence is set if even an empty object is meaningful, as cloud_init = {} requests a drive.
+	// Presence is set if even an empty object is meaningful. For example, cloud_init = {} requests a cloud-init
+	// drive.
 	Presence bool
 	Settings []Setting
 	Groups   []*Group
-	// Arrange adjusts a planned object whose settings depend on each other; the last argument is its prior
-	// state.
+	// Arrange adjusts a planned object whose settings depend on each other. prior holds the object's attributes in
+	// the state.
 	Arrange func(config, planned, prior map[string]attr.Value)
 }
 
 // objectTypes caches the types of groups, which never change.
 var objectTypes sync.Map
 
-// ObjectType returns the type of the group's object, or of one slot's.
+// ObjectType returns the type of the group's object. For a map, it returns the type of one entry.
 func (g *Group) ObjectType() types.ObjectType {
 	if known, ok := objectTypes.Load(g); ok {
 		return known.(types.ObjectType)
@@ -70,7 +72,7 @@ func (g *Group) Typ() attr.Type {
 	return g.ObjectType()
 }
 
-// Attributes returns the schema of the group's content.
+// Attributes returns the schema of the group's settings and nested groups.
 func (g *Group) Attributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
@@ -112,8 +114,8 @@ func (g *Group) makeReadOnly() {
 	}
 }
 
-// Without returns a copy of the group without the settings that leftOut selects at any depth, the
-// named members, and groups that end up empty.
+// Without returns a copy of the group that omits the settings that leftOut selects at any depth, the direct members
+// with the given names, and nested groups that end up empty.
 func (g *Group) Without(leftOut func(*Setting) bool, names ...string) *Group {
 	copied := *g
 	copied.Settings, copied.Groups = nil, nil
@@ -131,7 +133,7 @@ func (g *Group) Without(leftOut func(*Setting) bool, names ...string) *Group {
 	return &copied
 }
 
-// ComputedAttributes returns the schema of the group's content, with computed groups.
+// ComputedAttributes is like [Group.Attributes], but all nested groups are read-only.
 func (g *Group) ComputedAttributes() map[string]schema.Attribute {
 	attributes := make(map[string]schema.Attribute, len(g.Settings)+len(g.Groups))
 	for i := range g.Settings {
@@ -179,19 +181,19 @@ func (g *Group) unknown() attr.Value {
 	return types.ObjectUnknown(g.ObjectType().AttrTypes)
 }
 
-// Object builds a known object of the group.
+// Object returns an object value of the group's type with the given attributes.
 func (g *Group) Object(attributes map[string]attr.Value) attr.Value {
 	return types.ObjectValueMust(g.ObjectType().AttrTypes, attributes)
 }
 
-// Mapping builds a known map of the group's slots.
+// Mapping returns a map value of the group's type with the given entries, by slot.
 func (g *Group) Mapping(elements map[string]attr.Value) attr.Value {
 	return types.MapValueMust(g.ObjectType(), elements)
 }
 
 // Fields returns the attributes of an object, or nil if it is null or unknown.
 func Fields(value attr.Value) map[string]attr.Value {
-	if outermost, is := value.(whole); is {
+	if outermost, is := value.(rootObject); is {
 		return maps.Clone(outermost.fields)
 	}
 	object, ok := value.(types.Object)
@@ -201,10 +203,10 @@ func Fields(value attr.Value) map[string]attr.Value {
 	return object.Attributes()
 }
 
-// sharedFields is like [Fields], but its result must not be modified. It saves the copy of a whole
-// resource's attributes, which each walk over the settings would make.
+// sharedFields is like [Fields], but its result must not be modified. It avoids copying all attributes of a resource
+// in every walk over the settings.
 func sharedFields(value attr.Value) map[string]attr.Value {
-	if outermost, is := value.(whole); is {
+	if outermost, is := value.(rootObject); is {
 		return outermost.fields
 	}
 	return Fields(value)
@@ -227,7 +229,7 @@ func IsNull(value attr.Value) bool {
 	return value == nil || value.IsNull()
 }
 
-// IsUnknown reports whether a value is unknown until apply. nil is not.
+// IsUnknown reports whether a value is unknown until apply. It returns false for nil.
 func IsUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
 // IsKnown reports whether a value is known and not null.

@@ -14,19 +14,19 @@ import (
 //   - A configured value is planned as is, or in the state's spelling if the two are equivalent.
 //   - A value that is not configured is null: it is inherited and not managed.
 //   - A value that an import filled in is kept.
-//   - A value that was applied and is no longer configured is null. See [Baseline] for what it
-//     returns to.
+//   - A value that was applied and is no longer configured is null. [Baseline] describes the value to which the guest
+//     returns.
 type Planner struct {
 	Applied Applied
-	// KeepLocal keeps the state's value of local settings even if another is configured, so that an
-	// import alone causes no diff.
+	// KeepLocal keeps the state's value of [Local] settings even if another value is configured, so that an import
+	// alone causes no diff.
 	KeepLocal bool
-	// Whole also plans settings that are not configured, to predict all values that the guest will
-	// have. The state argument is then all of its actual settings, and anything missing there is
+	// Whole also plans the settings that are not configured, to predict all values that the guest will have. The
+	// state argument must then contain all of the guest's actual settings, and a setting that it lacks is planned as
 	// unknown.
 	Whole bool
-	// MayKeep collects the paths at which the state's value is planned instead if the unknown values
-	// there turn out to change nothing. It may be nil.
+	// MayKeep collects the paths with unknown values at which the second plan, during the apply, may keep the state's
+	// value. That happens if the unknown values turn out to change nothing. MayKeep may be nil.
 	MayKeep *path.Paths
 }
 
@@ -46,7 +46,8 @@ func (p Planner) Group(g *Group, at path.Path, config, state attr.Value) attr.Va
 	return p.slots(g, at, config, state)
 }
 
-// inherited plans a group that is not configured: its state, minus what was applied.
+// inherited plans a group that is not configured. The result is the group's state without the values that were
+// applied earlier.
 func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value {
 	switch {
 	case state == nil && p.Whole:
@@ -92,7 +93,8 @@ func allNull(object attr.Value) bool {
 	return true
 }
 
-// slots plans a configured map. If nothing changes, the slots that an import filled in are kept.
+// slots plans a configured map of devices. If nothing in the map changes, it keeps the slots that an import filled
+// in.
 func (p Planner) slots(g *Group, at path.Path, config, state attr.Value) attr.Value {
 	prior, elements := Entries(state), map[string]attr.Value{}
 	for slot, element := range Entries(config) {
@@ -140,7 +142,7 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 		s := &g.Settings[i]
 		isUnused := IsNull(given[s.Name]) && IsNull(prior[s.Name])
 		if isUnused && !p.Whole && s.Source != Reported {
-			planned[s.Name] = s.Form.Null() // Most settings, which then need no path.
+			planned[s.Name] = s.Form.Null() // This shortcut avoids building a path for most settings.
 			continue
 		}
 		planned[s.Name] = p.setting(s, at.AtName(s.Name), given[s.Name], prior[s.Name])
@@ -155,7 +157,7 @@ func (p Planner) Object(g *Group, at path.Path, config, state attr.Value) attr.V
 	if canReuseState && maps.EqualFunc(planned, prior, IsSame) {
 		return state
 	}
-	return g.planned(planned)
+	return g.objectOrRoot(planned)
 }
 
 func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) attr.Value {
@@ -180,12 +182,13 @@ func (p Planner) setting(s *Setting, at path.Path, config, state attr.Value) att
 	return config
 }
 
-// keepsSpelling reports whether the state's value is planned in place of the configured one.
+// keepsSpelling reports whether the plan keeps the state's value because the configured value is only another
+// spelling of it.
 func (p Planner) keepsSpelling(s *Setting, at path.Path, config, state attr.Value) bool {
-	if p.MayKeep != nil && containsUnknown(config) && mayStandFor(s.Form, state, config) {
+	if p.MayKeep != nil && containsUnknown(config) && mayKeepStateValue(s.Form, state, config) {
 		p.mayKeep(at)
 	}
-	return canStandFor(s.Form, state, config)
+	return canKeepStateValue(s.Form, state, config)
 }
 
 // unconfigured plans a setting that is not configured.
@@ -208,7 +211,7 @@ func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.V
 	return state
 }
 
-// Slots lists the applied slots of a map, sorted.
+// Slots returns the sorted slots that were applied in the map at a path.
 func (a Applied) Slots(at path.Path) []string {
 	prefix := at.String() + `["`
 	var slots []string
@@ -226,8 +229,8 @@ func (a Applied) Slots(at path.Path) []string {
 // guest's configuration.
 func (s *Setting) IsDerived() bool { return s.Source == Reported && s.Place == nil }
 
-// hasSecret reports whether the group has a write-only attribute at any depth. Such an object is
-// not computed, because terraform test would invent a value for the secret.
+// hasSecret reports whether the group has a write-only attribute at any depth. The schema does not mark such an
+// object as computed, because `terraform test` would invent a value for the secret.
 func (g *Group) hasSecret() bool {
 	for i := range g.Settings {
 		if g.Settings[i].Source == Secret {

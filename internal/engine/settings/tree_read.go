@@ -9,16 +9,16 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// Reader fills the table's settings from a guest's configuration.
+// Reader converts a guest's or object's configuration in PVE to the values of a table's settings.
 type Reader struct {
-	// Values is the configuration, with pending changes merged in.
+	// Values is the configuration in PVE, with pending changes merged in.
 	Values  map[string]string
 	Purpose purpose
 	// Filled also reads the values that PVE assigns itself, even if they are not configured.
 	Filled bool
-	// Storages is [Writer.Storages] of the last apply.
+	// Storages is the value that [Writer.Storages] had in the last apply.
 	Storages map[string]DiskStorage
-	// IsOnARMNode is the value of [OnARMNode].
+	// IsOnARMNode is set if the guest's node is known to be an ARM node.
 	IsOnARMNode bool
 	// problems are the errors for values that could not be parsed.
 	problems []error
@@ -31,9 +31,10 @@ const (
 	// Refreshing reads the actual value, keeping the state's spelling if the two are equivalent.
 	// Settings that are null in the state are not read.
 	Refreshing purpose = iota
-	// Settling completes an applied plan: planned values are kept, and unknown ones are read.
+	// Settling completes the state after an apply: known planned values are kept, and unknown values are read from
+	// PVE.
 	Settling
-	// Importing has no prior values, and reads all slots.
+	// Importing reads a resource that has no prior values, including all of its device slots.
 	Importing
 	// Owning refreshes an object that the resource manages entirely: settings that are not
 	// configured are read too, and stay null if they are at their default.
@@ -61,7 +62,7 @@ func (r *Reader) Group(g *Group, slotKey string, prior attr.Value) attr.Value {
 	return r.SlotsOf(g, prior)
 }
 
-// owned reads a group of an object that the resource manages entirely.
+// owned reads a group for the purpose [Owning], in which the resource manages all settings of its object.
 func (r *Reader) owned(g *Group, prior attr.Value) attr.Value {
 	if g.Slots == nil {
 		read := r.Object(g, g.Device, prior)
@@ -82,7 +83,7 @@ func (r *Reader) owned(g *Group, prior attr.Value) attr.Value {
 	return g.Mapping(elements)
 }
 
-// SlotsOf reads a map of slots.
+// SlotsOf reads a map of devices. prior is the map's value in the state or plan.
 func (r *Reader) SlotsOf(g *Group, prior attr.Value) attr.Value {
 	if r.Values == nil && Entries(prior) == nil {
 		return g.null()
@@ -130,8 +131,8 @@ func (r *Reader) Object(g *Group, slotKey string, prior attr.Value) attr.Value {
 	for _, sub := range g.Groups {
 		read[sub.Name] = r.Group(sub, slotKey, before[sub.Name])
 	}
-	if _, outermost := prior.(whole); outermost {
-		return whole{g.ObjectType().AttrTypes, read}
+	if _, outermost := prior.(rootObject); outermost {
+		return rootObject{g.ObjectType().AttrTypes, read}
 	}
 	return g.Object(read)
 }
@@ -167,7 +168,8 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 	return actual
 }
 
-// implies reports whether a setting that the configuration omits has a value because of other settings.
+// implies reports whether a setting that PVE's configuration omits has the given value anyway, because of other
+// settings.
 func (r *Reader) implies(s *Setting, slotKey string, value attr.Value) bool {
 	get := func(key string) string {
 		if storage := r.Storages[slotKey]; key == StorageType && strings.HasPrefix(r.Values[slotKey], storage.Name+":") {
@@ -199,8 +201,8 @@ func (r *Reader) own(s *Setting, slotKey string, prior attr.Value) attr.Value {
 	return actual
 }
 
-// equivalent reports whether the actual value is equivalent to the prior one. PVE stores an empty string
-// or collection as unset.
+// equivalent reports whether the actual value is equivalent to the prior value. PVE stores an empty string or
+// collection as unset.
 func (r *Reader) equivalent(s *Setting, prior, actual attr.Value) bool {
 	if IsNull(actual) {
 		return s.Form.Print(prior) == ""
@@ -211,10 +213,10 @@ func (r *Reader) equivalent(s *Setting, prior, actual attr.Value) bool {
 	return Satisfies(s.Form, actual, prior)
 }
 
-// Value returns a setting's value in the configuration.
+// Value returns the value that a setting has in PVE's configuration, or its default if the configuration omits it.
 func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	if r.Values == nil {
-		return s.Form.Null() // Nothing was read.
+		return s.Form.Null() // No configuration was read from PVE.
 	}
 	text, ok := s.Place.Get(r.Values[s.keyIn(slotKey)])
 	if !ok {
@@ -228,7 +230,7 @@ func (r *Reader) Value(s *Setting, slotKey string) attr.Value {
 	return value
 }
 
-// containsAny reports whether the configuration contains any setting of the group.
+// containsAny reports whether PVE's configuration contains any setting of the group.
 func (r *Reader) containsAny(g *Group) bool {
 	for i := range g.Settings {
 		s := &g.Settings[i]

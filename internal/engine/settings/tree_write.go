@@ -16,34 +16,38 @@ import (
 // actual values, so that unchanged settings are not sent.
 type Writer struct {
 	Applied Applied
-	// Unchanged is the set of paths that are not written, even if PVE has another value by now.
+	// Unchanged lists the paths that the plan does not change. They are not written, even if PVE has another value by
+	// now.
 	Unchanged Applied
-	// Baseline is what removed settings return to. Without one, they are deleted.
+	// Baseline has the values to which removed settings return. A removed setting without a baseline value is
+	// deleted.
 	Baseline Baseline
-	// IsNew is set for a guest that has yet to start. Its configured defaults are written, so that they survive
-	// a change of PVE's defaults.
+	// IsNew is set for a guest that has never started. Configured values are then written even if they equal the
+	// default, so that they survive a change of PVE's defaults.
 	IsNew bool
-	// Actual contains the actual values, and Desired those that result.
+	// Actual is the current configuration in PVE, and Desired is the configuration after the writes.
 	Actual, Desired map[string]string
-	// Running has the values in effect of the keys with a pending change. It is "" for one that is not set.
+	// Running maps each key with a pending change to the value that the running guest still uses, or to "" if the key
+	// is not set there.
 	Running map[string]string
-	// Storages has, by slot, the storages on which the defaults of disks depend.
+	// Storages has the storage of each disk, by slot. Some defaults of a disk depend on its storage.
 	Storages map[string]DiskStorage
-	// IsOnARMNode is the value of [OnARMNode].
+	// IsOnARMNode is set if the guest's node is known to be an ARM node.
 	IsOnARMNode bool
 	// Create returns the initial value of a slot that the guest lacks.
 	Create   func(g *Group, slot string, planned attr.Value) (string, error)
 	Problems []error
-	// predicted is set by [Writer.Predict].
+	// predicted is set by [Writer.Predict], and receives the predicted values. It is nil in a real write.
 	predicted *predict.Values
-	// isForGuest is set by [Writer.Guest].
+	// isForGuest is set by [Writer.Guest]. It is false for an object, such as a pool or storage.
 	isForGuest bool
-	// dependents are the writes that wait until the settings on which their defaults depend are written. They get
-	// the values from before the first write.
+	// dependents are deferred writes of settings whose defaults depend on other settings. They run after all other
+	// writes, and receive the guest's values from before the first write.
 	dependents []func(start predict.Values)
 }
 
-// Guest writes a guest's table. A write may restart the guest, so a key changes only if its meaning does.
+// Guest writes the settings of a guest into Desired. A write may restart the guest, so a key is changed only if its
+// meaning changes.
 func (w *Writer) Guest(table *Group, config, planned attr.Value) {
 	w.isForGuest = true
 	start := w.values().Clone()
@@ -54,7 +58,7 @@ func (w *Writer) Guest(table *Group, config, planned attr.Value) {
 	w.dependents = nil
 }
 
-// values returns the guest after the writes so far.
+// values returns the guest's configuration with the writes so far applied.
 func (w *Writer) values() predict.Values {
 	if w.predicted != nil {
 		return *w.predicted
@@ -97,7 +101,8 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	}
 }
 
-// omittedSlot writes a slot whose entry was deleted. Unless that removes a device, only the entry's own settings return.
+// omittedSlot handles a slot whose entry was removed from the configuration. It removes the device. If the device has
+// to stay, or the entry is not a device, it only reverts the settings that the entry had configured.
 func (w *Writer) omittedSlot(g *Group, at path.Path, key string) {
 	if g.Slots.MayBeEmpty || slices.Contains(w.Baseline.Staying, key) {
 		w.Object(g, at, key, nil, nil)
@@ -187,19 +192,20 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	}
 }
 
-// target is the text that a setting is to have in a key, or "" if it is to be omitted.
+// target is the text that a write should give a setting in a PVE key. An empty text means that the setting is
+// omitted.
 type target struct {
 	row       *Setting
 	at        path.Path
 	key, text string
-	// storageType is the value of [StorageType].
+	// storageType is the type of the storage that the setting's disk is on. See [StorageType].
 	storageType string
 	isOnARMNode bool
-	// isExact is set if a more specific value does not do in place of the text.
+	// isExact is set if only this text will do, and not a more specific value that [Satisfies] it.
 	isExact bool
 }
 
-// into returns the value of the target's key with its text.
+// into writes the target's text into a value of its PVE key, and returns the new value.
 func (t target) into(value string) (string, error) {
 	if t.text == "" {
 		return t.row.Place.Drop(value)
@@ -207,7 +213,7 @@ func (t target) into(value string) (string, error) {
 	return t.row.Place.Put(value, t.text)
 }
 
-// edit changes the value of a target's key.
+// edit applies change to the desired value of the target's PVE key.
 func (w *Writer) edit(to target, change func(value string) (string, error)) {
 	value, err := change(w.Desired[to.key])
 	if err != nil {
@@ -220,8 +226,9 @@ func (w *Writer) edit(to target, change func(value string) (string, error)) {
 	}
 }
 
-// put writes a setting of an object, unless that already has an equivalent value. A newly configured default is
-// written too, because PVE creates some objects with another value, unless PVE might reject it.
+// put writes a setting of an object, unless the object already has an equivalent value. It also writes a newly
+// configured value that equals the default, because PVE creates some objects with another value. It skips such a
+// default if PVE might reject it.
 func (w *Writer) put(to target, want attr.Value) {
 	s := to.row
 	text, isSet := s.Place.Get(w.Desired[to.key])
@@ -240,8 +247,8 @@ func (w *Writer) put(to target, want attr.Value) {
 	w.edit(to, to.into)
 }
 
-// mayBeRejected reports whether PVE may reject the setting at a key, even with its default value: it is
-// for other buses, needs a newer version, or requires root.
+// mayBeRejected reports whether PVE may reject the setting at a key, even with its default value. That is the case if
+// the setting is for other disk buses, needs a newer version of PVE, or requires root@pam.
 func (s *Setting) mayBeRejected(key string) bool {
 	return s.Root != nil || s.Since != "" || !s.SupportedOnBus(key)
 }

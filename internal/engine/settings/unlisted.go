@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// An import fills the state with all that a guest has. The CLI requires a changed map to have
-// exactly the configured keys, and an attribute that is not computed to be null unless it is
-// configured. So a plan may drop values from the state that the apply leaves as they are in PVE.
+// An import fills the state with all settings and devices of a guest. The CLI requires a changed map to have exactly
+// the configured keys, and an attribute that is not computed to be null unless it is configured. So a plan may have
+// to drop values from the state, although the apply leaves them unchanged in PVE.
 
-// Forgotten returns the paths in an object of the group that a plan drops from the state without
-// removing them from PVE, sorted. Defaults are left out.
+// Forgotten returns the paths in one object of the group that a plan drops from the state without removing them from
+// PVE. The slots of a map are sorted. Settings that have their default value are omitted.
 func (g *Group) Forgotten(at path.Path, applied Applied, planned, prior attr.Value) path.Paths {
 	if !IsKnown(prior) || IsUnknown(planned) {
 		return nil
@@ -46,15 +46,16 @@ func (g *Group) Forgotten(at path.Path, applied Applied, planned, prior attr.Val
 	return found
 }
 
-// WithoutUnlisted returns a state without the slots of the group that listed lacks. A map in which
-// it lists no slot stays whole.
+// WithoutUnlisted returns a copy of a state without the device slots that are missing from listed. A map is left
+// unchanged if listed has none of its slots.
 func (g *Group) WithoutUnlisted(listed Applied, state Document) Document {
 	state = state.Clone()
 	maps.Copy(state.Values, g.dropUnlisted(path.Empty(), listed, state.Object()))
 	return state
 }
 
-// dropUnlisted returns the new values of those attributes of an object that lose a slot.
+// dropUnlisted implements [Group.WithoutUnlisted] for one object. It returns the new values of the attributes that
+// lose a slot.
 func (g *Group) dropUnlisted(at path.Path, listed Applied, object attr.Value) map[string]attr.Value {
 	changed := map[string]attr.Value{}
 	for _, sub := range g.Groups {

@@ -7,22 +7,23 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Use is a capability that changing a setting requires, beyond those for creating the guest.
+// Use is a capability, that is a named set of privileges, that changing a setting requires in addition to the
+// privileges for creating the guest.
 type Use struct {
 	// Capability is a name in [privileges.Capabilities].
 	Capability string
-	// Action describes the operation, in the infinitive.
+	// Action describes the operation for messages, as a verb in the infinitive.
 	Action string
-	// If reports whether a device with these attributes needs it; nil means all do.
+	// If reports whether a device with these attributes needs the capability; nil means that every device does.
 	If func(device map[string]attr.Value) bool
-	// Object is the kind of object that the device refers to, as a key of [privileges.Scope]. Name
-	// returns that object's name, or "".
+	// Object is the type of PVE object that the device refers to, as a key of [privileges.Scope]. Name returns the
+	// name of that object, or "".
 	Object string
 	Name   func(device map[string]attr.Value) string
 }
 
-// UsesOf returns the uses for changing a setting, its group's first, and the planned attributes of
-// the enclosing device or guest.
+// UsesOf returns the capabilities that changing a setting requires, starting with those of its group. It also returns
+// the planned attributes of the enclosing device or guest.
 func (g *Group) UsesOf(s *Setting, at path.Path, planned map[string]attr.Value) ([]Use, map[string]attr.Value) {
 	steps := at.Steps()
 	i := slices.IndexFunc(g.Groups, func(sub *Group) bool { return steps[0].Equal(path.PathStepAttributeName(sub.Name)) })

@@ -19,7 +19,7 @@ func (WholeMiB) Description(context.Context) string { return "must be a whole nu
 // MarkdownDescription describes the check.
 func (v WholeMiB) MarkdownDescription(ctx context.Context) string { return v.Description(ctx) }
 
-// ValidateFloat64 checks a size.
+// ValidateFloat64 rejects a size in GiB that is not a whole number of MiB.
 func (WholeMiB) ValidateFloat64(_ context.Context, req validator.Float64Request, resp *validator.Float64Response) {
 	if req.ConfigValue.IsNull() || req.ConfigValue.IsUnknown() {
 		return

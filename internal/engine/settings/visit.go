@@ -43,8 +43,8 @@ func (g *Group) EachIn(at path.Path, config, planned, prior attr.Value, visit Vi
 	}
 }
 
-// EachSecret visits the write-only settings in an object of the group, with the planned and the
-// prior value of the object that contains each.
+// EachSecret visits the write-only settings in an object of the group. For each setting, it passes the planned and
+// the prior value of the enclosing object.
 func (g *Group) EachSecret(at path.Path, planned, prior attr.Value, visit func(at path.Path, planned, prior attr.Value)) {
 	for i := range g.Settings {
 		if s := &g.Settings[i]; s.Source == Secret {
@@ -58,8 +58,8 @@ func (g *Group) EachSecret(at path.Path, planned, prior attr.Value, visit func(a
 	}
 }
 
-// Unchanged returns the configured paths whose planned value is already in the state. A device is
-// unchanged if the state has it, and all its configured settings are.
+// Unchanged returns the configured paths whose planned value is already in the state. A device is unchanged if it is
+// in the state and all of its configured settings are unchanged.
 func (g *Group) Unchanged(config, plan, state Document) Applied {
 	unchanged, changed := Applied{}, Applied{}
 	g.EachIn(path.Empty(), config.Object(), plan.Object(), state.Object(), func(s *Setting, at path.Path, planned, prior attr.Value) {
