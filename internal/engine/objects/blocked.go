@@ -9,17 +9,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
 
-// The CLI deletes a removed object before it updates the object's former users, and plans both at the same time. So no
-// provider can make that edit work, or know in the plan that it fails. The plan is silent, and the deletion fails before it changes anything.
+// Suppose that one edit removes an object and changes the resources that used it. The CLI plans both at the same
+// time, and deletes the object before it updates those resources. So no provider can make that edit work, or know
+// during the plan that it will fail. The plan shows no warning, and the deletion fails before it changes anything.
 
-// Blocked is an object or an image with the users that keep it from being deleted.
+// Blocked describes an object or an image that cannot be deleted, because guests or other objects still use it.
 type Blocked struct {
-	// Object names it: "pool web".
+	// Object names the object in messages, such as "pool web".
 	Object string
 	Users  []User
-	// Advice is optional, and has sentences on how the users leave.
+	// Advice optionally explains, in whole sentences, how to make the users stop using the object.
 	Advice string
-	// HowToReplace is the remedy for a replacement.
+	// HowToReplace explains how to rename or replace the object although it is in use.
 	HowToReplace string
 }
 
@@ -32,20 +33,20 @@ func (d deletionCheck) blocked() Blocked {
 	return Blocked{Object: d.kind.describe(d.State), HowToReplace: cmp.Or(d.kind.Deletion.Remedy, remedy)}
 }
 
-// blockedByPVE returns the object with the users for which PVE rejects its deletion.
+// blockedByPVE describes the object and the guests or objects that use it, because of which PVE rejects its deletion.
 func (d deletionCheck) blockedByPVE(ctx context.Context) Blocked {
 	blocked := d.blocked()
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
 			users, effect := use.Find(ctx, d.Change)
-			blocked.take(use, users, effect)
+			blocked.addBlockingUsers(use, users, effect)
 		}
 	}
 	return blocked
 }
 
-// take adds the users that block the deletion.
-func (b *Blocked) take(use Use, users []User, effect Effect) {
+// addBlockingUsers adds those of the users that prevent the deletion.
+func (b *Blocked) addBlockingUsers(use Use, users []User, effect Effect) {
 	for _, user := range users {
 		if use.IsGuardedByPVE || user.IsStranded {
 			b.Users, b.Advice = append(b.Users, user), cmp.Or(b.Advice, effect.IfStranded)
@@ -53,7 +54,7 @@ func (b *Blocked) take(use Use, users []User, effect Effect) {
 	}
 }
 
-// updateRemedy returns the entry of [Kind.UpdateRemedies] for an error, if there is one.
+// updateRemedy returns the advice from [Kind.UpdateRemedies] that matches an error, or nil.
 func (k *Kind) updateRemedy(err error) []string {
 	for text, remedy := range k.UpdateRemedies {
 		if strings.Contains(err.Error(), text) {
@@ -63,7 +64,7 @@ func (k *Kind) updateRemedy(err error) []string {
 	return nil
 }
 
-// Refuse adds the error of the deletion. cause is PVE's refusal, or nil.
+// Refuse adds the error that the object cannot be deleted because it is in use. cause is PVE's error, or nil.
 func (b *Blocked) Refuse(diags *diag.Diagnostics, cause error) {
 	twoApplies := strings.TrimSpace("To remove it, use two applies: keep it in the configuration for the one in which its users leave it, and remove it in the next. " + b.Advice)
 	detail := fmt.Sprintf("It is used by %s. %s If this apply has destroyed them meanwhile, apply again.\n\nTo rename or replace it: %s",

@@ -12,28 +12,28 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Calls replace the standard requests for a kind whose API differs from the usual list and item.
-// They must handle lost responses themselves.
+// Calls replace the standard requests for a type of object whose API does not have the usual list and item paths. The
+// functions must handle lost responses themselves.
 type Calls struct {
 	// AlwaysExists is set if the object always exists, and only its settings change.
 	AlwaysExists bool
-	// Importable lets such an object be imported, because creating its resource runs a command.
+	// Importable allows importing an object that always exists. Set it if creating the resource runs a command.
 	Importable bool
-	// Read lists objects, each with its identifying keys. With nil names it returns all; otherwise
-	// at least the named one. With refresh set it may use responses cached in this run.
+	// Read lists objects, each with its identifying keys. If names is nil, it returns all objects, and otherwise at
+	// least the named object. If refresh is set, it may use responses that were cached in this run.
 	Read func(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error)
-	// Write creates the object if found is nil, and updates it otherwise. The parameters are empty
-	// if only attributes that PVE does not store have changed. After an error, a new object must
-	// be gone again, or the error an [UnfinishedError].
+	// Write creates the object if found is nil, and updates it otherwise. params is empty if only attributes that PVE
+	// does not store have changed. If a creation fails, Write must either leave no object behind or return an
+	// [UnfinishedError].
 	Write func(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error
-	// Delete deletes the object. An error after which the object is gone must be an [UnfinishedError].
+	// Delete deletes the object. If it fails after the object is already gone, it must return an [UnfinishedError].
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error
-	// Apply replaces Write and Delete for a kind that compares State and Plan itself. It fails by returning an
-	// error, or by adding one to the change.
+	// Apply replaces Write and Delete for a type of object that compares State and Plan itself. To fail, it returns
+	// an error or adds an error to the change's diagnostics.
 	Apply func(context.Context, *Change) error
 }
 
-// appliesItself reports whether the kind has [Calls.Apply].
+// appliesItself reports whether this type of object is written by its own [Calls.Apply].
 func (k *Kind) appliesItself() bool { return k.Calls != nil && k.Calls.Apply != nil }
 
 // applyAndSave creates or updates an object with [Calls.Apply]. A failure leaves the state as it was.
@@ -45,7 +45,8 @@ func (r *Resource) applyAndSave(ctx context.Context, verb string, c *Change, sta
 	}
 }
 
-// AlwaysExists reports whether the object always exists, so that it is not created, and usually not imported.
+// AlwaysExists reports whether the object always exists in PVE, like the cluster's options. Such an object is never
+// created, and usually cannot be imported.
 func (k *Kind) AlwaysExists() bool {
 	return k.Sections != nil || (k.Calls != nil && k.Calls.AlwaysExists)
 }

@@ -8,9 +8,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/claim"
 )
 
-// Claim returns the object of a state. Resources share one that has [Kind.Sections] by setting.
+// Claim identifies the PVE object that a state manages. Several resources may share an object with [Kind.Sections],
+// so the result then also lists the settings that this resource manages.
 func (r *Resource) Claim(state claim.Value) claim.Thing {
-	thing := r.Kind.thing(r.Kind.idOf(func(name string) string { return state.At(name).Text() }))
+	thing := r.Kind.claimFor(r.Kind.idOf(func(name string) string { return state.At(name).Text() }))
 	if r.Kind.Sections != nil {
 		thing.Parts = map[string][]string{}
 		addParts(thing.Parts, &r.Kind.Settings, nil, state)
@@ -18,8 +19,8 @@ func (r *Resource) Claim(state claim.Value) claim.Thing {
 	return thing
 }
 
-// thing returns the object with an id, without its parts.
-func (k *Kind) thing(id string) claim.Thing {
+// claimFor returns the claim on the object with the given id, without listing individual settings.
+func (k *Kind) claimFor(id string) claim.Thing {
 	thing := claim.Named(k.Noun, id)
 	thing.Overwritable = k.AlwaysExists()
 	if k.Recreatable && id != "" {
@@ -33,7 +34,7 @@ func (k *Kind) thing(id string) claim.Thing {
 	return thing
 }
 
-// addParts adds the settings of a group that a destroy resets.
+// addParts adds to parts the paths of the group's settings that a destroy resets.
 func addParts(parts map[string][]string, g *settings.Group, at []string, state claim.Value) {
 	for i := range g.Settings {
 		s := &g.Settings[i]

@@ -21,15 +21,15 @@ import (
 
 var _ datasource.DataSourceWithConfigure = (*DataSource)(nil)
 
-// DataSource lists all objects of a kind, including unmanaged ones.
+// DataSource lists all objects of one type, including those that Terraform does not manage.
 type DataSource struct {
 	tfbase.DataSourceBase
 	kind *Kind
-	// table returns the settings that PVE stores. It is built on first use.
+	// table returns the settings that PVE stores. The table is built on first use.
 	table func() *settings.Group
 }
 
-// NewDataSource returns the data source of a kind.
+// NewDataSource returns the data source that lists all objects of a type.
 func NewDataSource(k *Kind) *DataSource {
 	return &DataSource{tfbase.DataSourceBase{Name: k.Plural}, k, sync.OnceValue(k.Settings.Effective)}
 }
@@ -57,8 +57,8 @@ func (d *DataSource) attributes() map[string]schema.Attribute {
 	return attributes
 }
 
-// object converts an object of PVE. Empty strings and the groups of other types are null, as they are
-// in the resource.
+// object converts an object from PVE's response to a Terraform value. As in the resource, empty strings are null, and
+// so are the attributes for other [Kind.Types] than the object's own.
 func (d *DataSource) object(found proxmox.Object) (attr.Value, error) {
 	reader := settings.Reader{Values: found, Purpose: settings.Importing}
 	fields := settings.Fields(reader.Object(d.table(), "", nil))
@@ -75,8 +75,8 @@ func (d *DataSource) object(found proxmox.Object) (attr.Value, error) {
 	return d.table().Object(fields), reader.Err()
 }
 
-// list returns the objects, each read by itself if the list of PVE lacks settings. An object that the
-// token may only list keeps what the list has.
+// list returns all objects. If PVE's list lacks some settings, it reads each object separately. If the token may list
+// an object but not read it, the entry from the list is returned.
 func (d *DataSource) list(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, error) {
 	if d.kind.Versions.Until > 0 {
 		if version, err := client.Cluster.Version(ctx); err != nil || d.kind.isRetired(ctx, client, version) {

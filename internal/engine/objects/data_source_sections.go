@@ -21,7 +21,7 @@ var _ datasource.DataSourceWithConfigure = (*SectionsDataSource)(nil)
 // SectionsDataSource reads all settings of one object that always exists.
 type SectionsDataSource struct{ DataSource }
 
-// NewSectionsDataSource returns the data source of a kind with [Kind.DataSourceDoc].
+// NewSectionsDataSource returns the data source for a type of object that has a [Kind.DataSourceDoc].
 func NewSectionsDataSource(k *Kind) *SectionsDataSource {
 	return &SectionsDataSource{DataSource{tfbase.DataSourceBase{Name: k.Name}, k, sync.OnceValue(k.Settings.Effective)}}
 }
@@ -30,7 +30,7 @@ func NewSectionsDataSource(k *Kind) *SectionsDataSource {
 func (d *SectionsDataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := d.attributes()
 	for _, name := range d.kind.IDNames() {
-		s := rows(&d.kind.Settings, func(s *settings.Setting) bool { return s.Name == name })[0]
+		s := settingsWhere(&d.kind.Settings, func(s *settings.Setting) bool { return s.Name == name })[0]
 		form, _ := s.Form.(settings.Text)
 		attributes[name] = schema.StringAttribute{Required: true, MarkdownDescription: s.Doc, Validators: form.Validators}
 	}

@@ -14,37 +14,41 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Deletion has the checks that run before an object is destroyed or replaced. Each function may be
-// nil. The object is in the State of the change.
+// Deletion has the checks that run before an object is destroyed or replaced. Each function may be nil. The functions
+// find the object in [Change.State].
 type Deletion struct {
-	// Refuse adds an error if the object must not be deleted. It runs in the plan, and again right
-	// before the request, without a Plan.
+	// Refuse adds an error if the object must not be deleted. It runs in the plan, and again right before the delete
+	// request. In the second run, the change has no Plan.
 	Refuse func(context.Context, *Change)
-	// AllowedBy optionally names a boolean attribute that turns Refuse off. A replacement uses its
-	// planned value, a destroy the one in the state.
+	// AllowedBy optionally names a boolean attribute that turns Refuse off. A replacement uses the attribute's
+	// planned value, and a destroy uses its value in the state.
 	AllowedBy string
-	// AllowedInDestroy turns Refuse off in `terraform destroy`, if it protects what that destroys too.
+	// AllowedInDestroy turns Refuse off in `terraform destroy`. Set it if Refuse protects things that the same
+	// command destroys too.
 	AllowedInDestroy bool
-	// Warn has the checks that run only in the plan. The apply of a forced replacement repeats their warnings.
+	// Warn has the checks that run only in the plan. The apply of a forced replacement, such as with -replace,
+	// repeats their warnings.
 	Warn func(context.Context, *Change)
-	// Users lists what uses the object. The plan warns from it, and the deletion reads it again, without a Plan.
+	// Users finds the guests and objects that use the object. The plan warns about them. The apply looks for them
+	// again before the deletion, with a change that has no Plan.
 	Users []Use
-	// Options returns the keys that may have been set outside Terraform, because no setting manages them
-	// unless it is configured. A replacement names those that it drops.
+	// Options returns the PVE keys that may have been set outside Terraform, because the provider does not manage
+	// them unless they are configured. The plan of a replacement warns about the values that would be lost.
 	Options func(found proxmox.Object) []string
-	// Remedy replaces the advice to set create_before_destroy where that does not help.
+	// Remedy replaces the advice to set create_before_destroy, for objects where that advice does not help.
 	Remedy string
 }
 
-// plannedAllowed is set in the plan of a replacement that [Deletion.AllowedBy] allows. Delete
-// receives the old state, in which the attribute may still be false. It is also set for
-// [Deletion.AllowedInDestroy].
+// plannedAllowed records in the plan that [Deletion.AllowedBy] allows a replacement. Delete needs it because it
+// receives the old state, in which the attribute may still be false. It is also set if [Deletion.AllowedInDestroy]
+// applies.
 const plannedAllowed tfbase.PlanField[bool] = "deletion_allowed"
 
-// IsInDestroy reports whether the plan is that of `terraform destroy`. It needs [Deletion.AllowedInDestroy].
+// IsInDestroy reports whether the plan belongs to `terraform destroy`. It is always false unless
+// [Deletion.AllowedInDestroy] is set.
 func (c *Change) IsInDestroy() bool { return c.waived }
 
-// waiveInDestroy implements [Deletion.AllowedInDestroy].
+// waiveInDestroy turns [Deletion.Refuse] off during `terraform destroy`, if [Deletion.AllowedInDestroy] is set.
 func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase.PrivateWriter) {
 	if !r.Kind.Deletion.AllowedInDestroy || !r.Ready() {
 		return
@@ -53,7 +57,7 @@ func (r *Resource) waiveInDestroy(ctx context.Context, c *Change, private tfbase
 	plannedAllowed.Set(ctx, private, c.waived, c.Diags)
 }
 
-// hasChecks reports whether there is anything to check.
+// hasChecks reports whether any check of the deletion is defined.
 func (d *Deletion) hasChecks() bool {
 	return d.Refuse != nil || d.Warn != nil || d.Users != nil || d.Options != nil
 }
@@ -63,7 +67,7 @@ func (d *Deletion) allows(object settings.Document) bool {
 	return settings.IsTrue(object.Values[d.AllowedBy])
 }
 
-// Current returns the object of the State as PVE has it, including keys that no setting reads. It
+// Current returns the object in the change's State as it is in PVE now, including keys that no setting reads. It
 // returns nil if the object no longer exists.
 func (c *Change) Current(ctx context.Context) (proxmox.Object, error) {
 	if c.found != nil {
@@ -73,7 +77,7 @@ func (c *Change) Current(ctx context.Context) (proxmox.Object, error) {
 	return found, err
 }
 
-// deletionCheck carries out a kind's [Deletion] for one object, in the plan and again before the request.
+// deletionCheck runs the checks of [Deletion] for one object, in the plan and again before the delete request.
 type deletionCheck struct{ *Change }
 
 // inPlan runs the plan's checks of an object that is destroyed or replaced.
@@ -93,8 +97,7 @@ func (d deletionCheck) inPlan(ctx context.Context) {
 const createFirst = "Add this to the resource if it is missing, so that dependent resources switch to the replacement first:\n  " +
 	"lifecycle { create_before_destroy = true }"
 
-// mayDelete checks right before the request that the object may be deleted, and adds an error if
-// not.
+// mayDelete checks right before the delete request whether the object may be deleted, and adds an error if not.
 func (d deletionCheck) mayDelete(ctx context.Context, private tfbase.PrivateReader) bool {
 	d.recheckUsers(ctx, private)
 	allowed := plannedAllowed.Get(ctx, private, d.Diags)
@@ -105,7 +108,8 @@ func (d deletionCheck) mayDelete(ctx context.Context, private tfbase.PrivateRead
 	return !d.Diags.HasError()
 }
 
-// addDeleteError reports a deletion that PVE rejected, and names the objects that use this one.
+// addDeleteError reports the error of a failed deletion, if any. If PVE rejected the deletion because the object is
+// in use, the message names the users.
 func (a applier) addDeleteError(ctx context.Context, state settings.Document, refusal error, diags *diag.Diagnostics) {
 	if refusal != nil && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
 		check := deletionCheck{&Change{Client: a.client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: a.Kind}}

@@ -14,15 +14,16 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Keys returns the [Deletion.Options] for a list of keys that are separated by spaces.
+// Keys returns a function for [Deletion.Options] that always returns the given keys, which are separated by spaces.
 func Keys(keys string) func(proxmox.Object) []string {
 	return func(proxmox.Object) []string { return strings.Fields(keys) }
 }
 
-// secretOptions are named without their values, which may contain credentials.
+// secretOptions are the PVE keys whose values a warning does not print, because they may contain credentials.
 var secretOptions = []string{"tfa", "header", "otel-headers"}
 
-// announceDroppedOptions names the options of a replaced object that its configuration lacks.
+// announceDroppedOptions warns about the options that a replacement loses, because they are set in PVE but not in the
+// configuration.
 func (d deletionCheck) announceDroppedOptions(ctx context.Context) {
 	if d.kind.Deletion.Options == nil || !d.Plan.Exists() || d.Diags.HasError() {
 		return
@@ -43,7 +44,7 @@ func (d deletionCheck) announceDroppedOptions(ctx context.Context) {
 		if !slices.Contains(secretOptions, key) {
 			lines.WriteString(": " + strings.ReplaceAll(found[key], "\n", ", "))
 		}
-		for _, s := range rows(d.kind.settingsOf(d.State), func(s *settings.Setting) bool { return s.Key == key }) {
+		for _, s := range settingsWhere(d.kind.settingsOf(d.State), func(s *settings.Setting) bool { return s.Key == key }) {
 			fmt.Fprintf(&lines, " (the attribute %s)", s.Name)
 		}
 	}

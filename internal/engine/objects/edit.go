@@ -16,16 +16,17 @@ type edit struct {
 	managed, plan settings.Document
 	// state is empty for a new object.
 	state settings.Document
-	// restores is set if PVE has removed a replaced guest from the object. Settings that the plan
-	// does not change are then written too.
+	// restores is set if PVE has removed a replaced guest from the object. The update then also writes the settings
+	// that the plan does not change.
 	restores bool
-	// displaced is [Request.Displaced].
+	// displaced is the value to pass as [Request.Displaced].
 	displaced string
-	// sent is [Request.Sent].
+	// sent is passed as [Request.Sent], and collects the keys of the secrets that were already sent.
 	sent map[string]bool
 }
 
-// write returns a writer that has applied the edit to the object as it was found.
+// write applies the edit in memory to the object found in PVE. It returns the writer, which holds the resulting
+// values.
 func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
 	w := &settings.Writer{Applied: without(k.owned(e.state), k.leftAlone(e)), Actual: found, Desired: map[string]string{}}
 	maps.Copy(w.Desired, found)
@@ -40,7 +41,7 @@ func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
 	return w, nil
 }
 
-// leftAlone returns the settings that are not configured, and whose values the plan of an update keeps.
+// leftAlone returns the paths of the settings that are not configured, and whose values the planned update keeps.
 func (k *Kind) leftAlone(e edit) settings.Applied {
 	if !e.managed.Exists() || !e.state.Exists() {
 		return nil
@@ -54,9 +55,9 @@ func (k *Kind) leftAlone(e edit) settings.Applied {
 	return paths
 }
 
-// withoutUnchanged removes the settings that the plan does not change from an object and from
-// applied, so that they are neither written nor reset. Someone may have changed them since the plan,
-// which did not show that this is reverted.
+// withoutUnchanged removes the settings that the plan does not change from managed and from applied, so that they are
+// neither written nor reset. Somebody may have changed them since the plan, and the plan did not show that such a
+// change would be reverted.
 func withoutUnchanged(g *settings.Group, at path.Path, managed, state attr.Value, applied settings.Applied) attr.Value {
 	given, prior := settings.Fields(managed), settings.Fields(state)
 	if given == nil || prior == nil {

@@ -10,17 +10,19 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// This file serves a resource that has several objects of a kind as the entries of a map, and applies them itself.
+// This file supports resources that manage several objects of one type as the entries of a map, and that apply the
+// changes themselves.
 
-// ChangeOf returns the change of one object, for the kind's checks. An empty plan deletes the object.
+// ChangeOf returns the [Change] of one object, to pass to the checks of its type. An empty plan means that the object
+// is deleted.
 func (k *Kind) ChangeOf(data *tfbase.ProviderData, state, plan settings.Document, diags *diag.Diagnostics) *Change {
 	return &Change{Client: data.Client, State: state, Plan: plan, Config: plan, Diags: diags, Deletes: !plan.Exists(), kind: k, data: data}
 }
 
-// Data returns the provider's data in a plan, a deletion, or [Calls.Apply].
+// Data returns the provider's data. It is available in a plan, in a deletion, and in [Calls.Apply].
 func (c *Change) Data() *tfbase.ProviderData { return c.data }
 
-// Refreshed returns an object with the values that PVE has. Equivalent values keep their spelling.
+// Refreshed returns the document known, updated with the values found in PVE. Equivalent values keep their spelling.
 func (k *Kind) Refreshed(known settings.Document, found proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	return k.read(known, found, false, diags)
 }
@@ -28,14 +30,16 @@ func (k *Kind) Refreshed(known settings.Document, found proxmox.Object, diags *d
 // RecordPlanned lets the checks of the resources that are planned later see the object.
 func (c *Change) RecordPlanned() { c.kind.recordPlanned(c) }
 
-// AnnounceDeletion warns of the users of a deleted object, and returns their names.
+// AnnounceDeletion warns about the guests and objects that use an object which is to be deleted, and returns their
+// names.
 func (c *Change) AnnounceDeletion(ctx context.Context) []string {
 	c.users = &shownUsers{}
 	deletionCheck{c}.checkUsers(ctx)
 	return c.users.Names
 }
 
-// RefuseLateUsers adds an error if the object has other users than those of [Change.AnnounceDeletion].
+// RefuseLateUsers adds an error if the object has gained users since the plan. announced is the result of
+// [Change.AnnounceDeletion].
 func (c *Change) RefuseLateUsers(ctx context.Context, announced []string) {
 	c.Rechecks = true
 	deletionCheck{c}.compareUsers(ctx, shownUsers{Names: announced})

@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// find reads an object. A refresh uses the lists cached for the run; a change reads it again. The
-// object counts as missing only if PVE reports that, because a list omits what the token may not
-// see.
+// find reads an object from PVE. A refresh uses the lists that are cached for the run, while a change sends a new
+// request. The object counts as missing only if PVE reports it as missing, because a list omits what the token may
+// not see.
 func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
 	if k.Sections != nil {
 		return k.readSections(ctx, client, k.names(d), k.keysOf(d), refresh)
@@ -43,7 +43,8 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		}
 	}
 	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
-		all, err := client.Objects.Read(ctx, k.List, names, nil) // An import id has no type.
+		// An import id does not include the type, so read it from the list.
+		all, err := client.Objects.Read(ctx, k.List, names, nil)
 		entry, listed := k.findIn(all, names)
 		if err != nil || !listed {
 			return nil, false, err
@@ -69,7 +70,8 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 	return found, there, nil
 }
 
-// wouldBeListed reports whether [Kind.IsListedFor] is known to be true of the token.
+// wouldBeListed reports whether the token's permissions prove that PVE's list would show the object if it existed.
+// See [Kind.IsListedFor].
 func (k *Kind) wouldBeListed(ctx context.Context, client *proxmox.Client, names map[string]string) bool {
 	if k.IsListedFor == nil {
 		return false
@@ -78,12 +80,13 @@ func (k *Kind) wouldBeListed(ctx context.Context, client *proxmox.Client, names 
 	return err == nil && k.IsListedFor(granted, names)
 }
 
-// warnOfNamesake warns if another object has the name of one that is gone.
+// warnOfNamesake warns if the object in the state is gone, but a different object now has its name.
 func (k *Kind) warnOfNamesake(ctx context.Context, client *proxmox.Client, state settings.Document, diags *diag.Diagnostics) {
 	if k.IsSame == nil {
 		return
 	}
-	all, _ := k.Calls.Read(ctx, client, k.names(state), true) // The plan of the creation reports an error.
+	// If this read fails, the plan that recreates the object reports the error.
+	all, _ := k.Calls.Read(ctx, client, k.names(state), true)
 	if _, taken := k.findIn(all, k.names(state)); taken {
 		diags.AddWarning("The "+k.shortNoun()+" of a resource is gone, and another has its name",
 			"The "+k.describe(state)+" is not the one in the state, and is left alone. To manage it, remove the old one from the state with "+
@@ -94,7 +97,7 @@ func (k *Kind) warnOfNamesake(ctx context.Context, client *proxmox.Client, state
 // findIn returns the object with the given identifying keys.
 func (k *Kind) findIn(all []proxmox.Object, names map[string]string) (proxmox.Object, bool) {
 	for _, each := range all {
-		for _, object := range k.parts(each) {
+		for _, object := range k.objectsIn(each) {
 			if hasKeys(object, names) {
 				return object, true
 			}
@@ -112,15 +115,17 @@ func hasKeys(object proxmox.Object, names map[string]string) bool {
 	return true
 }
 
-// parts returns the objects in an entry of a list, with the keys of the settings.
-func (k *Kind) parts(entry proxmox.Object) []proxmox.Object {
+// objectsIn returns the objects in one entry of PVE's list, converted to the keys that the settings use. An entry has
+// several objects if the type has a [Kind.Parent].
+func (k *Kind) objectsIn(entry proxmox.Object) []proxmox.Object {
 	if k.Parent != nil {
 		return k.Parent.Children(entry)
 	}
 	return []proxmox.Object{k.decode(entry)}
 }
 
-// decode returns a copy of a list entry with the keys of the settings.
+// decode returns an entry of PVE's list, converted by [Kind.Decode] to the keys that the settings use. The original
+// is not changed.
 func (k *Kind) decode(entry proxmox.Object) proxmox.Object {
 	if k.Decode == nil {
 		return entry
@@ -130,7 +135,7 @@ func (k *Kind) decode(entry proxmox.Object) proxmox.Object {
 	return entry
 }
 
-// reconciled returns an object after [Kind.Reconcile], without changing the original.
+// reconciled returns the found object as [Kind.Reconcile] completes it. The original is not changed.
 func (k *Kind) reconciled(known settings.Document, found proxmox.Object) proxmox.Object {
 	if k.Reconcile != nil {
 		found = maps.Clone(found)
@@ -139,8 +144,8 @@ func (k *Kind) reconciled(known settings.Document, found proxmox.Object) proxmox
 	return found
 }
 
-// read copies an object from PVE into its document. After an import it includes the values that PVE
-// filled in itself.
+// read returns a copy of the document d with the values of the object found in PVE. After an import, it also includes
+// the values that PVE filled in itself.
 func (k *Kind) read(d settings.Document, found proxmox.Object, imported bool, diags *diag.Diagnostics) settings.Document {
 	found = k.reconciled(d, found)
 	reader := settings.Reader{Values: found, Purpose: settings.Owning, Filled: imported}

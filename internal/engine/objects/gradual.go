@@ -12,20 +12,21 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Gradual describes a whole number that moves to its new value step by step, while PVE may report only
-// the current step. A number on that way is not drift.
+// Gradual describes an integer attribute that PVE moves to its new value step by step, such as a Ceph pool's pg_num.
+// PVE may report only the current step. An intermediate value is not drift.
 type Gradual struct {
-	// Attribute is the number's name.
+	// Attribute is the name of the integer attribute.
 	Attribute string
-	// IsSent reports whether an update sends the number.
+	// IsSent reports whether the update from state to plan sends the attribute to PVE.
 	IsSent func(state, plan settings.Document) bool
 }
 
-// privateProgress contains the last step of a gradual change that an apply or a refresh has seen, until
-// the number has arrived. The next refresh reads it.
+// privateProgress stores the last intermediate value of a [Gradual] attribute that an apply or a refresh has seen,
+// until the attribute reaches its target. The next refresh reads it.
 const privateProgress tfbase.PrivateKey[int] = "progress"
 
-// saveProgress records after an update where the gradual number is, unless it has arrived.
+// saveProgress records the current value of the [Gradual] attribute after an update, unless it has already reached
+// its target.
 func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private tfbase.PrivateWriter, state, applied settings.Document, diags *diag.Diagnostics) {
 	if k.Gradual == nil || !k.Gradual.IsSent(state, applied) {
 		return
@@ -41,8 +42,8 @@ func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private
 	privateProgress.SetOrDrop(ctx, private, step, diags)
 }
 
-// withoutProgress returns the object with the state's gradual number, if the actual one is between that
-// and the last step that was seen. It records the new step.
+// withoutProgress hides the intermediate value of a [Gradual] attribute. If PVE's value lies between the last value
+// seen and the target in the state, it records PVE's value, and returns the object with the target instead.
 func (k *Kind) withoutProgress(ctx context.Context, private tfbase.PrivateWriter, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) proxmox.Object {
 	if k.Gradual == nil {
 		return found

@@ -12,8 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// privateUnmanaged lists the settings that an import has read into the state, and that keep their values until an
-// update runs with them in its configuration. See [settings.Policy.KeepsImported].
+// privateUnmanaged lists the settings that an import has read into the state, but that the provider does not manage
+// yet. Each keeps its value until an update runs while the setting is configured. See
+// [settings.Policy.KeepsImported].
 const privateUnmanaged tfbase.PrivateKey[settings.Applied] = "unmanaged"
 
 func keepsImported(s *settings.Setting) bool { return s.Policy.KeepsImported() }
@@ -21,7 +22,9 @@ func keepsImported(s *settings.Setting) bool { return s.Policy.KeepsImported() }
 func isRecordedByUpdate(s *settings.Setting) bool { return s.Policy == settings.ResetOnceConfigured }
 
 // recordsImportedOptions reports whether a plan may show an update only to record that an imported value is now configured.
-func (k *Kind) recordsImportedOptions() bool { return len(rows(&k.Settings, isRecordedByUpdate)) > 0 }
+func (k *Kind) recordsImportedOptions() bool {
+	return len(settingsWhere(&k.Settings, isRecordedByUpdate)) > 0
+}
 
 // pathsWhere returns the paths of the matching settings that have a value in a configuration or state.
 func (k *Kind) pathsWhere(d settings.Document, match func(*settings.Setting) bool) settings.Applied {
@@ -34,14 +37,14 @@ func (k *Kind) pathsWhere(d settings.Document, match func(*settings.Setting) boo
 	return paths
 }
 
-// managedPaths returns the settings of a state that a plan removes unless they are configured.
+// managedPaths returns the paths of the settings in a state that a plan resets unless they are configured.
 func (k *Kind) managedPaths(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) settings.Applied {
 	return without(k.owned(state), privateUnmanaged.Get(ctx, private, diags))
 }
 
 // configuresUnmanaged reports whether the configuration sets, or may set, an imported setting with the policy
-// [settings.ResetOnceConfigured]. An update has to record that even if the value matches, or else deleting the
-// setting's line later would change nothing.
+// [settings.ResetOnceConfigured]. An update has to record that the setting is configured even if the value matches.
+// Otherwise, removing the attribute later would change nothing.
 func (c *Change) configuresUnmanaged(ctx context.Context, private tfbase.PrivateReader) bool {
 	unmanaged := privateUnmanaged.Get(ctx, private, c.Diags)
 	if len(unmanaged) == 0 || !c.State.Exists() || !c.kind.recordsImportedOptions() {
@@ -55,13 +58,14 @@ func (c *Change) configuresUnmanaged(ctx context.Context, private tfbase.Private
 	return !c.Config.IsFullyKnown()
 }
 
-// recordManaged removes the settings that an update has had in its configuration from [privateUnmanaged].
+// recordManaged removes the configured settings from [privateUnmanaged] after an update, so that the provider manages
+// them from now on.
 func (k *Kind) recordManaged(ctx context.Context, private tfbase.PrivateWriter, configured settings.Document, diags *diag.Diagnostics) {
 	unmanaged := without(privateUnmanaged.Get(ctx, private, diags), k.pathsWhere(configured, keepsImported))
 	privateUnmanaged.SetOrDrop(ctx, private, unmanaged, diags)
 }
 
-// without removes some paths from a set, and returns that set.
+// without deletes the paths in removed from the set paths, in place, and returns that set.
 func without(paths, removed settings.Applied) settings.Applied {
 	maps.DeleteFunc(paths, func(at string, _ bool) bool { return removed[at] })
 	return paths

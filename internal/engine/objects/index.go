@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// The cost of a run must be linear in its objects, so no list is read or searched once per object.
-// A refresh uses an index of the shared list, and a change reads only its own object.
+// The cost of a run must be linear in the number of objects, so no list is read or searched once per object. A
+// refresh uses an index of the list that all resources share, and a change reads only its own object.
 
 // indexKey joins the values of an object's identifying keys.
 func indexKey(object map[string]string, keys []string) string {
@@ -31,7 +31,7 @@ func (k *Kind) index(listing *proxmox.Listing, keys []string) map[string]proxmox
 	return proxmox.Derive(listing, k.Name+" by "+strings.Join(keys, ","), func(entries []proxmox.Object) map[string]proxmox.Object {
 		index := make(map[string]proxmox.Object, len(entries))
 		for _, entry := range slices.Backward(entries) {
-			for _, object := range k.parts(entry) {
+			for _, object := range k.objectsIn(entry) {
 				index[indexKey(object, keys)] = object
 			}
 		}
@@ -55,17 +55,17 @@ func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[str
 	return found, there, nil
 }
 
-// entryCache caches the entries of a PutOnly kind as this run has read and changed them, because
-// PVE has no request that reads a single one. The cache only ever lets a change proceed, which is
-// safe because adding and removing an entry are idempotent. Anything that would stop a change is
-// read again.
+// entryCache caches the entries of a [PutOnly] type, such as ACL entries, as this run has read and changed them. PVE
+// has no request that reads a single entry. The cache is only trusted to let a change proceed, which is safe because
+// adding and removing an entry are idempotent. Any result that would stop a change is read from PVE again.
 type entryCache struct {
 	mu    sync.Mutex
 	byKey map[string]proxmox.Object
 }
 
-// withCachedEntries calls use with the cached entries, locked, and the key of the document's entry.
-func (k *Kind) withCachedEntries(ctx context.Context, client *proxmox.Client, d settings.Document, use func(facts map[string]proxmox.Object, key string)) error {
+// withCachedEntries locks the cache, and calls use with the cached entries and with the key of the entry that d
+// describes.
+func (k *Kind) withCachedEntries(ctx context.Context, client *proxmox.Client, d settings.Document, use func(entries map[string]proxmox.Object, key string)) error {
 	names := k.names(d)
 	keys := slices.Sorted(maps.Keys(names))
 	known, err := proxmox.Remember(ctx, client.View, k.Name, func(ctx context.Context) (*entryCache, error) {
@@ -85,24 +85,24 @@ func (k *Kind) withCachedEntries(ctx context.Context, client *proxmox.Client, d 
 }
 
 // cacheEntry records in the cache that this run adds or removes an entry.
-func (k *Kind) cacheEntry(ctx context.Context, client *proxmox.Client, d settings.Document, holds bool) error {
-	return k.withCachedEntries(ctx, client, d, func(facts map[string]proxmox.Object, key string) {
-		if delete(facts, key); holds {
-			facts[key] = k.names(d)
+func (k *Kind) cacheEntry(ctx context.Context, client *proxmox.Client, d settings.Document, exists bool) error {
+	return k.withCachedEntries(ctx, client, d, func(entries map[string]proxmox.Object, key string) {
+		if delete(entries, key); exists {
+			entries[key] = k.names(d)
 		}
 	})
 }
 
 func (k *Kind) cachedEntry(ctx context.Context, client *proxmox.Client, d settings.Document) (found proxmox.Object, err error) {
-	err = k.withCachedEntries(ctx, client, d, func(facts map[string]proxmox.Object, key string) { found = facts[key] })
+	err = k.withCachedEntries(ctx, client, d, func(entries map[string]proxmox.Object, key string) { found = entries[key] })
 	return found, err
 }
 
-// isTaken reports whether the object that a document would create already exists. A plan may use
+// isTaken reports whether the object that a document would create already exists. If planning is set, it may use
 // cached lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
 	if k.Updates == PutOnly && k.Guests != nil && ctreinstall.IsACLRestored(client, k.Guests(d)...) {
-		return false, nil // This run restored the entry itself.
+		return false, nil // This run has restored the entry itself, after it reinstalled the container.
 	}
 	if k.Updates == PutOnly {
 		if known, err := k.cachedEntry(ctx, client, d); known == nil {
@@ -114,8 +114,8 @@ func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.D
 	return there && !isVacant, err
 }
 
-// findToDelete reads an object right before its deletion. Only a node with quorum can report it as
-// gone.
+// findToDelete reads an object right before its deletion. The object counts as gone only if a node with quorum
+// reports that.
 func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state settings.Document) (found proxmox.Object, there bool, err error) {
 	if k.Updates == PutOnly {
 		var unread diag.Diagnostics
@@ -130,7 +130,8 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 	return found, there, err
 }
 
-// confirmGone returns nil if an object is proven gone after its deletion has failed, and otherwise the error to report.
+// confirmGone checks whether an object is gone although its deletion has failed. It returns nil if that is proven,
+// and otherwise the error to report.
 func (k *Kind) confirmGone(ctx context.Context, client *proxmox.Client, state settings.Document, failure error) error {
 	there, err := client.FindWithQuorum(ctx, func(ctx context.Context) (there bool, err error) {
 		_, there, err = k.find(ctx, client, state, false)
@@ -142,11 +143,11 @@ func (k *Kind) confirmGone(ctx context.Context, client *proxmox.Client, state se
 	return err
 }
 
-// mayChange checks the token's privileges. An apply plans each resource again after every change,
-// and PVE's response grows with the ACL. A check that does not depend on the object therefore runs
-// only until it has passed once.
+// mayChange checks that the token has the privileges to change the object. An apply plans each resource again after
+// every change, and PVE's list of permissions grows with the ACL. So for types with many objects, a check that does
+// not depend on the object runs only until it has passed once.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
-	use := k.use(object)
+	use := k.requiredPrivileges(object)
 	mayBeNumerous := k.Updates == PutOnly || k.Lookup == ItemOnChange
 	if !mayBeNumerous || k.Scopes != nil {
 		return use.Check(ctx, c.Client, c.Diags)
@@ -159,7 +160,8 @@ func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Documen
 		return true
 	}
 	allowed := use.Check(ctx, c.Client, c.Diags)
-	if allowed && use.IsGranted(ctx, c.Client) { // A lack that is ignored warns in each plan.
+	// A missing privilege that the user has chosen to ignore must still warn in each plan.
+	if allowed && use.IsGranted(ctx, c.Client) {
 		passed.Store(k.Name, true)
 	}
 	return allowed

@@ -16,12 +16,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Kind describes one type of object. Only Name, Noun, Doc, ID, Settings and the paths are
-// required; a nil function does nothing. What concerns a single key is in that key's row.
+// Kind describes one type of object, such as a pool or a storage. Only Name, Noun, Doc, ID, Settings and the API
+// paths are required; a nil function does nothing. Behavior that concerns a single key belongs in that key's
+// [settings.Setting].
 //
-// An object is identified by its name, and by IsSame. It has no marker, because PVE shows comments in
-// its lists. An existing object is taken over only by an import, and none is deleted that has changed
-// since it was last read.
+// An object is identified by its name, and optionally by IsSame. Unlike a guest, it has no ownership marker, because
+// PVE shows comments in its lists. The provider takes over an existing object only by an import, and never deletes an
+// object that has changed since it was last read.
 type Kind struct {
 	// Name is the resource type without the provider's prefix: "pool".
 	Name string
@@ -29,130 +30,134 @@ type Kind struct {
 	Noun string
 	// Plural optionally names a data source that lists all objects, without the prefix: "pools".
 	Plural string
-	// DataSourceDoc, if set, describes a data source of the same Name that reads all Sections.
+	// DataSourceDoc, if set, is the description of a data source that has the same Name and reads all Sections.
 	DataSourceDoc string
 	Doc           string
-	// ID is the import id, with attributes in braces: "{user_id}!{name}".
+	// ID is the format of the import id, with attribute names in braces: "{user_id}!{name}".
 	ID string
-	// Settings are the attributes. Those in the ID are required and force replacement.
+	// Settings are the resource's attributes. The attributes in the ID are required and force replacement.
 	Settings settings.Group
-	// Types are the mutually exclusive groups of Settings, such as "nfs" and "cifs" of a storage.
-	// PVE's key for the choice is "type".
+	// Types names the mutually exclusive groups of Settings, such as "nfs" and "cifs" of a storage. PVE stores the
+	// chosen group in the key "type".
 	Types []string
-	// Versions are the PVE versions that have such objects.
+	// Versions is the range of PVE versions that have this type of object.
 	Versions Versions
-	// Scopes maps each kind of [privileges.Scope] to the attribute that names the object on which
-	// privileges are needed. The privileges are the capability with the kind's Name.
+	// Scopes maps each key of [privileges.Scope] to the attribute that names the object on which privileges are
+	// needed. The needed privileges are those of the capability that has the same Name as this type.
 	Scopes map[string]string
-	// Guests returns the sorted VMIDs of the guests with which PVE deletes the object, or a part of
-	// it. The object is restored when one of them is replaced.
+	// Guests returns the sorted VMIDs of the guests whose deletion makes PVE delete the object, or a part of it. The
+	// provider restores the object when one of these guests is replaced.
 	Guests func(settings.Document) []int
-	// Recreatable is set if it is ordinary to delete an object and create it again, so that a plan may do
-	// that at two addresses. Its secrets must be settings at the top level.
+	// Recreatable is set if it is normal to delete such an object and create it again. One plan may then destroy the
+	// object at one resource address and create it at another. The object's secrets must be top-level settings.
 	Recreatable bool
 	// LosesNothingIfReplaced turns off the warning that an unknown value forces replacement.
 	LosesNothingIfReplaced bool
 	// Staged is set if changes stay pending until another resource activates them. See [IsOwnChange].
 	Staged bool
 
-	// The API: List and Item, or Sections, or Calls.
+	// The following fields describe the API. Set List and Item, or Sections, or Calls.
 
-	// List is the path of all objects, and Item that of one.
+	// List is the API path of all objects, and Item is the API path of a single object.
 	List, Item proxmox.ObjectPath
-	// CreatePath is where an object is created. It defaults to List.
+	// CreatePath is the API path at which an object is created. It defaults to List.
 	CreatePath proxmox.ObjectPath
-	// Query makes the list return all attributes.
+	// Query holds the URL parameters of the list request, which make PVE return all attributes.
 	Query url.Values
 	// Lookup selects when Item is read instead of List.
 	Lookup Lookup
-	// IsListedFor optionally reports whether List shows an object to a token with these permissions. An object that it
-	// lacks is then missing, whatever the error of Item would be.
+	// IsListedFor optionally reports whether List shows the named object to a token with these permissions. If so, an
+	// object that is not in the list counts as missing, whatever error a read of Item would return.
 	IsListedFor func(granted proxmox.Permissions, names map[string]string) bool
-	// Updates selects how PVE takes changes.
+	// Updates selects the style of request with which PVE updates an object.
 	Updates UpdateStyle
 	// Parent is set for objects that PVE lists inside another object.
 	Parent *Parent
-	// Sections are the paths of an object that always exists, such as the cluster's options. Only
-	// its configured attributes are read and changed.
+	// Sections are the API paths of an object that always exists, such as the cluster's options. Only the configured
+	// attributes of such an object are read and changed.
 	Sections []Section
-	// Calls replace the standard requests.
+	// Calls replace the standard requests, for an API that List and Item cannot describe.
 	Calls *Calls
-	// Tasks are the types of the tasks that changes run in. After a lost response they are awaited
-	// before the object is read.
+	// Tasks lists the types of the PVE tasks in which changes run. After a lost response, the provider waits for
+	// these tasks before it reads the object.
 	Tasks []string
 
-	// Reading.
+	// The following fields affect how an object is read.
 
-	// IsSame reports whether an object that Calls has read under the known name is the known one. It
-	// is for objects to which PVE gives an id that it never reuses.
+	// IsSame reports whether an object that Calls has found by name is the same object as in the state. Set it for
+	// objects to which PVE gives an id that it never reuses.
 	IsSame func(known settings.Document, found proxmox.Object) bool
-	// IsVacant reports whether a resource may be created for an object that exists, because that has no settings to lose.
+	// IsVacant reports whether a resource may be created although the object already exists, because the object has
+	// no settings that could be lost.
 	IsVacant func(plan settings.Document, found proxmox.Object) bool
 	// Gradual describes an attribute that reaches its value only some time after an update.
 	Gradual *Gradual
 	// ShownSecrets are the keys of the write-only settings that PVE returns, so that a plan can compare them.
 	ShownSecrets []string
-	// Displaced names a text setting that is unmanaged until it is configured, and that Encode deletes when other settings take its place. The refresh
-	// records its value, so that the plan can name it and the apply deletes no other.
+	// Displaced names a text setting that is unmanaged until it is configured, and that Encode deletes when other
+	// settings take its place. The refresh records the setting's value, so that the plan can show it and the apply
+	// deletes no other value.
 	Displaced string
-	// Decode converts an object of a response to the keys of the Settings.
+	// Decode converts an object in PVE's response, in place, to the keys that the Settings use.
 	Decode func(proxmox.Object)
 	// Reconcile completes an incomplete or ambiguous response from the known state or plan.
 	Reconcile func(known settings.Document, found proxmox.Object)
 	// HideInQuery reports whether `terraform query` omits an object.
 	HideInQuery func(proxmox.Object) bool
-	// Inspect warns of an object that exists but cannot work. It runs after each create, update
-	// and refresh, with the State and no Plan.
+	// Inspect warns about an object that exists but cannot work. It runs after each create, update and refresh, with
+	// a change that has a State and no Plan.
 	Inspect func(context.Context, *Change)
 
-	// Planning, in this order.
+	// The following fields are used during the plan, in this order.
 
-	// Validate checks a configuration without the cluster.
+	// Validate checks a configuration without access to the cluster.
 	Validate func(config settings.Document, diags *diag.Diagnostics)
-	// Adjust corrects the plan of a new or existing object where that needs the cluster, or compares it with the
-	// other objects of the run. Unlike Check, it also runs in a plan without changes.
+	// Adjust corrects the plan of a new or existing object where the correction needs data from the cluster, or
+	// compares the object with the other objects of the run. Unlike Check, it also runs in a plan without changes.
 	Adjust func(context.Context, *Change)
-	// Planned returns what the plans of other resources are to see of a new or changed object in List, such as
-	// [PlannedKeys]. It must return no secret.
+	// Planned returns the entry that a new or changed object will have in List, so that the plans of other resources
+	// can see the object. [PlannedKeys] builds such a function. The entry must not contain a secret.
 	Planned func(*Change) proxmox.Object
-	// Check reports what would fail at apply.
+	// Check reports during the plan what would fail in the apply.
 	Check func(context.Context, *Change)
 	// Deletion checks an object that is destroyed or replaced.
 	Deletion Deletion
-	// UpdateRemedies has the way out of an update that PVE rejects, by a part of PVE's error.
+	// UpdateRemedies maps a part of PVE's error message to the advice that is shown when an update fails with that
+	// error.
 	UpdateRemedies map[string]string
 
-	// Applying, in this order.
+	// The following fields are used during the apply, in this order.
 
-	// Encode adapts the parameters of a request before it is sent. It may send a part of an update
-	// itself and remove that from the parameters.
+	// Encode adapts the parameters of a request before it is sent. It may send a part of an update itself, and remove
+	// that part from the parameters.
 	Encode func(context.Context, Request) error
-	// After finishes each change that PVE only starts.
+	// After finishes a create, update or delete that the request to PVE only starts.
 	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
-	// KeepResponse saves what PVE returns only at creation. If that response is lost, the object is recreated.
+	// KeepResponse saves a value that PVE returns only at creation, such as a token's secret. If that response is
+	// lost, the provider recreates the object.
 	KeepResponse func(object settings.Document, response proxmox.Object) error
 }
 
-// UpdateStyle is how PVE takes changes of an object.
+// UpdateStyle is the style of request with which PVE updates a type of object.
 type UpdateStyle int
 
 const (
-	// PlainUpdates send the changed keys, and the removed ones in the parameter "delete".
+	// PlainUpdates send the changed keys, and list the removed keys in the parameter "delete".
 	PlainUpdates UpdateStyle = iota
 	// WithDigest also sends the digest that was read, so that no concurrent change is lost.
 	WithDigest
 	// UnsetByEmpty is for objects without the parameter "delete": an empty value unsets a key.
 	UnsetByEmpty
-	// PutOnly is for entries without a path of their own: PUT adds or changes one, and removes it
-	// with delete=1. An empty value unsets a key.
+	// PutOnly is for entries without an API path of their own, such as ACL entries. A PUT request adds or changes an
+	// entry, and removes it with delete=1. An empty value unsets a key.
 	PutOnly
 )
 
-// Parent is the object that contains the objects of a kind, as a user contains its tokens.
+// Parent describes an object that contains other objects, as a user contains its API tokens.
 type Parent struct {
-	// Item is the parent's path. If the parent does not exist, PVE denies access to the child.
+	// Item is the parent's API path. If the parent does not exist, PVE denies access to the child.
 	Item proxmox.ObjectPath
-	// Children returns the objects in an entry of the list, with the keys of the settings. It
+	// Children returns the child objects in one entry of the list, converted to the keys that the settings use. It
 	// replaces [Kind.Decode].
 	Children func(proxmox.Object) []proxmox.Object
 }
@@ -165,22 +170,24 @@ type Request struct {
 	Params url.Values
 	// IsUpdate is set if the request changes an existing object.
 	IsUpdate bool
-	// Found is the object before an update. It is nil for a kind with Sections.
+	// Found is the object in PVE before an update. It is nil for a type of object with [Kind.Sections].
 	Found proxmox.Object
-	// Displaced is the value of [Kind.Displaced] at the last refresh, or "" if the state has it.
+	// Displaced is the value that the last refresh found for the setting [Kind.Displaced], or "" if the state has the
+	// setting.
 	Displaced string
-	// Sent gets the keys of the top-level secrets that [Kind.Encode] has sent itself in an update. The state
-	// records their versions even if the rest fails.
+	// Sent is where [Kind.Encode] adds the keys of the top-level secrets that it has sent itself in an update. The
+	// state records the versions of these secrets even if the rest of the update fails.
 	Sent map[string]bool
 }
 
-// Lookup selects the path that an object is read from.
+// Lookup selects whether an object is read from the list or from its own API path.
 type Lookup int
 
 const (
 	// InList reads the list, and the item only if the list lacks the object.
 	InList Lookup = iota
-	// ItemOnChange reads the list only in a refresh, because it may be long or lack the digest.
+	// ItemOnChange reads the list in a refresh, but the item for a change, because the list may be long or lack the
+	// digest.
 	ItemOnChange
 	// ItemAlways always reads the item, because the list lacks attributes.
 	ItemAlways
@@ -214,32 +221,34 @@ type Change struct {
 	// State is the prior state, which is empty for a create. Plan is the planned state, which is
 	// empty for a destroy.
 	State, Plan settings.Document
-	// Config is the configuration. Only it contains write-only values.
+	// Config is the configuration. Unlike State and Plan, it contains the write-only values.
 	Config settings.Document
 	Diags  *diag.Diagnostics
-	// Deletes is set if the object of the State is destroyed or replaced.
+	// Deletes is set if the object in State is destroyed or replaced.
 	Deletes bool
-	// Rechecks is set if the apply repeats a check of the deletion.
+	// Rechecks is set if the apply is repeating a check of the deletion that already ran in the plan.
 	Rechecks bool
-	// Displaced is the value of [Kind.Displaced] at the last refresh, or "" if the state has it.
+	// Displaced is the value that the last refresh found for the setting [Kind.Displaced], or "" if the state has the
+	// setting.
 	Displaced string
 	// RequiresReplace is where [Kind.Adjust] adds the changed attributes that this version of PVE cannot update.
 	RequiresReplace path.Paths
 
 	kind *Kind
-	// data is set in a plan, and in a deletion.
+	// data is the provider's data. It is set in a plan and in a deletion.
 	data *tfbase.ProviderData
-	// waived is set if [Deletion.AllowedInDestroy] applies.
+	// waived is set during `terraform destroy` if [Deletion.AllowedInDestroy] turns [Deletion.Refuse] off.
 	waived bool
-	// isForced is set in a replacement whose warnings the CLI discards.
+	// isForced is set in a replacement that -replace, replace_triggered_by or a taint has forced. The apply repeats
+	// its warnings, because the CLI may discard those of the plan.
 	isForced bool
-	// users is nil unless [Deletion.Users] is read.
+	// users collects the results of [Deletion.Users]. It is nil unless the users are read.
 	users *shownUsers
-	// afterwards has the warnings that are due once the object is deleted.
+	// afterwards holds the warnings to show once the object has been deleted.
 	afterwards diag.Diagnostics
 	// found is the object as it was just read, or nil if it was not read.
 	found proxmox.Object
-	// reapplies is set if the object is only restored because its guest is replaced.
+	// reapplies is set if the only change is to restore the object, because one of its guests is replaced.
 	reapplies bool
 }
 
@@ -288,7 +297,7 @@ func (k *Kind) parseID(id string) (values map[string]string, ok bool) {
 	return values, true
 }
 
-// names returns the identifying keys of an object, as PVE calls them, with their values.
+// names returns the PVE keys that identify an object, with their values.
 func (k *Kind) names(d settings.Document) map[string]string {
 	names, identifying := map[string]string{}, k.IDNames()
 	for i := range k.Settings.Settings {
@@ -302,8 +311,8 @@ func (k *Kind) names(d settings.Document) map[string]string {
 	return names
 }
 
-// rows returns the settings that match, from all groups.
-func rows(g *settings.Group, match func(*settings.Setting) bool) []*settings.Setting {
+// settingsWhere returns the settings of a group and its nested groups for which match returns true.
+func settingsWhere(g *settings.Group, match func(*settings.Setting) bool) []*settings.Setting {
 	var found []*settings.Setting
 	for i := range g.Settings {
 		if s := &g.Settings[i]; match(s) {
@@ -311,15 +320,15 @@ func rows(g *settings.Group, match func(*settings.Setting) bool) []*settings.Set
 		}
 	}
 	for _, sub := range g.Groups {
-		found = append(found, rows(sub, match)...)
+		found = append(found, settingsWhere(sub, match)...)
 	}
 	return found
 }
 
-// keysWhere returns PVE's keys of the settings that match, each once.
+// keysWhere returns the sorted PVE keys of the settings for which match returns true, without duplicates.
 func (k *Kind) keysWhere(match func(*settings.Setting) bool) []string {
 	var keys []string
-	for _, s := range rows(&k.Settings, match) {
+	for _, s := range settingsWhere(&k.Settings, match) {
 		keys = append(keys, s.Key)
 	}
 	slices.Sort(keys)

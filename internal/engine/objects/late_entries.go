@@ -14,13 +14,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// checkLateEntries fails if an update would delete an entry that the plan did not show. PVE takes a list,
-// set or map only as a whole. The entries of an earlier attempt are in the plan, so a retry passes.
+// checkLateEntries fails if an update would delete an entry that somebody has added since the plan. PVE replaces a
+// list, set or map only as a whole. A retry passes, because the entries that an earlier attempt wrote are in the
+// plan.
 func (k *Kind) checkLateEntries(e edit, found proxmox.Object) error {
 	if !e.state.Exists() || !e.managed.Exists() {
 		return nil
 	}
-	var unread diag.Diagnostics // The refresh reports what cannot be parsed.
+	var unread diag.Diagnostics // These errors are dropped, because the refresh reports values that cannot be parsed.
 	now := k.read(e.state, found, false, &unread)
 	late := e.lateEntries(&k.Settings, path.Empty(), e.state.Object(), e.plan.Object(), now.Object())
 	if len(late) == 0 {
@@ -30,7 +31,8 @@ func (k *Kind) checkLateEntries(e edit, found proxmox.Object) error {
 		"Plan again, and add to the configuration what should stay", k.shortNoun(), JoinNames(late))
 }
 
-// lateEntries names the actual entries that are in neither state nor plan, of the settings that are written.
+// lateEntries returns the names of the entries that PVE has, but that are in neither state nor plan. It only checks
+// the settings that the update writes.
 func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual attr.Value) []string {
 	var late []string
 	prior, planned, now := settings.Fields(state), settings.Fields(plan), settings.Fields(actual)
@@ -52,7 +54,8 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 	return late
 }
 
-// entriesBeyond names the entries of a setting's actual value that none of the other values is known to have.
+// entriesBeyond returns the names of the entries in a setting's actual value that are not known to be in any of the
+// other values.
 func entriesBeyond(s *settings.Setting, actual attr.Value, others ...attr.Value) (names []string) {
 	var shown []entry
 	for _, other := range others {
@@ -70,13 +73,13 @@ func entriesBeyond(s *settings.Setting, actual attr.Value, others ...attr.Value)
 
 // entry is one element of a list, set or map.
 type entry struct {
-	// name is for messages. It omits a map's value, which may be a credential.
+	// name identifies the entry in messages. It omits a map entry's value, which may be a credential.
 	name string
-	// alone is a collection of only this element, which the setting's form can compare.
+	// alone is a collection that contains only this element, so that the setting's form can compare it.
 	alone attr.Value
 }
 
-// entriesOf returns the entries of a setting's value, or nil if that is no collection.
+// entriesOf returns the entries of a setting's value, or nil if the setting is not a list, set or map.
 func entriesOf(s *settings.Setting, value attr.Value) []entry {
 	collection, is := s.Form.Typ().(attr.TypeWithElementType)
 	if !is {
@@ -102,7 +105,7 @@ func entriesOf(s *settings.Setting, value attr.Value) []entry {
 	return all
 }
 
-// nameOf returns an element as it is configured or, if it is an object, as PVE writes it.
+// nameOf formats an element for a message: as it is written in the configuration or, for an object, as PVE writes it.
 func nameOf(s *settings.Setting, element, alone attr.Value) string {
 	if _, isObject := element.(types.Object); isObject {
 		return s.Form.Print(alone)

@@ -8,19 +8,21 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// plannedUsers passes the users and losses that the plan of a destroy or replacement found to its Delete.
+// plannedUsers passes the users and the warnings that the plan of a destroy or replacement has found on to Delete.
 const plannedUsers tfbase.PlanField[shownUsers] = "users"
 
-// shownUsers is what [Deletion.Users] has found.
+// shownUsers is what a plan has found out about the guests and objects that use an object. See [Deletion.Users].
 type shownUsers struct {
-	// Of is the object's id. The plan of a tainted resource knows only the configured one.
+	// Of is the id of the object that was checked. The plan of a tainted resource knows only the configured id, which
+	// may differ from the id in the state.
 	Of    string   `json:"of"`
 	Names []string `json:"names,omitempty"`
 	// Recreated is set if the object is replaced under the same name.
 	Recreated bool `json:"recreated,omitempty"`
-	// IsReportDue is set if the plan has left it to the apply to name the users that have [Effect.Afterwards].
+	// IsReportDue is set if the apply, instead of the plan, has to list the users whose effect has
+	// [Effect.Afterwards].
 	IsReportDue bool `json:"report_due,omitempty"`
-	// Warnings are those of a replacement's plan that its apply repeats.
+	// Warnings holds the warnings from the plan of a forced replacement, which its apply repeats.
 	Warnings []warning `json:"warnings,omitempty"`
 }
 
@@ -29,7 +31,8 @@ type warning struct {
 	Detail  string `json:"detail"`
 }
 
-// checkLosses warns of what is lost with an object, and records the warnings of a forced replacement for its apply.
+// checkLosses warns about what is lost when an object is deleted. For a forced replacement, it also records the
+// warnings, so that the apply can repeat them.
 func (d deletionCheck) checkLosses(ctx context.Context) {
 	earlier := len(*d.Diags)
 	if d.kind.Deletion.Warn != nil {
@@ -43,7 +46,8 @@ func (d deletionCheck) checkLosses(ctx context.Context) {
 	}
 }
 
-// repeatLosses adds those warnings to the apply. With -replace, the CLI has discarded the plan's.
+// repeatLosses repeats in the apply the warnings that checkLosses has recorded. With -replace, the CLI has discarded
+// the plan's warnings.
 func (d deletionCheck) repeatLosses(ctx context.Context, private tfbase.PrivateReader) {
 	shown := plannedUsers.Get(ctx, private, d.Diags)
 	if shown.Of == d.kind.id(d.State) && !d.Diags.HasError() {
@@ -53,19 +57,21 @@ func (d deletionCheck) repeatLosses(ctx context.Context, private tfbase.PrivateR
 	}
 }
 
-// IsRecreated tells [Deletion.Users] whether the object is replaced under the same name.
+// IsRecreated reports whether the object is replaced under the same name. Only the functions of [Deletion.Users] may
+// call it.
 func (c *Change) IsRecreated() bool { return c.users.Recreated }
 
-// recordUsers passes the users to the apply. The second plan of a replacement, which has no state,
-// keeps those of the first.
+// recordUsers passes the users that the plan has found to the apply. The second plan of a replacement has no state,
+// so it keeps the users from the first plan.
 func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) {
 	if c.users != nil {
 		plannedUsers.Set(ctx, private, *c.users, c.Diags)
 	}
 }
 
-// recheckUsers adds an error if a deletion would strand a user, or affect one that its plan did not find. The deletion of a
-// tainted object gets nothing from its plan, and is part of a replacement.
+// recheckUsers adds an error if a deletion would leave a managed guest unable to start or move, or would affect a
+// user that the plan did not find. It skips a tainted object, whose deletion is part of a replacement and receives no
+// data from the plan.
 func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateReader) {
 	shown, checked := plannedUsers.Lookup(ctx, private, d.Diags)
 	if !checked || shown.Of != d.kind.id(d.State) {
@@ -74,7 +80,8 @@ func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateR
 	d.compareUsers(ctx, shown)
 }
 
-// compareUsers reads the users again, and compares them with those that the plan has found.
+// compareUsers reads the object's users again, and adds an error if any of them blocks the deletion or is new since
+// the plan.
 func (d deletionCheck) compareUsers(ctx context.Context, shown shownUsers) {
 	d.users = &shownUsers{Recreated: shown.Recreated}
 	slices.Sort(shown.Names)
@@ -85,7 +92,7 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown shownUsers) {
 			continue
 		}
 		users, effect := use.Find(ctx, d.Change)
-		blocked.take(use, users, effect)
+		blocked.addBlockingUsers(use, users, effect)
 		if left := d.Staying(users); shown.IsReportDue && effect.Afterwards != "" && len(left) > 0 {
 			d.afterwards.AddWarning(effect.Summary, effect.Afterwards+": "+strings.Join(left, ", ")+".")
 		}

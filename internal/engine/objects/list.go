@@ -15,7 +15,7 @@ import (
 
 var _ list.ListResourceWithConfigure = (*List)(nil)
 
-// List is the list resource of a kind of objects.
+// List is the list resource for one type of object, which `terraform query` uses.
 type List struct{ Resource }
 
 // ListResourceConfigSchema describes the query, which has no arguments.
@@ -50,8 +50,8 @@ func (k *Kind) candidates(ctx context.Context, client *proxmox.Client) ([]listin
 			return &listing.Item{Name: k.id(d), Identity: k.identity(d)}, nil
 		})
 	}
-	if strings.HasPrefix(k.ID, "{node}") { // OfNodes has skipped those that are offline.
-		nodes, _ := client.View.Nodes(ctx) // The listing has reported an error.
+	if strings.HasPrefix(k.ID, "{node}") { // OfNodes skips offline nodes, so report them as gaps in the list.
+		nodes, _ := client.View.Nodes(ctx) // If this read fails, k.all has already returned an error.
 		for _, node := range nodes {
 			if !node.Online() {
 				candidates = append(candidates, listing.Gap(fmt.Errorf("node %s is offline, so its %s are not listed", node.Node, k.plural())))
@@ -69,7 +69,7 @@ func (k *Kind) all(ctx context.Context, client *proxmox.Client) ([]proxmox.Objec
 	entries, err := client.View.List(ctx, k.List, nil, k.Query)
 	var all []proxmox.Object
 	for _, each := range entries {
-		all = append(all, k.parts(each)...)
+		all = append(all, k.objectsIn(each)...)
 	}
 	return all, err
 }

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// OfNodes lists the objects of the node in names or, if names is nil, of all online nodes.
+// OfNodes lists the objects of the node in names["node"] or, if names is nil, of all online nodes.
 func OfNodes(ctx context.Context, client *proxmox.Client, names map[string]string, read func(node string) ([]proxmox.Object, error)) ([]proxmox.Object, error) {
 	nodes := []string{names["node"]}
 	if names == nil {
@@ -46,8 +46,8 @@ func (k *Kind) isGoneWithNode(ctx context.Context, client *proxmox.Client, state
 	return apierrors.IsUnavailable(err) && slices.Contains(k.IDNames(), "node") && client.View.IsRemoved(ctx, state.Text("node"))
 }
 
-// checkMember rejects a planned object of a node that the cluster does not have, and reports whether it
-// passed. Kinds whose objects can be missing find that out when they look for the object.
+// checkMember rejects a planned object whose node is not in the cluster, and reports whether the check passed. It
+// only checks objects that always exist. For other types, the lookup of the object reveals a missing node.
 func (k *Kind) checkMember(ctx context.Context, c *Change) bool {
 	if !c.Plan.Exists() || !k.AlwaysExists() || !slices.Contains(k.IDNames(), "node") {
 		return true

@@ -14,26 +14,29 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// This file handles changes of several steps that fail after the first. What a refresh reads needs nothing:
-// the next plan shows it. Anything else is taken back, or recorded in the state.
+// This file handles changes of several steps that fail after the first step. A value that a refresh reads needs no
+// handling, because the next plan shows it. Any other change has to be undone, or recorded in the state.
 
-// UnfinishedError is an error of [Calls.Write] after which a new object exists. The object is saved, so that
-// the CLI taints it. From [Calls.Delete], it means that the object is gone.
+// UnfinishedError is an error that occurred after the main step had succeeded. From [Calls.Write], it means that the
+// new object exists. The object is then saved in the state, so that the CLI taints it. From [Calls.Delete], it means
+// that the object is gone.
 type UnfinishedError struct{ Err error }
 
 func (e UnfinishedError) Error() string { return e.Err.Error() }
 
 func (e UnfinishedError) Unwrap() error { return e.Err }
 
-// undoTimeout limits taking a change back.
+// undoTimeout limits the time for undoing a failed change.
 const undoTimeout = 30 * time.Second
 
-// Undoing returns a context for taking a change back, which also works after a timeout or an interrupt.
+// Undoing returns a context for undoing a failed change. The context stays usable after ctx has timed out or was
+// interrupted.
 func Undoing(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 }
 
-// NotRestored adds to the cause of a failed change that restoring something failed too, unless failure is nil.
+// NotRestored returns cause, the error of a failed change. If restoring the previous values has failed too, it
+// appends that failure and the remedy.
 func NotRestored(cause error, what, remedy string, failure error) error {
 	if failure == nil {
 		return cause
@@ -48,8 +51,9 @@ func (k *Kind) sendsSecrets(e edit) bool {
 	return len(params) > 0
 }
 
-// withSentSecrets returns the state after a failed update, with the versions of the secrets in [Request.Sent].
-// No refresh can read those, and a reverted version has to send the previous secret again.
+// withSentSecrets returns the state to save after a failed update. It has the planned versions of the secrets that
+// were already sent ([Request.Sent]). No refresh can read a secret, and reverting the version in the configuration
+// has to send the previous secret again.
 func (k *Kind) withSentSecrets(e edit) settings.Document {
 	state := e.state.Clone()
 	for i := range k.Settings.Settings {
@@ -60,10 +64,12 @@ func (k *Kind) withSentSecrets(e edit) settings.Document {
 	return state
 }
 
-// overwrites has the keys of [Kind.Sections] that an apply has written, or may have.
+// overwrites holds the old and new value of each key in [Kind.Sections] that an apply has written, or may have
+// written.
 type overwrites map[string]struct{ before, after string }
 
-// add records a section's part of an update. A key keeps its value from before the first attempt.
+// add records the keys of one section that an update changes. After a retry, a key keeps its old value from before
+// the first attempt.
 func (o overwrites) add(section *Section, w *settings.Writer) {
 	update := w.Update()
 	for _, key := range slices.AppendSeq(update.Delete, maps.Keys(update.Set)) {
@@ -79,8 +85,9 @@ func (o overwrites) add(section *Section, w *settings.Writer) {
 	}
 }
 
-// restoreSections takes back what a failed change has written, and returns its cause. A refresh reads only the
-// settings in the state, so no plan would show the others. A key that somebody has changed since is left alone.
+// restoreSections undoes what a failed change has written, and returns the change's error. This is needed because a
+// refresh reads only the settings in the state, so no plan would show other settings that were written. A key that
+// somebody has changed since the write is left alone.
 func (a applier) restoreSections(ctx context.Context, names map[string]string, written overwrites, cause error) error {
 	if cause == nil || len(written) == 0 || len(a.Sections) == 1 {
 		return cause

@@ -16,22 +16,23 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// plannedObjectID passes the id of the resource's object from the first plan of a forced replacement to
-// the second, which recognizes the object by it.
+// plannedObjectID passes the id of the resource's object from the first plan of a forced replacement to the second
+// plan. The second plan has no state, and recognizes the resource's own object by this id.
 const plannedObjectID tfbase.PlanField[string] = "held"
 
 // decision is what a plan passes to its apply.
 type decision struct {
-	// Configured tells the configured values from those that PVE filled in, which are not sent.
+	// Configured distinguishes the configured values from the values that PVE filled in, which are not sent.
 	Configured settings.Shape `json:"configured"`
-	// Kept is what the apply records as [privateConfiguredKept].
+	// Kept lists the configured settings whose value PVE keeps after a removal. The apply records them as
+	// [privateConfiguredKept].
 	Kept settings.Applied `json:"kept,omitempty"`
-	// OnlyRecords is set if [tfbase.Reapply] is unknown only because the configuration has imported options.
+	// OnlyRecords is set if [tfbase.Reapply] is unknown only to record that imported settings are now configured.
 	OnlyRecords bool `json:"only_records,omitempty"`
 }
 
-// ModifyPlan plans the configured attributes and no others. A plan without changes sends no
-// request, except those of [Kind.Adjust].
+// ModifyPlan plans the configured attributes and no others. A plan without changes sends no request, except the
+// requests of [Kind.Adjust].
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics, kind: r.Kind, data: r.Data}
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
@@ -72,7 +73,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
 		r.warnOfUnsentSecrets(&change)
-		// PVE deletes the objects of a replaced guest anyway.
+		// A replaced guest needs no warning, because PVE deletes its objects anyway.
 		if !r.Kind.LosesNothingIfReplaced && !r.hasReplacedGuest(change.State) {
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
 		}
@@ -102,8 +103,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 }
 
-// check verifies that the cluster's version supports the object and that the token may change it,
-// and runs the kind's own checks.
+// check verifies that the cluster's version supports the object and that the token may change it. It then runs the
+// checks that are specific to the type of object.
 func (r *Resource) check(ctx context.Context, change *Change) {
 	if !r.Ready() || !r.Data.RequireQuorum(ctx, change.Diags) {
 		return
@@ -139,7 +140,8 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	if !r.Kind.Deletion.hasChecks() || !change.canFindPlanned() {
 		return
 	}
-	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true) // Delete checks again, and reports any error.
+	// An error is ignored here, because Delete checks again and reports it.
+	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true)
 	if there {
 		old := *change
 		old.State, old.found, old.Deletes, old.isForced = r.Kind.read(change.Plan, found, false, change.Diags), found, true, true
@@ -154,8 +156,8 @@ func (c *Change) canFindPlanned() bool {
 	return c.Client != nil && !c.Diags.HasError() && c.kind.id(c.Plan) != ""
 }
 
-// use returns the privileges that managing the object needs.
-func (k *Kind) use(object settings.Document) tfbase.Use {
+// requiredPrivileges returns the privileges that are needed to manage the object.
+func (k *Kind) requiredPrivileges(object settings.Document) tfbase.Use {
 	use := tfbase.Use{Capability: k.Name, Action: "manage " + k.describe(object), Scope: privileges.Scope{}}
 	for scope, name := range k.Scopes {
 		if text := object.Text(name); text != "" {
@@ -192,32 +194,34 @@ func (c *Change) RequireVersion(ctx context.Context, name, value string, major, 
 	}
 }
 
-// plannedObjects has the objects that this run plans to create, each with the id of the object
-// that it replaces, or "".
+// plannedObjects maps each object that this run plans to create to the id of the object that it replaces, or to "".
 var plannedObjects runfacts.Map[string, string]
 
-// reserve reports whether no other resource plans to create the object. The CLI may plan a replacement
-// twice, which the replaced object's id shows. For a tainted resource, the refresh in between ends the reservation.
+// reserve records that this resource plans to create the object, and returns false if another resource already plans
+// that. The CLI may plan a replacement twice, which reserve recognizes by the id of the replaced object. For a
+// tainted resource, the refresh between the two plans ends the reservation.
 func (r *Resource) reserve(change *Change, replaced string) bool {
 	first, isNew := plannedObjects.Claim(r.Data.Facts, r.Kind.describe(change.Plan), replaced)
 	isSameReplacement := replaced != "" && replaced == first
 	return isNew || isSameReplacement
 }
 
-// checkNew rejects a new object whose name is taken. If a resource of this run manages that name,
-// it may be this same resource: the CLI plans a tainted resource as a plain create. The apply then fails
-// if the object still exists.
+// checkNew rejects a new object whose name already exists in PVE. It makes an exception if a resource of this run
+// manages that name. That resource may be this one, because the CLI plans a tainted resource as a plain create. The
+// apply then fails if the object still exists.
 func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string) {
 	if r.Kind.AlwaysExists() || !change.canFindPlanned() {
 		return
 	}
 	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
-	thing := r.Kind.thing(r.Kind.id(change.Plan))
+	thing := r.Kind.claimFor(r.Kind.id(change.Plan))
 	if there && !handover.PlanOf(ctx).Recreates(thing) {
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}
-	if there && replaced == "" && handover.PlanOf(ctx).InState(thing) { // Otherwise this resource deletes another object, which its first plan has checked.
+	// If replaced is set, this resource deletes a different object, and its first plan has already checked that
+	// deletion.
+	if there && replaced == "" && handover.PlanOf(ctx).InState(thing) {
 		r.checkForcedReplacement(ctx, change)
 	}
 	explain.AddError(change.Diags, "check whether "+r.Kind.describe(change.Plan)+" exists", err)

@@ -16,14 +16,16 @@ func Read(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, na
 	return client.Objects.Read(ctx, at, names, query)
 }
 
-// Parents are objects that each have a list of others, as a VNet has its subnets.
+// Parents describes objects that each have a list of child objects, as a VNet has its subnets.
 type Parents struct {
 	List proxmox.ObjectPath
-	// Key has a parent's name in List, and ChildKey has it in the names of a child.
+	// Key is the key of a parent's name in List. ChildKey is the key of the parent's name among a child's identifying
+	// keys.
 	Key, ChildKey string
 }
 
-// Children lists the children of the parent in names or, if names is nil, of all. A parent that is gone has none.
+// Children lists the children of the parent that names identifies or, if names is nil, of all parents. A parent that
+// no longer exists has no children.
 func (p Parents) Children(ctx context.Context, client *proxmox.Client, names map[string]string, isCached bool, read func(parent string) ([]proxmox.Object, error)) ([]proxmox.Object, error) {
 	parents := []proxmox.Object{{p.Key: names[p.ChildKey]}}
 	if names == nil {

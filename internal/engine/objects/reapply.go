@@ -10,11 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// planReapply plans an update of an object whose guest is replaced, see [tfbase.Reapply]. It
-// reports whether that is the only change.
+// planReapply plans an update that restores an object whose guest is replaced, by marking [tfbase.Reapply] unknown.
+// It reports whether restoring the object is the only change.
 //
-// The plan at apply time must agree with the first one. The attribute is therefore unknown whenever
-// an unknown value may turn out to equal the state, and never together with a known change.
+// The second plan, during the apply, must agree with the first plan. The attribute is therefore unknown whenever an
+// unknown value may turn out to equal the state, and never together with a known change.
 func (r *Resource) planReapply(ctx context.Context, req resource.ModifyPlanRequest, change *Change) bool {
 	if r.Kind.Guests == nil || !change.State.Exists() {
 		return false
@@ -37,7 +37,7 @@ func (r *Resource) hasReplacedGuest(state settings.Document) bool {
 func (r *Resource) updateOrRestore(ctx context.Context, a applier, e edit) error {
 	k, managed, plan, state := r.Kind, e.managed, e.plan, e.state
 	if k.Updates == PutOnly {
-		_, err := a.create(ctx, managed, plan) // The same PUT updates and restores.
+		_, err := a.create(ctx, managed, plan) // The same PUT request updates an entry or recreates it.
 		return err
 	}
 	e.restores = r.hasReplacedGuest(state)

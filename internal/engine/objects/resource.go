@@ -26,13 +26,13 @@ import (
 
 var _ tfbase.Importable = (*Resource)(nil)
 
-// Resource is the resource of a kind of objects.
+// Resource implements the Terraform resource for one type of object.
 type Resource struct {
 	tfbase.ResourceBase
 	Kind *Kind
 }
 
-// NewResource returns the resource of a kind.
+// NewResource returns the resource for a type of object.
 func NewResource(k *Kind) *Resource { return &Resource{tfbase.ResourceBase{Name: k.Name}, k} }
 
 // Schema describes the resource.
@@ -55,8 +55,8 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 	resp.IdentitySchema = identityschema.Schema{Attributes: attributes}
 }
 
-// Create creates the object. It first checks that none exists. After a lost response, an object
-// that exists and matches the plan is therefore the one that this request created.
+// Create creates the object. It first checks that the object does not exist yet. If the response is lost, an object
+// that exists and matches the plan must therefore come from this request.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
@@ -94,16 +94,16 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		explain.AddError(&resp.Diagnostics, action, err)
 		return
 	}
-	made := a.resolveUnknown(ctx, plan, reported, &resp.Diagnostics)
+	created := a.resolveUnknown(ctx, plan, reported, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 	privateForeign.SetOrDrop(ctx, resp.Private, loadForeignValues(ctx, handover.PlannedPrivate(ctx), &resp.Diagnostics), &resp.Diagnostics)
-	made.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
-	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(made), &resp.Diagnostics)
-	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(made), a.after(ctx, made))
+	created.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
+	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(created), &resp.Diagnostics)
+	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(created), a.after(ctx, created))
 	if r.Kind.KeepResponse != nil {
-		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(made), r.Kind.KeepResponse(made, reported))
+		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(created), r.Kind.KeepResponse(created, reported))
 	}
-	a.inspect(ctx, made, &resp.Diagnostics)
+	a.inspect(ctx, created, &resp.Diagnostics)
 }
 
 func (a applier) inspect(ctx context.Context, object settings.Document, diags *diag.Diagnostics) {
@@ -146,8 +146,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, r.Kind.describe(state), err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read "+r.Kind.describe(state), err)
-	// PVE omits from a list what the token may not see, and some kinds can only be read from lists.
-	case !there && isFoundOnlyInLists && !r.Kind.use(state).IsGranted(ctx, client):
+	// PVE omits from a list what the token may not see, and some types of objects can only be read from lists.
+	case !there && isFoundOnlyInLists && !r.Kind.requiredPrivileges(state).IsGranted(ctx, client):
 		resp.Diagnostics.AddWarning("Cannot tell whether "+r.Kind.withArticle()+" still exists: the token lacks privileges",
 			"Grant the token the privileges to manage "+r.Kind.describe(state)+" again, without which Proxmox VE does not list it. The last known state is kept.")
 	case !there:
@@ -206,7 +206,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	switch {
 	case !apierrors.IsLostResponse(err):
 	case r.Kind.sendsSecrets(e):
-		err = r.updateOrRestore(ctx, a, e) // No read shows whether they have arrived.
+		err = r.updateOrRestore(ctx, a, e) // Send again, because no read shows whether the secrets have arrived.
 	case a.matchesPlan(ctx, plan):
 		err = nil
 	}
@@ -261,7 +261,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if !check.mayDelete(ctx, req.Private) {
 		return
 	}
-	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state)) // The objects that it refers to then do not report it.
+	// The deletion checks of the objects that this object refers to then no longer report it as a user.
+	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state))
 	if r.Kind.appliesItself() {
 		a.addDeleteError(ctx, state, r.Kind.Calls.Apply(ctx, check.Change), &resp.Diagnostics)
 		return
@@ -294,7 +295,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 }
 
-// privateImported is set from the import to the first read.
+// privateImported is set between an import and the first read after it.
 const privateImported tfbase.PrivateKey[bool] = "imported"
 
 // ImportState imports an existing object by id or by identity.
@@ -323,7 +324,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		resp.Diagnostics.AddError(summary, fmt.Sprintf("The import id has the form %s. %s", r.Kind.ID, problem.Detail()))
 	}
 	if resp.Diagnostics.HasError() {
-		return // PVE would report missing privileges for an invalid id.
+		return // Stop here, because PVE would misreport an invalid id as missing privileges.
 	}
 	privateImported.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	for name, text := range values {
@@ -349,15 +350,15 @@ func (k *Kind) setting(name string) *settings.Setting {
 	return &k.Settings.Settings[i]
 }
 
-// owned returns the settings that the resource manages: those in its state, except the read-only
-// ones.
+// owned returns the paths of the settings that the resource manages: all settings in its state that are not
+// read-only.
 func (k *Kind) owned(state settings.Document) settings.Applied {
 	written := k.Settings.Without(func(s *settings.Setting) bool { return s.Source == settings.Reported })
 	return written.ConfiguredPaths(state)
 }
 
-// addConflict reports a create that PVE rejected because something already exists. That may be
-// something other than the object: a default gateway, a keyring, a job with the same target.
+// addConflict reports a create that PVE rejected because something already exists. The conflict may be with something
+// other than the object itself, such as a default gateway, a keyring, or a job with the same target.
 func (a applier) addConflict(ctx context.Context, plan settings.Document, refusal error, diags *diag.Diagnostics) {
 	if _, there, _ := a.find(ctx, a.client, plan, false); there && !a.AlwaysExists() {
 		a.addExists(diags, plan)

@@ -21,15 +21,16 @@ type Section struct {
 	// Path is read with GET and changed with Method, which defaults to PUT.
 	Path   proxmox.ObjectPath
 	Method string
-	// Keys are the keys at this path; nil means all.
+	// Keys lists the PVE keys at this path; nil means all keys.
 	Keys []string
-	// Presets are the values of a new installation, by key. Nobody has chosen them.
+	// Presets are the values of a new PVE installation, by key. Nobody has chosen them, so overwriting them needs no
+	// warning.
 	Presets map[string]string
 }
 
 func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }
 
-// digest returns the key under which gather stores the section's digest.
+// digest returns the key under which readSections stores the section's digest.
 func (s *Section) digest() string { return "digest of " + string(s.Path) }
 
 // readSections reads the sections that contain the given keys.
@@ -71,10 +72,10 @@ func keysOf(g *settings.Group, object attr.Value) []string {
 	return keys
 }
 
-// updateSections sends what differs to each section. An attribute that was removed from the configuration
-// returns to PVE's default. After a lost response it compares and sends again. It does the same
-// after a concurrent change, because another resource may manage the section's other keys.
-// After an error it restores the sections that it has changed.
+// updateSections sends the changed values to each section. An attribute that was removed from the configuration
+// returns to PVE's default. After a lost response, updateSections reads, compares and sends again. It does the same
+// after a concurrent change, because another resource may manage the section's other keys. After an error, it
+// restores the sections that it has changed.
 func (a applier) updateSections(ctx context.Context, e edit) error {
 	a.forgetPlan(a.client.Facts, e.plan)
 	written := overwrites{}
@@ -117,7 +118,8 @@ func (a applier) updateSectionsOnce(ctx context.Context, e edit, written overwri
 	return nil
 }
 
-// writeSection sends a section's part of an update, if it has any.
+// writeSection sends the part of an update that belongs to one section. It sends nothing if that section is
+// unchanged.
 func (a applier) writeSection(ctx context.Context, section *Section, names map[string]string, w *settings.Writer) error {
 	params := section.params(w.Update(), w.Desired, a.keysWhere(isAlwaysSent))
 	if len(params) == 0 {

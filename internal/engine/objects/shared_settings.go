@@ -19,23 +19,24 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// An object with sections always exists, and PVE does not record who has set which of its settings. So
-// another state shows only in values that this resource has not written.
+// An object with [Kind.Sections], such as the cluster's options, always exists, and PVE does not record who has set
+// which of its settings. If another Terraform state manages the same setting, the only sign is a value that this
+// resource has not written.
 
 // foreignValue is the last value that somebody else has given a setting.
 type foreignValue struct {
-	// Hash stands for the value, which may be long or contain a password.
+	// Hash is stored in place of the value, which may be long or contain a password.
 	Hash string `json:"hash"`
-	// IsShared is set if that was more than a single change: the value was there before this resource,
-	// or it has come back after an apply.
+	// IsShared is set if somebody else seems to manage the setting, and has not just changed it once: the value was
+	// there before this resource, or it has come back after an apply.
 	IsShared bool `json:"shared,omitempty"`
 }
 
-// foreignValues has them by attribute path.
+// foreignValues maps attribute paths to the last values that somebody else has set.
 type foreignValues map[string]foreignValue
 
-// privateForeign is written by the plan that first sets a setting, and by the refresh that finds one
-// changed. Later plans and refreshes read it, for warnings only.
+// privateForeign stores the values that somebody else has set. It is written by the plan that first configures a
+// setting, and by a refresh that finds a setting changed. Later plans and refreshes read it, only for warnings.
 const privateForeign tfbase.PrivateKey[foreignValues] = "foreign_values"
 
 func loadForeignValues(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) foreignValues {
@@ -52,7 +53,7 @@ func hashOf(s *settings.Setting, value attr.Value) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// eachSet visits the configured settings that a document sets, with their values in another one.
+// eachSet visits the [settings.Configured] settings that have a value in d, and also passes their values in other.
 func (k *Kind) eachSet(d, other settings.Document, visit settings.Visitor) {
 	k.Settings.EachIn(path.Empty(), d.Object(), d.Object(), other.Object(), func(s *settings.Setting, at path.Path, value, otherValue attr.Value) {
 		if s.Source == settings.Configured {
@@ -61,15 +62,16 @@ func (k *Kind) eachSet(d, other settings.Document, visit settings.Visitor) {
 	})
 }
 
-// managedSettings has the settings that the run has found in a state. The CLI plans a tainted resource without its own.
+// managedSettings lists the settings that the refreshes of this run have found in a state. It is needed because the
+// CLI plans a tainted resource without its state.
 var managedSettings runfacts.Set[string]
 
 func (k *Kind) settingName(d settings.Document, at path.Path) string {
 	return k.describe(d) + " " + at.String()
 }
 
-// checkForeignChanges records what a refresh has found changed. It warns of a value that has come back
-// after an apply, because a single change is ordinary drift.
+// checkForeignChanges records the settings that a refresh has found changed outside this resource. It warns only if a
+// value has come back after an apply, because a single change is ordinary drift.
 func (k *Kind) checkForeignChanges(ctx context.Context, facts *runfacts.Store, before, now settings.Document, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	if k.Sections == nil {
 		return
@@ -81,7 +83,8 @@ func (k *Kind) checkForeignChanges(ctx context.Context, facts *runfacts.Store, b
 			managedSettings.Add(facts, k.settingName(before, at))
 			return
 		}
-		// A plan before this refresh, which the CLI discards, has had the outdated value if ignore_changes names the setting.
+		// The CLI may have run and discarded a plan before this refresh. If ignore_changes names the setting, that
+		// plan has recorded the outdated value, so forget it.
 		if planned, isPlanned := plannedSettings.Get(facts, k.settingName(before, at)); isPlanned && settings.IsSame(planned, known) {
 			plannedSettings.Delete(facts, k.settingName(before, at))
 		}
@@ -100,17 +103,18 @@ func (k *Kind) checkForeignChanges(ctx context.Context, facts *runfacts.Store, b
 	}
 }
 
-// plannedSettings has the first value that the run plans for each setting of an object with sections.
+// plannedSettings holds the first value that this run plans for each setting of an object with [Kind.Sections].
 var plannedSettings runfacts.Map[string, attr.Value]
 
-// forgetPlan ends the conflicts with a plan that is being applied.
+// forgetPlan removes the settings of a plan that is being applied from plannedSettings, so that later plans do not
+// report a conflict with it.
 func (k *Kind) forgetPlan(facts *runfacts.Store, plan settings.Document) {
 	k.eachSet(plan, plan, func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
 		plannedSettings.Delete(facts, k.settingName(plan, at))
 	})
 }
 
-// warnOfSecondResource warns of a setting to which another resource of the run gives another value.
+// warnOfSecondResource warns if another resource of the run gives the same setting a different value.
 func (r *Resource) warnOfSecondResource(c *Change) {
 	if r.Kind.Sections == nil || !r.Ready() || r.Kind.id(c.Plan) == "" {
 		return
@@ -126,13 +130,14 @@ func (r *Resource) warnOfSecondResource(c *Change) {
 	})
 }
 
-// sharedPlan is the plan of an object with sections, some of whose settings somebody else has set.
+// sharedPlan is the planned change of an object with [Kind.Sections], together with the values that somebody else has
+// set in that object.
 type sharedPlan struct {
 	*Change
 	foreign foreignValues
 }
 
-// checkSharedSettings warns of what a change does to settings that somebody else has set.
+// checkSharedSettings warns if a change overwrites or resets settings that somebody else has set.
 func (k *Kind) checkSharedSettings(ctx context.Context, c *Change, private tfbase.PrivateWriter, isReplacement bool) {
 	if k.Sections == nil || c.Client == nil || c.Diags.HasError() {
 		return
@@ -145,7 +150,7 @@ func (k *Kind) checkSharedSettings(ctx context.Context, c *Change, private tfbas
 	privateForeign.SetOrDrop(ctx, private, p.foreign, c.Diags)
 }
 
-// checkResets names the settings of others that a destroy, or their removal from the configuration, resets.
+// checkResets warns if a destroy, or the removal of an attribute, resets a setting that somebody else has set.
 func (p sharedPlan) checkResets() {
 	var reset []string
 	p.kind.eachSet(p.State, p.Plan, func(s *settings.Setting, at path.Path, value, planned attr.Value) {
@@ -166,13 +171,13 @@ func (p sharedPlan) checkResets() {
 	}
 }
 
-// checkTakeovers names the values that PVE already has for newly configured settings. The state has only
-// the configured settings, so the plan's diff cannot show them. A setting that PVE never lacks, such as a
-// node's DNS servers, is configured in order to replace it, and gets no warning.
+// checkTakeovers warns if PVE already has values for newly configured settings. The plan's diff cannot show those
+// values, because the state has only the configured settings. A setting that always has a value in PVE, such as a
+// node's DNS servers, gets no warning, because the user configures it in order to replace that value.
 func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 	var first path.Paths
 	p.kind.eachSet(p.Plan, p.State, func(s *settings.Setting, at path.Path, _, prior attr.Value) {
-		_, wasReset := p.foreign[at.String()] // The diff shows that drift.
+		_, wasReset := p.foreign[at.String()] // If the setting has drifted, the plan's diff already shows that.
 		isNewlyConfigured := settings.IsNull(prior) || p.Deletes
 		if isNewlyConfigured && !s.Policy.MayKeep() && !wasReset {
 			first.Append(at)
@@ -187,10 +192,11 @@ func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 		return
 	}
 	found = maps.Clone(found)
-	for _, section := range p.kind.Sections { // Every new installation has these values.
+	for _, section := range p.kind.Sections { // Ignore the values that every new installation has.
 		maps.DeleteFunc(found, func(key, value string) bool { return section.Presets[key] == value })
 	}
-	now := p.kind.read(p.Plan, found, false, new(diag.Diagnostics)) // The apply overwrites what cannot be parsed.
+	// Parse errors are ignored, because the apply overwrites such values.
+	now := p.kind.read(p.Plan, found, false, new(diag.Diagnostics))
 	var taken []string
 	p.kind.eachSet(p.Plan, now, func(s *settings.Setting, at path.Path, planned, actual attr.Value) {
 		isOwn := isReplacement || managedSettings.Has(p.data.Facts, p.kind.settingName(p.Plan, at))
@@ -213,13 +219,14 @@ func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 	}
 }
 
-// isUnset reports whether a value is missing, or is the default that PVE requires beside another property.
+// isUnset reports whether a value is missing, or is only the default that PVE requires together with another
+// property.
 func isUnset(s *settings.Setting, value attr.Value) bool {
 	property, _ := s.Place.(settings.Prop)
 	return settings.IsNull(value) || s.Form.Print(value) == "" || s.Form.Print(value) == property.Off
 }
 
-// announceRemovedEntries names the entries that a list loses when it is first configured, and reports
+// announceRemovedEntries warns about the existing entries that a list loses when it is first configured, and reports
 // whether there are any.
 func (p sharedPlan) announceRemovedEntries(s *settings.Setting, at path.Path, planned, actual attr.Value) bool {
 	removed, verb := entriesBeyond(s, actual, planned), "removes"

@@ -12,15 +12,15 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// stagedKey is a key of an object, or the whole object if the key is "".
+// stagedKey identifies one PVE key of an object, or the whole object if key is "".
 type stagedKey struct{ object, key string }
 
-// plannedKeys has what the plans of this process change. Unlike the writes, they are not shared: the plan
-// that an apply repeats would then know more than the first one did.
+// plannedKeys lists the keys that the plans of this provider process change. Unlike the record of writes, it is not
+// shared with other processes. Otherwise the second plan, during the apply, would know more than the first plan did.
 var plannedKeys runfacts.Set[stagedKey]
 
-// IsOwnChange reports whether this run plans or has written a change of a [Kind.Staged] object, which is named
-// as in messages: "VNet web". With the key "", it asks for the creation or deletion of the object.
+// IsOwnChange reports whether this run plans, or has written, a change to a key of a [Kind.Staged] object. The object
+// is named as in messages: "VNet web". The key "" stands for the creation or deletion of the object.
 func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	if plannedKeys.Has(client.Facts, stagedKey{object, ""}) || plannedKeys.Has(client.Facts, stagedKey{object, key}) {
 		return true
@@ -28,7 +28,8 @@ func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	return runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
-// AwaitOtherPlans calls [run.Run.Await].
+// AwaitOtherPlans waits briefly for the concurrent plans of other resources to make isAllowed true, and reports
+// whether they have. See [run.Run.Await].
 func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) bool {
 	return c.data.Run().Await(ctx, isAllowed)
 }
@@ -51,7 +52,7 @@ func (k *Kind) recordStagedPlan(c *Change) {
 	}
 }
 
-// changedKeys returns PVE's keys of the settings that differ.
+// changedKeys returns the PVE keys of the settings that differ between state and plan.
 func changedKeys(g *settings.Group, state, plan map[string]attr.Value) []string {
 	var keys []string
 	for i := range g.Settings {
@@ -65,7 +66,8 @@ func changedKeys(g *settings.Group, state, plan map[string]attr.Value) []string 
 	return keys
 }
 
-// recordStagedWrite comes before the request, so that whoever sees the pending change knows its author.
+// recordStagedWrite records that this run changes a key of a [Kind.Staged] object. Call it before the request, so
+// that any resource that sees the pending change knows that this run has made it.
 func (a applier) recordStagedWrite(object settings.Document, key string) {
 	if a.Staged {
 		runfacts.StagedWrites.Add(a.client.Facts, a.describe(object)+" "+key)

@@ -19,8 +19,8 @@ import (
 
 var _ resource.ResourceWithValidateConfig = (*Resource)(nil)
 
-// typeOf returns PVE's name for the type of an object, from the one type attribute that is set. It
-// returns "" if the kind has no types or none is set.
+// typeOf returns PVE's name for the type of an object, such as "nfs", from the attribute of [Kind.Types] that is set.
+// It returns "" if no such attribute is set.
 func (k *Kind) typeOf(d settings.Document) string {
 	for _, name := range k.Types {
 		if !settings.IsNull(d.Values[name]) {
@@ -30,7 +30,8 @@ func (k *Kind) typeOf(d settings.Document) string {
 	return ""
 }
 
-// settingsOf returns the settings without those of other types, which may treat the same key differently.
+// settingsOf returns the settings without the groups of other [Kind.Types] than the object's own. Those groups may
+// treat the same PVE key differently.
 func (k *Kind) settingsOf(d settings.Document) *settings.Group {
 	own := k.Settings
 	own.Groups = slices.DeleteFunc(slices.Clone(own.Groups), func(g *settings.Group) bool {
@@ -39,7 +40,7 @@ func (k *Kind) settingsOf(d settings.Document) *settings.Group {
 	return &own
 }
 
-// ValidateConfig requires exactly one type, and runs the kind's own validation.
+// ValidateConfig requires exactly one attribute of [Kind.Types], and runs [Kind.Validate].
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
 	if r.Kind.Types == nil && r.Kind.Validate == nil {
 		return
@@ -66,8 +67,8 @@ func (k *Kind) ValidateObject(config settings.Document, diags *diag.Diagnostics)
 	}
 }
 
-// onlyType clears the attributes of other types, which may share keys with the object's type. It
-// sets the attribute of the object's own type even if that has no values.
+// onlyType sets the attributes of other [Kind.Types] to null, because they may share PVE keys with the object's own
+// type. It sets the attribute of the object's own type even if that attribute contains no values.
 func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 	for _, group := range k.Settings.Groups {
 		if !slices.Contains(k.Types, group.Name) {
@@ -82,7 +83,7 @@ func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 	}
 }
 
-// ForcesReplacement tells [Kind.Adjust] whether the plan so far replaces the object.
+// ForcesReplacement reports whether the plan so far replaces the object. It is meant for [Kind.Adjust].
 func (c *Change) ForcesReplacement() bool {
 	return len(forcingReplacement(&c.kind.Settings, path.Empty(), c.kind.Types, c.Plan.Values, c.State.Values)) > 0
 }
@@ -144,15 +145,15 @@ func meansSame(s *settings.Setting, a, b attr.Value) bool {
 	return settings.IsSame(a, b) || (isDefault(a) && isDefault(b))
 }
 
-// isFixed reports whether a key is an optional setting that no update may send. It can only have
-// changed between null and its default, see [meansSame].
+// isFixed reports whether a PVE key belongs to an optional setting that no update may send. In an update, such a
+// setting can only have changed between null and its default, see [meansSame].
 func isFixed(g *settings.Group, key string) bool {
-	return len(rows(g, func(s *settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil })) > 0
+	return len(settingsWhere(g, func(s *settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil })) > 0
 }
 
-// addSecrets adds the write-only settings to the parameters: all for a new object (found is nil),
-// otherwise those whose version has changed. Named secrets are also sent if their names differ from
-// those in PVE and the plan changes their group, whose settings may refer to a new one.
+// addSecrets adds the write-only settings to the parameters. For a new object (found is nil), it adds all of them,
+// and otherwise those whose version has changed. A map of named secrets is also sent if its names differ from the
+// names in PVE and the plan changes its group, because the group's settings may refer to a new secret.
 func addSecrets(params url.Values, g *settings.Group, managed, planned, prior map[string]attr.Value, found proxmox.Object) {
 	for i := range g.Settings {
 		s := &g.Settings[i]

@@ -11,17 +11,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// User is a guest or an object that is affected by a change of another object.
+// User is a guest or an object that depends on another object, and is affected when that object changes.
 type User struct {
-	// Resource is the resource that would manage it.
+	// Resource identifies the Terraform resource that would manage the user.
 	Resource run.ResourceID
-	// Part is optional: the resource that would manage the only part of it that is affected.
+	// Part optionally identifies a resource that would manage only the affected part of the user.
 	Part run.ResourceID
-	// Name identifies it in the apply, and in its error: "guest 110".
+	// Name identifies the user during the apply and in its error messages: "guest 110".
 	Name string
-	// Label stands for it in a warning's list: "110 (web)".
+	// Label is how a warning lists the user: "110 (web)".
 	Label string
-	// IsStranded is set for a managed guest that the deletion would leave unable to start or move. The provider then refuses it.
+	// IsStranded is set for a managed guest that the deletion would leave unable to start or move. The provider then
+	// rejects the deletion.
 	IsStranded bool
 }
 
@@ -29,7 +30,7 @@ func (u User) isDestroyed(data *tfbase.ProviderData) bool {
 	return data.Run().IsDestroyed(u.Resource) || data.Run().IsDestroyed(u.Part)
 }
 
-// Users returns the objects of a resource type with the given import IDs.
+// Users returns a [User] for each object of a resource type with the given import IDs.
 func Users(resourceType, noun string, ids []string) []User {
 	users := make([]User, len(ids))
 	for i, id := range ids {
@@ -38,13 +39,13 @@ func Users(resourceType, noun string, ids []string) []User {
 	return users
 }
 
-// Guest returns a guest as a user. Its name may be "".
+// Guest returns the [User] for a guest. name may be "".
 func Guest(vmid int, name string) User {
 	id := strconv.Itoa(vmid)
 	return User{Resource: run.GuestID(vmid), Name: "guest " + id, Label: strings.TrimSuffix(id+" ("+name+")", " ()")}
 }
 
-// Staying returns the labels of the users that the plans so far do not destroy.
+// Staying returns the labels of the users that no plan of this run has destroyed so far.
 func (c *Change) Staying(users []User) []string {
 	var labels []string
 	for _, user := range users {
@@ -55,33 +56,36 @@ func (c *Change) Staying(users []User) []string {
 	return slices.Compact(labels)
 }
 
-// Effect is the text of a warning about users.
+// Effect holds the texts of a warning about what a change does to the users of an object.
 type Effect struct {
-	// Summary is the consequence.
+	// Summary is the title of the warning, and states the consequence.
 	Summary string
-	// Consequence is a sentence without its period, which the list of users completes.
+	// Consequence starts the warning's detail. It is a sentence without a period, and is followed by the list of
+	// users.
 	Consequence string
-	// Remedy follows the list.
+	// Remedy is the advice that follows the list of users.
 	Remedy string
-	// IfStranded is [Blocked.Advice] for the users that block the deletion.
+	// IfStranded is the advice to show, as [Blocked.Advice], if some of the users block the deletion.
 	IfStranded string
-	// Afterwards is optional, for users that are usually removed together with the object, and that their labels are enough to
-	// restore. The plan of a removal is then silent, and the apply lists those that were left, after this sentence.
+	// Afterwards is an optional sentence for users that are usually removed together with the object, and whose
+	// labels are enough to restore them. If it is set, the plan of a removal does not warn. Instead, the apply shows
+	// this sentence, followed by the users that were left.
 	Afterwards string
-	// IsReplacedAlong extends Afterwards to a replacement under the same name, such as a token's rotation, which usually
-	// replaces the users too.
+	// IsReplacedAlong also applies Afterwards to a replacement under the same name. Set it if such a replacement
+	// usually replaces the users too, as a token's rotation does.
 	IsReplacedAlong bool
 }
 
-// Use is one way in which an object is used.
+// Use is one way in which guests or other objects can depend on an object.
 type Use struct {
-	// Find returns the users, and what the deletion does to them. It warns of what it cannot read.
+	// Find returns the users, and what the deletion does to them. It adds a warning if it cannot read some of them.
 	Find func(context.Context, *Change) ([]User, Effect)
-	// IsGuardedByPVE is set if PVE rejects the deletion while there are such users. They are read only after that.
+	// IsGuardedByPVE is set if PVE rejects the deletion while such users exist. The provider then looks for them only
+	// after PVE has rejected the deletion.
 	IsGuardedByPVE bool
 }
 
-// GuardedByPVE returns the use by those who keep PVE from deleting an object.
+// GuardedByPVE returns a [Use] for users whose existence makes PVE reject the deletion of an object.
 func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
 	return Use{IsGuardedByPVE: true, Find: func(ctx context.Context, c *Change) ([]User, Effect) {
 		users, err := find(ctx, c)
@@ -90,7 +94,8 @@ func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
 	}}
 }
 
-// WithAdvice returns the use with sentences on how its users leave the object.
+// WithAdvice returns a copy of the use whose error explains, with advice, how to make the users stop using the
+// object.
 func (u Use) WithAdvice(advice string) Use {
 	find := u.Find
 	u.Find = func(ctx context.Context, c *Change) ([]User, Effect) {
@@ -101,9 +106,10 @@ func (u Use) WithAdvice(advice string) Use {
 	return u
 }
 
-// checkUsers warns from [Deletion.Users]. It records even those that the plan destroys, because the apply may get to them only later.
+// checkUsers warns about the users that [Deletion.Users] finds, and records their names for the apply. It also
+// records the users that the plan destroys, because the apply may destroy them only after this object.
 func (d deletionCheck) checkUsers(ctx context.Context) {
-	// The plan of `terraform destroy` comes after those of the dependents.
+	// `terraform destroy` is excluded, because it plans the dependent resources before this object.
 	isRemoval := !d.Plan.Exists() && !d.data.PlansDestroy(ctx)
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
@@ -114,7 +120,7 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		isReportable := effect.Afterwards != ""
 		isRotation := effect.IsReplacedAlong && d.users.Recreated && !d.isForced
 		precedesUsers := isRemoval || isRotation
-		// The second plan of a replacement is forced too, and the CLI drops its warnings.
+		// The second plan of a replacement also counts as forced, and the CLI drops its warnings.
 		isForcedRotation := effect.IsReplacedAlong && d.isForced
 		if isReportable && (precedesUsers || isForcedRotation) {
 			d.users.IsReportDue = true
@@ -126,7 +132,7 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 	}
 }
 
-// namesOf returns the names of users, each once.
+// namesOf returns the names of the users, without duplicates.
 func namesOf(users []User) []string {
 	var names []string
 	seen := map[string]bool{}
@@ -138,7 +144,8 @@ func namesOf(users []User) []string {
 	return names
 }
 
-// WarnOfUsers warns of the users that the plans so far do not destroy. The CLI may plan the users of a deleted object only later.
+// WarnOfUsers warns about the users that no plan of this run has destroyed so far. The CLI may plan the users of a
+// deleted object only later, so the list can include users that the run also changes or destroys.
 func (c *Change) WarnOfUsers(users []User, effect Effect) {
 	staying := c.Staying(users)
 	if len(staying) == 0 {

@@ -14,13 +14,15 @@ import (
 type Versions struct {
 	// Since and Until are major versions. SinceMinor narrows Since.
 	Since, SinceMinor, Until int
-	// Instead is a sentence on what to use with other versions.
+	// Instead is a sentence for the error message that explains what to use with other versions.
 	Instead string
-	// Converted, if set, returns what replaces Instead for an object that an upgrade has converted, or "".
+	// Converted optionally returns a sentence to show in place of Instead, for an object that an upgrade of PVE has
+	// converted. It returns "" for other objects.
 	Converted func(context.Context, *Change) string
 }
 
-// isRetired reports whether an upgrade has ended the kind. A newer version serves its objects until all nodes are upgraded.
+// isRetired reports whether an upgrade of PVE has removed this type of object. The version alone does not decide
+// that, because a newer version still serves the objects until all nodes are upgraded.
 func (k *Kind) isRetired(ctx context.Context, client *proxmox.Client, version proxmox.Version) bool {
 	if k.Versions.Until == 0 || version.Major <= k.Versions.Until {
 		return false
@@ -29,7 +31,8 @@ func (k *Kind) isRetired(ctx context.Context, client *proxmox.Client, version pr
 	return apierrors.IsNotFound(err) || apierrors.IsNotImplemented(err)
 }
 
-// isSupported reports whether the cluster has such objects. If not, it adds an error, except to the destroy of a retired object, which is gone.
+// isSupported reports whether the cluster's version has this type of object, and adds an error if not. It adds no
+// error to the destroy of an object whose type an upgrade has removed, because that object is already gone.
 func (k *Kind) isSupported(ctx context.Context, c *Change) bool {
 	if k.Versions.Since+k.Versions.Until == 0 {
 		return true

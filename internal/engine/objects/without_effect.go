@@ -17,15 +17,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// This file has the warnings of edits that change nothing in PVE.
+// This file has the warnings about configuration edits that change nothing in PVE.
 
-// privateConfiguredKept contains the paths of the [settings.Keep] settings in the last applied
-// configuration, which PVE would keep after their removal. The apply writes it for the plan, because the
-// state does not distinguish them from those that an import has filled in.
+// privateConfiguredKept lists the paths of the [settings.Keep] settings in the last applied configuration. PVE keeps
+// their values when they are removed. The apply records the paths for the next plan, because the state does not
+// distinguish these settings from settings that an import has filled in.
 const privateConfiguredKept tfbase.PrivateKey[settings.Applied] = "configured"
 
-// withKeptRemovals warns of each [settings.KeptRemoval], and returns the plan as the CLI gets it. The checks
-// go on with the values that the object keeps.
+// withKeptRemovals warns about each [settings.KeptRemoval], and returns the plan for the CLI, in which those settings
+// are unknown. It leaves c.Plan unchanged, so later checks see the values that the object keeps.
 func (c *Change) withKeptRemovals(ctx context.Context, private tfbase.PrivateReader) settings.Document {
 	applied := privateConfiguredKept.Get(ctx, private, c.Diags)
 	if len(applied) == 0 || !c.State.Exists() || c.ForcesReplacement() {
@@ -39,7 +39,8 @@ func (c *Change) withKeptRemovals(ctx context.Context, private tfbase.PrivateRea
 	return shown
 }
 
-// withShownSecrets has the refreshed objects of the kinds with [Kind.ShownSecrets], which no state may contain.
+// withShownSecrets holds the refreshed objects of the types that have [Kind.ShownSecrets]. They are kept in memory,
+// because no state may contain the secrets.
 var withShownSecrets runfacts.Map[string, proxmox.Object]
 
 func (r *Resource) recordShownSecrets(state settings.Document, found proxmox.Object) {
@@ -48,7 +49,8 @@ func (r *Resource) recordShownSecrets(state settings.Document, found proxmox.Obj
 	}
 }
 
-// warnOfUnsentSecrets warns of a write-only value that the refresh did not find in PVE, unless the apply sends it.
+// warnOfUnsentSecrets warns if a configured write-only value differs from the value that the refresh found in PVE,
+// and the apply will not send it.
 func (r *Resource) warnOfUnsentSecrets(c *Change) {
 	if !r.Ready() || c.Deletes {
 		return
@@ -62,17 +64,19 @@ func (r *Resource) warnOfUnsentSecrets(c *Change) {
 		if !slices.Contains(r.Kind.ShownSecrets, s.Key) || !settings.IsKnown(given) || !settings.IsSame(c.Plan.At(version), c.State.At(version)) {
 			return
 		}
-		// PVE does not keep all line endings and outer spaces.
+		// Compare word by word, because PVE does not keep all line endings and surrounding spaces.
 		text, _ := s.Form.(settings.Text)
 		sent := text.Stored.Encode(textfile.Decode(settings.TextOf(given)))
 		if slices.Equal(strings.Fields(sent), strings.Fields(found[s.Key])) || strings.ContainsFunc(sent, isOutsideASCII) {
 			return
 		}
-		// The CLI would print the line of the configuration for a warning about the attribute.
+		// The warning is not attached to the attribute, because the CLI would then print the configuration's line
+		// with the secret.
 		c.Diags.AddWarning("A write-only value differs from the one in Proxmox VE",
 			fmt.Sprintf("The configured %s is not sent, so %s keeps the value that it has. To send it, set or change %s.", at, r.Kind.describe(c.State), version))
 	})
 }
 
-// isOutsideASCII reports whether PVE may return a character in another encoding than it was sent in.
+// isOutsideASCII reports whether a character is not ASCII. PVE may return such a character in another encoding than
+// it was sent in.
 func isOutsideASCII(r rune) bool { return r > unicode.MaxASCII }

@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// applier sends the changes of a kind's objects to PVE.
+// applier sends the changes for one type of object to PVE.
 type applier struct {
 	*Kind
 	client *proxmox.Client
@@ -59,8 +59,8 @@ func (a applier) create(ctx context.Context, managed, plan settings.Document) (p
 	return a.client.Objects.Change(ctx, method, at, a.names(plan), params)
 }
 
-// update sends what differs. A digest covers all objects of the kind, so the update is sent again
-// if only another object was changed meanwhile.
+// update sends the values that differ from the object in PVE. PVE's digest covers all objects of the type, so after a
+// digest mismatch the update is sent again if only another object has changed.
 func (a applier) update(ctx context.Context, e edit) error {
 	if a.Sections != nil {
 		return a.updateSections(ctx, e)
@@ -80,7 +80,7 @@ func (a applier) update(ctx context.Context, e edit) error {
 			return refused
 		}
 		if a.Calls != nil {
-			found = a.reconciled(e.state, found) // Calls decide from it what is left to do.
+			found = a.reconciled(e.state, found) // Calls.Write decides from the reconciled object what is left to do.
 		}
 		if err := a.checkLateEntries(e, found); err != nil {
 			return err
@@ -181,7 +181,7 @@ func (a applier) params(ctx context.Context, at proxmox.ObjectPath, found proxmo
 	}
 	for key := range a.names(plan) {
 		if strings.Contains(string(at), "{"+key+"}") {
-			params.Del(key) // It is part of the path.
+			params.Del(key) // The key is already part of the API path.
 		}
 	}
 	if a.Encode != nil {
@@ -190,7 +190,7 @@ func (a applier) params(ctx context.Context, at proxmox.ObjectPath, found proxmo
 	return params, nil
 }
 
-// defaultOf returns the value that unsets a key which cannot be deleted.
+// defaultOf returns the value to send in order to unset a key that PVE cannot delete: the key's default, or "".
 func (a applier) defaultOf(key string) string {
 	for i := range a.Settings.Settings {
 		if s := &a.Settings.Settings[i]; s.Key == key && s.Absent != nil {
@@ -236,7 +236,7 @@ func (a applier) matchesPlan(ctx context.Context, plan settings.Document) bool {
 // changedSince returns the attributes that have changed since the object was last read. Elements
 // that PVE itself removed from a set do not count, see [settings.ForObject.Shrinks].
 func (k *Kind) changedSince(state, now settings.Document) []string {
-	shrinking := rows(&k.Settings, func(s *settings.Setting) bool { return s.Shrinks })
+	shrinking := settingsWhere(&k.Settings, func(s *settings.Setting) bool { return s.Shrinks })
 	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {
 		before, _ := state.Values[name].(types.Set)
 		left, _ := now.Values[name].(types.Set)
