@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Formats that Proxmox VE requires in several kinds of objects.
+// These are the text formats that Proxmox VE requires in several types of objects.
 var (
 	// MailAddress also accepts Latin-1 letters, as PVE's pattern does.
 	MailAddress = settings.Matching(`[\w+~À-ÖØ-öø-ÿ-]+(\.[\w+~À-ÖØ-öø-ÿ-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*`, `an email address such as "ann@example.com"`)
@@ -21,7 +21,7 @@ var (
 		_, err := netip.ParseAddr(text)
 		return err == nil || DottedName.MatchString(text)
 	}, "a DNS name or an IP address, without scheme or port")
-	// Unspaced rejects what Perl treats as whitespace in a parameter.
+	// Unspaced rejects any character that PVE's Perl code treats as whitespace in a parameter.
 	Unspaced = settings.Matching(`[^\s\x{85}\x{a0}]+`, "free of whitespace")
 )
 
@@ -30,30 +30,30 @@ func Formatted(how settings.Stored, formats ...settings.Format) settings.Text {
 	return settings.Text{Stored: how, Formats: formats}
 }
 
-// CalendarEvent is the schedule of a job.
+// CalendarEvent is the form of a job's schedule.
 var CalendarEvent = settings.Text{
 	Stored: settings.OneLine, Formats: []settings.Format{settings.CalendarEvent}, Validators: []validator.String{stringvalidator.LengthBetween(1, 128)},
 }
 
-// InterfaceFormat is the name of a network interface.
+// InterfaceFormat accepts the name of a network interface.
 var InterfaceFormat = settings.Matching(`[a-zA-Z]\w{1,20}([:.]\d+)?`, "the name of an interface, such as eno1")
 
-// NodeNames is a set of node names.
+// NodeNames is the form of a set of node names.
 var NodeNames = SetOf(settings.NameList, NodeName)
 
-// NodeName is the name of a node.
+// NodeName accepts the name of a node.
 var NodeName = settings.Matching(hostLabel, "the name of a node")
 
-// ConfigName is the name of a section in one of PVE's configuration files.
+// ConfigName accepts the name of a section in one of PVE's configuration files.
 var ConfigName = settings.Matching(`[a-zA-Z][\w-]+`, "a name of at least two ASCII letters, digits, - and _ that begins with a letter")
 
 // NotBlank rejects a text that contains only whitespace.
 var NotBlank = validators.RegexMatches(lazyregexp.New(`[^\s\pZ]`), "must not be empty")
 
-// AtLeastOne is for sets where PVE treats an empty one as its default, or as an error.
+// AtLeastOne rejects an empty set. Use it where PVE treats an empty set as its default, or as an error.
 var AtLeastOne = []validator.Set{setvalidator.SizeAtLeast(1)}
 
-// Regular expressions for hosts.
+// These regular expressions match host names and addresses.
 const (
 	hostLabel   = `[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?`
 	HostName    = hostLabel + `(?:\.` + hostLabel + `)*`

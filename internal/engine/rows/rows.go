@@ -1,5 +1,5 @@
-// Package rows provides the rows and text formats that the tables of several kinds of objects
-// share.
+// Package rows provides the settings and text formats that several types of objects share in their tables. A row is
+// one [settings.Setting] of such a table.
 package rows
 
 import (
@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// WithForm returns s with another form.
+// WithForm returns a copy of the setting s that has the given form.
 func WithForm(s settings.Setting, form settings.Form) settings.Setting {
 	s.Form = form
 	return s
@@ -44,13 +44,13 @@ func Optional(name, property, doc string) settings.Setting {
 // IsUnknown reports whether a value is known only after the apply.
 func IsUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }
 
-// NodeSetting is the node attribute of per-node objects.
+// NodeSetting is the attribute "node" of objects that belong to one node.
 var NodeSetting = settings.Setting{
 	Name: "node", Key: "node", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 	Form: settings.Text{Validators: []validator.String{validators.NodeName()}}, Doc: "The node.",
 }
 
-// Normalized is a text that is normalized before it is sent or compared.
+// Normalized is the form of a text that is normalized before it is sent or compared.
 type Normalized struct {
 	settings.Text
 	Normalize func(string) string
@@ -62,7 +62,7 @@ func (f Normalized) Print(value attr.Value) string { return f.Normalize(f.Text.P
 // Same reports whether two values are equivalent.
 func (f Normalized) Same(a, b attr.Value) bool { return f.Print(a) == f.Print(b) }
 
-// Checked returns a text setting with one more format.
+// Checked returns a copy of the text setting s that also has to match format.
 func Checked(s settings.Setting, format settings.Format) settings.Setting {
 	form, _ := s.Form.(settings.Text)
 	form.Formats = slices.Concat(form.Formats, []settings.Format{format})
@@ -70,7 +70,7 @@ func Checked(s settings.Setting, format settings.Format) settings.Setting {
 	return s
 }
 
-// SetOf returns the form for a set of texts of one format.
+// SetOf returns the form of a set of texts that all have to match format.
 func SetOf(spelling settings.ListSpelling, format settings.Format) settings.TextSet {
 	return settings.TextSet{Spelling: spelling.As(settings.OneLine, format)}
 }
@@ -94,12 +94,12 @@ func Fixed(name, key, doc string) settings.Setting {
 	return s
 }
 
-// Secret returns a write-only text setting, and the version setting that triggers sending it again.
+// Secret returns two settings: a write-only text, and the version number whose change sends that text again.
 func Secret(name, key, doc string) []settings.Setting {
 	return CheckedSecret(name, key, doc, validators.Password())
 }
 
-// CheckedSecret is [Secret] for a secret that is not a password or a token.
+// CheckedSecret is like [Secret] with a custom validator, for a secret that is not a password or a token.
 func CheckedSecret(name, key, doc string, check validator.String) []settings.Setting {
 	return []settings.Setting{
 		{Name: name + "_wo", Key: key, Source: settings.Secret, Form: settings.Text{Validators: []validator.String{check}}, Doc: doc + ". Write-only: it is not stored in the state or the plan."},
