@@ -117,7 +117,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 		guests.PrivateDiskStorages.SetOrDrop(ctx, a.Private, a.Decided.DiskStorages, a.Diags)
 	}
 	if a.Configured || a.IsAsCopied() {
-		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasReturning(a.Managed), a.Diags)
+		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasRevertIfKnown(a.Managed), a.Diags)
 	}
 	if a.task.IsZero() {
 		guests.PrivateTask.Drop(ctx, a.Private, a.Diags)

@@ -37,7 +37,7 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 	case d.OnlyImported():
 		return d.Plan
 	case !cli.OmitsNullEntries:
-		return d.Plan.ListedAs(d.Config, d.State)
+		return d.Plan.WithNullEntriesOf(d.Config, d.State)
 	case !d.Changes():
 		cli.HasOtherKeys = cli.HasOtherKeys || d.Config.HasNullEntries() || d.State.HasNullEntries()
 		return d.Plan

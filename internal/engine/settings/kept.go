@@ -85,8 +85,8 @@ func (r KeptRemoval) Warn(diags *diag.Diagnostics, owner string) {
 	diags.AddAttributeWarning(r.At, "A removed attribute keeps its value in Proxmox VE", detail)
 }
 
-// HasReturning reports whether a configuration sets any setting with the policy [RevertIfKnown].
-func (g *Group) HasReturning(config Document) (found bool) {
+// HasRevertIfKnown reports whether a configuration sets any setting with the policy [RevertIfKnown].
+func (g *Group) HasRevertIfKnown(config Document) (found bool) {
 	g.eachKept(config, func(s *Setting, _ path.Path) { found = found || s.Policy == RevertIfKnown })
 	return found
 }

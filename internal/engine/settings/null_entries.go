@@ -101,8 +101,8 @@ func (d Document) KeepNullEntries(keep func(path.Path) bool) {
 // HasNullEntries reports whether the document had null map entries when it was loaded.
 func (d Document) HasNullEntries() bool { return len(d.withNulls) > 0 }
 
-// ListedAs returns a copy of a plan that includes the null map entries of its configuration, ready to be saved.
-func (d Document) ListedAs(config, state Document) Document {
+// WithNullEntriesOf returns a copy of a plan that includes the null map entries of its configuration, ready to be saved.
+func (d Document) WithNullEntriesOf(config, state Document) Document {
 	if !config.HasNullEntries() && !state.HasNullEntries() {
 		return d
 	}
