@@ -11,8 +11,8 @@ import (
 )
 
 // BackUp backs up a guest and returns the backup's volume ID, or "" if the storage does not list the backup to this
-// token. PVE runs the backups of a node one at a time. progress receives the task log, and a line for each older
-// backup that was pruned.
+// token. PVE runs the backups of a node one at a time. The function progress receives the task log, and a line for each
+// older backup that was pruned.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
 	var node string
 	var older []proxmox.Volume

@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Configure changes a guest's configuration, and returns the configuration from before the change. build receives the
-// configuration that the ownership check has read, and returns the update. It is called again after each concurrent
-// modification. An empty update sends no request.
+// Configure changes a guest's configuration in PVE, and returns the configuration from before the change. The function
+// build receives the configuration that the ownership check has read, and returns the update. It is called again after
+// each concurrent modification. An empty update sends no request.
 //
 // If PVE rejects a change to a running guest, it still leaves the change pending, so Configure reverts the change.
 // Configure also deletes an imported disk that may be damaged.
@@ -84,8 +84,9 @@ func ignoreRootBusError(ctx context.Context, c *proxmox.Client, config *guestcon
 	return err
 }
 
-// withStillPending returns the update of a retry, extended by the keys that the failed attempt (tried) has left
-// pending. They must be sent again, because PVE applies to a running guest only the keys that a request names.
+// withStillPending returns the update to send in a retry: the argument retry, plus the keys that the failed update
+// (tried) has left pending. Those keys must be sent again, because PVE applies to a running guest only the keys that a
+// request names.
 func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Config) proxmox.ConfigUpdate {
 	set, deleted := map[string]string{}, slices.Clone(retry.Delete)
 	for _, key := range config.PendingKeys() {
@@ -111,8 +112,8 @@ func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Con
 	return retry
 }
 
-// RevertRejected reverts the values that a rejected update (tried) has left pending. It returns err, the error of the
-// update, together with any error of the revert.
+// RevertRejected reverts the values that the update in the argument tried, which PVE has rejected, has left pending. It
+// returns err, the error of the update, together with any error of the revert.
 func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
 	var refused *apierrors.Error
 	var failed *apierrors.TaskError
@@ -123,9 +124,9 @@ func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return errors.Join(err, RevertPending(ctx, c, guest, before, tried))
 }
 
-// WriteTracked sends one configuration update, and records in t the volumes that the update may leave behind. An
-// update that creates or deletes a VM's volume runs as a task, because outside a task ZFS times out after 10 seconds
-// and the API after 30.
+// WriteTracked sends one configuration update, and records in the tracker t the volumes that the update may leave
+// behind. An update that creates or deletes a VM's volume runs as a task, because outside a task ZFS times out after 10
+// seconds and the API after 30.
 func WriteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 	c, guest := t.c, t.guest
 	if guest.GuestKind() == guestconfig.KindContainer || !needsStorage(own.Config(), update) {
@@ -171,7 +172,7 @@ func IsEmptyUpdate(u proxmox.ConfigUpdate) bool {
 }
 
 // RevertPending reverts the pending values that an update (tried) has added, and deletes the volumes that PVE created
-// for them. before is the configuration from before the update.
+// for them. The argument before is the guest's PVE configuration from before the update.
 func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate) error {
 	ctx = proxmox.Recovering(ctx)
 	var left, made []string
@@ -195,8 +196,8 @@ func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return deleteRevertedVolumes(ctx, c, guest, made)
 }
 
-// Grow resizes a volume to size. It does nothing if the volume already has that size, and fails
-// without changing anything if it is larger. It returns the configuration from before the change.
+// Grow resizes a volume to size. It does nothing if the volume already has that size, and fails without changing
+// anything if it is larger. It returns the guest's PVE configuration from before the change.
 func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (*guestconfig.Config, error) {
 	return Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		has, ok := own.Config().SizeOf(slot)
@@ -223,8 +224,9 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	})
 }
 
-// HasSizeAlready reports whether a resize failed because the volume already has the requested size. On LVM, a volume
-// can be larger than shown, the value of its size= option.
+// HasSizeAlready reports whether a resize failed because the volume already has the requested size. The argument shown
+// is the disk's size= option in PVE. On LVM, the volume can be larger than that, so that PVE rejects the resize as
+// shrinking.
 func HasSizeAlready(err error, shown *codec.Size, size codec.Size) bool {
 	mayCoverSize := shown != nil && shown.MayCover(size)
 	return apierrors.IsSameSize(err) || (apierrors.IsShrinking(err) && mayCoverSize)
@@ -237,8 +239,8 @@ func RegenerateCloudInit(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	return err
 }
 
-// newVolumes returns the volumes that a rejected update has just created: the volumes of the pending disks in keys to
-// which the earlier configuration (before) does not refer.
+// newVolumes returns the volumes that PVE has just created for an update that it then rejected. They are the volumes of
+// the pending disks in the given keys that the guest's configuration did not have before the update.
 func newVolumes(before, config *guestconfig.Config, keys []string) []string {
 	var volumes []string
 	for _, key := range keys {

@@ -22,8 +22,8 @@ func deletedKeysWithPendingValue(config *guestconfig.Config, update proxmox.Conf
 }
 
 // deleteWithPendingValues reverts the pending values of a container's keys, and then deletes the keys. It returns a
-// permission for the next change. The deletion is a separate request, so that it is not left half done if PVE rejects
-// another key.
+// proof of ownership for the next change. The deletion is a separate request, so that it is not left half done if PVE
+// rejects another key.
 func deleteWithPendingValues(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, keys []string) (*proxmox.Owned, error) {
 	send := func(own *proxmox.Owned, update proxmox.ConfigUpdate) error {
 		if IsEmptyUpdate(update) {

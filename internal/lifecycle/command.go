@@ -37,16 +37,18 @@ func PowerVerbs() []string {
 	return all
 }
 
-// unmanagedVerbs are the operations allowed on unmanaged VMs in the fence scope.
+// unmanagedVerbs are the power operations that are allowed on a VM which the provider does not manage, if the VM is in
+// the fence scope: see [PowerCommand].
 var unmanagedVerbs = []PowerVerb{VerbStart, VerbStop, VerbShutdown}
 
-// PowerCommand is a power operation on a managed guest, or on a VM in the fence scope.
+// PowerCommand is a power operation on a managed guest, or on an unmanaged VM in the fence scope. That scope is the set
+// of VMs that the provider may start and stop for fencing, regardless of who owns them.
 type PowerCommand struct {
 	Verb PowerVerb
 	VMID int
-	// UID is the UID that the marker must have, or "" to accept any marker.
+	// UID is the UID that the ownership marker must have, or "" to accept any marker.
 	UID string
-	// AllowUnmanaged allows starting, stopping and shutting down an unmanaged VM in the fence scope.
+	// AllowUnmanaged allows starting, stopping and shutting down an unmanaged VM that the provider is allowed to fence.
 	AllowUnmanaged bool
 	PowerOptions
 }
@@ -157,7 +159,8 @@ func (p PowerCommand) checkState(ctx context.Context, c *proxmox.Client, a proxm
 	return nil
 }
 
-// steps returns the operations that the command performs, by which package gueststate judges whether it may run.
+// steps returns the power operations that the command performs. Package gueststate uses them to decide whether the
+// guest's current state, such as a lock, allows the command.
 func (p PowerCommand) steps() gueststate.Steps {
 	switch p.Verb {
 	case VerbStart, VerbResume:

@@ -57,7 +57,8 @@ type CloneSpec struct {
 	Description string
 	// UID is the unique ID in the new guest's ownership marker. See [records.NewUID].
 	UID string
-	// Source is written to the Progress field of the ownership marker. It may be "".
+	// Source identifies what the guest is created from. It is written to the Progress field of the ownership marker,
+	// where a later run can read it. It may be "".
 	Source string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
@@ -81,10 +82,11 @@ type Created struct {
 	// Guest has a VMID whenever a managed guest exists or may still appear, even if an error is
 	// returned. The caller must save it, or the guest is orphaned.
 	Guest proxmox.Guest
-	// Own is the permission for the first change to the new guest. It was granted by the read that verified the
+	// Own is the proof of ownership for the first change to the new guest. It comes from the read that verified the
 	// guest's ownership marker. It is nil on error.
 	Own *proxmox.Owned
-	// Warnings are to be shown to the user. They are PVE's warnings, and name the checks that could not be completed.
+	// Warnings are to be shown to the user. They include PVE's own warnings, and one for each check that the provider
+	// could not complete.
 	Warnings []string
 	// SameName describes the other finished, managed guests that have the new guest's name, each with its UID.
 	SameName []string
@@ -97,7 +99,8 @@ type UnfinishedError struct {
 	VMID       int
 	Node, Name string
 	UID        string
-	// source is the Progress field of the unfinished guest's ownership marker.
+	// source is the Progress field of the unfinished guest's ownership marker, which identifies what that guest was
+	// being created from.
 	source string
 }
 
@@ -161,7 +164,8 @@ type ContainerSpec struct {
 	Name string
 	// Description is the user's text for the container's notes, without the ownership marker.
 	Description string
-	// UID and Source are written to the container's ownership marker. See [records.NewUID].
+	// UID is the unique ID in the container's ownership marker: see [records.NewUID]. Source identifies what the
+	// container is created from, and is written to that marker too.
 	UID, Source string
 	// Stopped records in the ownership marker that the container is to stay stopped.
 	Stopped bool
@@ -175,8 +179,8 @@ type ContainerSpec struct {
 	Progress func(line string)
 }
 
-// CreateContainer creates a container. As with [CreateClone], its marker contains "creating" until
-// the caller's last configuration write.
+// CreateContainer creates a container. As with [CreateClone], its ownership marker contains "creating" until the
+// caller's last configuration write.
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := createRequest{
 		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
@@ -212,31 +216,34 @@ func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (C
 // createRequest describes the creation of one guest, independent of its kind and of the API call.
 type createRequest struct {
 	kind guestconfig.Kind
-	// node is the guest's target node. taskNode is the node that runs the create task.
+	// node is the node that the guest is created on.
+	// taskNode is the node that runs the create task.
 	node, taskNode string
 	// storages are the storages that the task writes to.
 	storages               []string
 	name, description, uid string
 	// pool is the pool to create the guest in, or "". [createGuest] adds it to scope.
 	pool string
-	// source and stopped are written to the guest's ownership marker.
-	source  string
+	// source identifies what the guest is created from. It is written to the guest's ownership marker.
+	source string
+	// stopped records in the ownership marker that the guest is to stay stopped.
 	stopped bool
-	// filled returns the storages to which the create task has copied data, so that the copies can be checked for
-	// damage. It is nil for a linked clone.
+	// filled is a function that returns the storages to which the create task has copied data, so that the copies can
+	// be checked for damage. It is nil for a linked clone.
 	filled func(*guestconfig.Config) []string
 	// restores is set if the guest is restored from a backup.
 	restores bool
 	// vmid is the VMID to use, or 0 to allocate one.
 	vmid     int
 	progress func(line string)
-	// operation names the operation in errors, before the guest's name: "clone template 9000 to".
+	// operation is the text that precedes the guest's name in an error message, such as "clone template 9000 to".
 	operation string
-	// capability names the feature whose privileges the token needs, and scope lists the objects that the token needs
-	// them on. Both serve to explain a permission error.
+	// capability names the feature whose privileges the API token needs. It serves to explain PVE's "permission
+	// denied".
 	capability string
-	scope      privileges.Scope
-	// call sends the create request, with the marker in the description.
+	// scope lists the objects on which the API token needs those privileges.
+	scope privileges.Scope
+	// call is the function that sends the create request, with the ownership marker in the description.
 	call func(ctx context.Context, vmid int, description string) (codec.UPID, error)
 }
 

@@ -38,10 +38,10 @@ type creator struct {
 	// conflict is the error with which PVE rejected the last VMID. That VMID was not in the guest lists, so the lists
 	// cannot be trusted to show which VMIDs are free.
 	conflict error
-	// tracker has the volumes that failed attempts may have left under the candidate VMID. sent is the time of the
-	// first request whose response was lost, or else the time of the last request.
+	// tracker has the volumes that failed attempts may have left under the VMID that is being tried.
 	tracker *VolumeTracker
-	sent    time.Time
+	// sent is the time of the first create request whose response was lost, or else the time of the last request.
+	sent time.Time
 }
 
 // outcome is the result of trying one VMID.
@@ -190,7 +190,7 @@ func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 }
 
 // decide determines the outcome of a create attempt that ended with err. The error alone is enough only if the create
-// task is known not to have started. Otherwise the guest is read.
+// task is known not to have started. Otherwise decide reads the guest from PVE to see whether it was created.
 func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
 	var interrupted *apierrors.InterruptedError
 	switch {
@@ -232,7 +232,7 @@ func (k *creator) isDeniedAsTaken(ctx context.Context, cause error) bool {
 
 // resolve reads the guest to find the outcome of an attempt whose task started, or may have started. PVE rolls back a
 // failed clone. If no guest exists, the request is repeated unless the error is permanent. This is safe: if a lost
-// request arrives late, it has the same VMID and marker, and only one of the two requests creates a guest.
+// request arrives late, it has the same VMID and ownership marker, and only one of the two requests creates a guest.
 func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	guest := k.guest()
 	guest.Node = k.taskNode
@@ -369,7 +369,8 @@ func (k *creator) verify(ctx context.Context) (Created, error) {
 	return done, nil
 }
 
-// newCreated fills in the guest's identity from the read that granted own.
+// newCreated returns the result of a creation. It takes the guest's node, SMBIOS UUID, creation time and MAC addresses
+// from the PVE configuration in the argument own, the proof of ownership.
 func newCreated(guest proxmox.Guest, own *proxmox.Owned, warnings []string) Created {
 	guest.Node = own.Node()
 	guest.SMBIOSUUID = own.Config().SMBIOSUUID()

@@ -42,8 +42,9 @@ func (k *creator) freeFailedAttempt(ctx context.Context) error {
 	return t.freeOrphans(ctx, t.find(ctx, nil), k.name, k.pool)
 }
 
-// freeThroughGuest deletes, once the new guest exists, the remaining volumes of failed attempts. Some of them cannot
-// be seen earlier: a storage that allows only containers lists a volume only while a container has the volume's VMID.
+// freeThroughGuest deletes the volumes that failed attempts to create the guest have left, once an attempt has
+// succeeded. Some of those volumes cannot be seen earlier: a storage that allows only containers lists a volume only
+// while a container has the volume's VMID.
 func (k *creator) freeThroughGuest(ctx context.Context) error {
 	t := k.tracker
 	t.guest, t.gone = k.guest(), false
@@ -61,8 +62,9 @@ func (k *creator) warnUnproven() {
 	}
 }
 
-// finishHolders deletes the volumes that an earlier run's failed attempt to create the same guest has left, or that
-// were left under the guest's configured VMID. It also destroys the holder VMs that own these volumes.
+// finishHolders deletes the leftover volumes of an earlier run that have the new guest's configured VMID, or that come
+// from a failed attempt to create a guest of the same name. It also destroys their holder VMs, the temporary, empty VMs
+// that own such volumes until they are deleted.
 func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	for _, guest := range s.scanned.Guests {
 		// If the new guest is a VM, the check for unfinished guests has already read the VMs that may have its name.
@@ -82,9 +84,9 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// FinishFailedAttempt cleans up after an earlier attempt to recreate a guest under its own VMID. If cause says that
-// another guest has the VMID, and that guest is the holder VM of the attempt's leftover volumes, it deletes the
-// volumes and the holder. found reports whether there was such a holder.
+// FinishFailedAttempt cleans up after an earlier, failed attempt to recreate a guest under its own VMID. The error
+// cause may say that another guest has the VMID. If that guest is the holder VM of the attempt's leftover volumes, the
+// function deletes the volumes and the holder VM. Its first result reports whether there was such a holder VM.
 func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
 	var refused *proxmox.OwnershipError
 	if !errors.As(cause, &refused) || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {
@@ -97,8 +99,8 @@ func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.G
 	return true, finishHolder(ctx, c, holder)
 }
 
-// rememberHolder reports whether a VM is the holder of leftover volumes. If the VM also has the name or the VMID of
-// the new guest, it is remembered for [unfinishedCheck.finishHolders].
+// rememberHolder reports whether a VM is a holder VM, a temporary VM that owns leftover volumes until they are deleted.
+// If the VM also has the name or the VMID of the new guest, it is remembered for [unfinishedCheck.finishHolders].
 func (s *unfinishedCheck) rememberHolder(config *guestconfig.Config) bool {
 	if !HoldsLeftovers(config) {
 		return false

@@ -63,7 +63,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 // removeFailedRestore removes the empty, unmarked VM that PVE leaves behind after a failed restore. Our own task
 // created the VM, so it gets an ownership marker and is then destroyed like any managed guest. If the token cannot
 // access the VM, because privileges granted through a pool do not cover it, a warning is added. The function returns
-// what the VMID shows afterwards.
+// what is found under the VMID after the removal, or s if it has removed nothing or cannot read the VMID.
 func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
 	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || (s.Ownership() == proxmox.Stub && s.Config().IsBlank())

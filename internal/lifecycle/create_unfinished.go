@@ -37,7 +37,8 @@ func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*
 	}
 }
 
-// unfinishedCheck is the state of one [checkUnfinished] call, which reads the possible unfinished guests in rounds.
+// unfinishedCheck is the state of one [checkUnfinished] call. That call repeatedly reads the guests that a killed run
+// may have left unfinished under the new guest's name.
 type unfinishedCheck struct {
 	createRequest
 
@@ -45,8 +46,8 @@ type unfinishedCheck struct {
 	scanned proxmox.Scan
 	// tasksSkipped is set if the running clone tasks were not listed.
 	tasksSkipped bool
-	// undecided are the VMIDs of the guests that, as of the last round, may still turn out to be the unfinished
-	// guest.
+	// undecided are the VMIDs of the guests that, when they were last read, could still turn out to be an unfinished
+	// guest with the new guest's name.
 	undecided map[int]bool
 	warnings  []string
 	// sameName describes the finished, managed guests that have the same name as the new guest.
@@ -109,9 +110,9 @@ func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, e
 	return proxmox.Scan{Inventory: found}, err
 }
 
-// candidates returns the VMIDs that may be the unfinished guest, with their nodes: the targets of running clones, and
-// the guests that have the requested name or no name. A new guest is listed without a name for up to ten seconds, and
-// so is a guest whose node has been down for some minutes.
+// candidates returns the VMIDs that may belong to an unfinished guest with the requested name, with their nodes: the
+// targets of running clones, and the guests that have the requested name or no name. A new guest is listed without a
+// name for up to ten seconds, and so is a guest whose node has been down for some minutes.
 func (s *unfinishedCheck) candidates(ctx context.Context) (map[int]string, error) {
 	ctx = proxmox.IgnoringNewGuests(ctx)
 	nodes := map[int]string{}
@@ -158,8 +159,8 @@ func IsUnnamed(guest proxmox.Resource) bool {
 	return guest.MayBeNamed(placeholder(guestconfig.Kind(guest.Type), guest.VMID))
 }
 
-// examine checks whether the guest with a VMID is the unfinished guest, and returns an [*UnfinishedError] if so.
-// undecided is true while a running clone could still turn it into that guest.
+// examine checks whether the guest with a VMID is an unfinished guest with the requested name, and returns an
+// [*UnfinishedError] if so. The result undecided is true while a running clone could still turn it into that guest.
 func (s *unfinishedCheck) examine(ctx context.Context, vmid int, node string) (undecided bool, _ error) {
 	if vmid == 0 {
 		return true, nil
@@ -227,7 +228,8 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	marker, marked := config.Marker()
 	areBothUnnamed := s.name == "" && name == placeholder(config.Kind, config.VMID)
 	isNamesake := name == s.name || areBothUnnamed
-	// The apply that records a failed setup also saves the guest in the state.
+	// A container whose ownership marker records a failed setup script is in the Terraform state, because the apply
+	// that records the failure also saves the container.
 	isInState := marker.WasFinished() || marker.HasFailedSetup()
 	isUnfinished := marked && marker.Creating && !isInState
 	if isUnfinished && isNamesake && !s.isOtherBuild(config) {
@@ -239,7 +241,7 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	if name != "" || config.Lock() == "destroyed" || !proxmox.IsStub(proxmox.Guest{}, config) {
 		return false, nil
 	}
-	// The guest is an empty, locked stub. If no clone is running for it, either the clone has just ended, or its
-	// worker was killed and the stub will never get an owner. One more round shows which.
+	// The guest is an empty, locked stub. If no clone is running for it, either the clone has just ended, or its worker
+	// was killed and the stub will never get an owner. Reading the guest once more shows which.
 	return s.tasksSkipped || s.scanned.Cloning[config.VMID] || !s.undecided[config.VMID], nil
 }

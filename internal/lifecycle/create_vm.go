@@ -32,9 +32,9 @@ type VMSpec struct {
 	Progress func(line string)
 }
 
-// CreateVM creates a VM without a template. As with [CreateClone], its marker contains "creating"
-// until the caller's last configuration write. PVE writes the configuration once all volumes exist,
-// and removes them if one cannot be created.
+// CreateVM creates a VM without a template. As with [CreateClone], its ownership marker contains "creating" until the
+// caller's last configuration write. PVE writes the configuration once all volumes exist, and removes them if one
+// cannot be created.
 func CreateVM(ctx context.Context, c *proxmox.Client, s VMSpec) (Created, error) {
 	o := createRequest{
 		kind: guestconfig.KindVM, node: s.Node, taskNode: s.Node, storages: storagesOf(s.Settings),

@@ -10,22 +10,23 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// CustomizationOf returns the record of a template's customization from a VM's ownership marker, and whether the
-// marker has such a record.
+// CustomizationOf reads from a VM's ownership marker how far its customization has got, which is the one boot that the
+// VM has before it becomes a template. It also reports whether the marker records a customization.
 func CustomizationOf(config *guestconfig.Config) (records.Customization, bool) {
 	marker, _ := config.Marker()
 	return records.ParseCustomization(marker.Progress)
 }
 
-// WithCustomization returns a VM's description with the customization record r in its ownership marker.
+// WithCustomization returns a VM's description with an ownership marker that records r, the progress of the VM's
+// customization before it becomes a template.
 func WithCustomization(config *guestconfig.Config, guest proxmox.Guest, r records.Customization) (string, error) {
 	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: r.Encode()}
 	return records.JoinDescription(records.SplitDescription(config.Description()), marker)
 }
 
-// isOtherBuild reports whether an unfinished VM that has the new VM's name belongs to the customization of a
-// different template, and so must not block the creation. That is the case if its build differs, and it is either
-// tainted in a Terraform state, as every failed customization is, or on another node.
+// isOtherBuild reports whether an unfinished VM with the new VM's name was being customized to become a different
+// template, and so must not block the creation. That is the case if the Build value in its ownership marker differs,
+// and the VM is either on another node or tainted in a Terraform state, as it is after every failed customization.
 func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	found, ok := CustomizationOf(config)
 	own, _ := records.ParseCustomization(o.source)
@@ -36,8 +37,9 @@ func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 	return isTainted || config.Node != o.node
 }
 
-// SameBuild inspects an error of [CreateVM]. If an unfinished VM has blocked the creation, and that VM is an earlier
-// attempt at exactly the template that own describes, it returns the VM, its customization record and true.
+// SameBuild checks whether an error of [CreateVM] was caused by an unfinished VM from an earlier attempt to build
+// exactly the template that the argument own describes. If so, it returns that VM, the progress of its customization,
+// and true.
 func SameBuild(err error, own records.Customization) (proxmox.Guest, records.Customization, bool) {
 	var left *UnfinishedError
 	if !errors.As(err, &left) {
@@ -63,7 +65,7 @@ func TakeOver(ctx context.Context, c *proxmox.Client, left proxmox.Guest) (Creat
 			if !unfinished {
 				return proxmox.ConfigUpdate{}, nil // A run that is still alive has finished the VM.
 			}
-			record.InState = false // No state has the new UID.
+			record.InState = false // No Terraform state has the new UID.
 			description, err := WithCustomization(config, guest, record)
 			return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 		})

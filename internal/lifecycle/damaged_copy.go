@@ -57,8 +57,8 @@ func importsIn(settings map[string]string) map[string]string {
 	return imports
 }
 
-// checkImports checks the disks that an update has imported, and deletes them if they may be damaged. before is the
-// configuration from before the update.
+// checkImports checks the disks that an update has imported, and deletes them if they may be damaged. The argument
+// before is the guest's PVE configuration from before the update.
 func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, imports map[string]string, began time.Time) error {
 	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began})
 	if !proxmox.IsDamagedCopy(cause) {
@@ -82,15 +82,16 @@ func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, b
 	return fmt.Errorf("%w. The new disk (%s) was deleted", cause, slots)
 }
 
-// deleteDespiteProtection deletes a damaged copy of a volume, or the source of a good copy, even if the guest is
-// protected. PVE's own move deletes its source on a protected guest too, but no other API call does, so the
+// deleteDespiteProtection deletes a damaged copy of a volume, or the original of a good copy, even if the guest is
+// protected. PVE's own move deletes the original volume on a protected guest too, but no other API call does, so the
 // protection is turned off meanwhile.
 func deleteDespiteProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, list proxmox.Deletions) error {
 	return withoutProtection(ctx, c, guest, own, func(own *proxmox.Owned) error { return DeleteVolumes(ctx, c, guest, own, list) })
 }
 
-// withoutProtection turns a guest's protection off, calls work, and turns the protection on again. If the guest is
-// not protected, work receives the permission own. Otherwise it receives nil, because the change has made own stale.
+// withoutProtection turns a guest's protection off, calls the function work, and turns the protection on again. If the
+// guest is not protected, work receives the proof of ownership in the argument own. Otherwise it receives nil, because
+// changing the protection has made that proof stale.
 func withoutProtection(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, work func(*proxmox.Owned) error) error {
 	if !IsProtected(own.Config()) {
 		return work(own)

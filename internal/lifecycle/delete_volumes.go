@@ -47,8 +47,8 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return err
 }
 
-// withDetached returns cause, the error of a write that was to detach volids. If the write has detached some of them
-// despite the error, cause is wrapped in a [*LeftoverError] that names these volumes.
+// withDetached returns the argument cause, the error of a write that was to detach the volumes volids. If the write has
+// detached some of them despite the error, cause is wrapped in a [*LeftoverError] that names these volumes.
 func withDetached(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, volids []string, cause error) error {
 	isFromPVE := errors.As(cause, new(*apierrors.Error)) && !apierrors.IsDigestMismatch(cause)
 	if len(volids) == 0 || !isFromPVE {
@@ -103,8 +103,9 @@ func slotsToDelete(config *guestconfig.Config, list proxmox.Deletions) []string 
 	return slots
 }
 
-// DeleteTracked sends an update that deletes volumes, waits for its task, and records in t the volumes that may be
-// left behind. Each slot that the update deletes must contain a volume in list.
+// DeleteTracked sends an update that deletes volumes, waits for its task, and records in the tracker t the volumes that
+// may be left behind. Each slot that the update deletes must contain one of the volumes that the argument list allows
+// to be deleted.
 func DeleteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, list proxmox.Deletions, update proxmox.ConfigUpdate) error {
 	volumes, err := t.c.Gate.PermitDeletion(ctx, own, list, update.Delete...)
 	if err != nil {
@@ -120,8 +121,8 @@ func DeleteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, li
 	return t.delete(ctx, own, volids, nil, func() (codec.UPID, error) { return t.c.VMs.DeleteVolumes(ctx, volumes, update.Set) })
 }
 
-// DeletionsIn returns the list that permits deleting the volumes in the given slots of a guest. Only an operation
-// that has created or verified these volumes may use it.
+// DeletionsIn returns the volumes in the given slots of a guest, as a list of volumes that may be deleted. Only an
+// operation that has created or verified these volumes may use it.
 func DeletionsIn(config *guestconfig.Config, slots ...string) proxmox.Deletions {
 	var list proxmox.Deletions
 	for _, slot := range slots {

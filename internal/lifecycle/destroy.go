@@ -23,9 +23,10 @@ type DestroyOptions struct {
 	// Purge and DestroyUnreferencedDisks are as in [proxmox.DeleteOptions].
 	Purge                    bool
 	DestroyUnreferencedDisks bool
-	// HA is set if HA manages the guest, and Replicas lists the nodes that its volumes are
-	// replicated to. Both are removed first, because PVE does not destroy a guest that has either.
-	HA       bool
+	// HA is set if HA manages the guest. The guest is then removed from HA first, or PVE would not destroy it.
+	HA bool
+	// Replicas lists the nodes that the guest is replicated to. Its replication jobs are removed first, or PVE would
+	// not destroy it.
 	Replicas []string
 	// Task is a clone task that may still be running, if any. The incomplete guest is destroyed
 	// once the task ends.
@@ -108,13 +109,14 @@ type destruction struct {
 	guest  proxmox.Guest
 	o      DestroyOptions
 	result Destroyed
-	// site has the node and the storages whose concurrency limits apply to the destroy task.
+	// site names the node and the storages whose concurrency limits apply to the destroy task.
 	site limiter.Site
-	// tracker has the volumes that the destroy task was to delete. found has those that still exist, or is nil if the
-	// end of the task was not observed.
+	// tracker has the volumes that the destroy task was to delete.
 	tracker *VolumeTracker
-	found   *findings
-	locks   lockWatch
+	// found is the result of searching the storages for leftover volumes after the destroy. It is nil until that search
+	// has run.
+	found *findings
+	locks lockWatch
 	// requested is set once a destroy request has, or may have, been accepted.
 	requested bool
 	// released is set once the guest has been removed from HA and its replication jobs are gone.
@@ -214,7 +216,8 @@ func (d *destruction) handle(ctx context.Context, err error) (again bool, _ erro
 	var locked *proxmox.LockedError
 	switch {
 	case errors.As(err, &refused) && refused.Ownership == proxmox.Unreadable:
-		// Privileges granted through a pool end before the guest is fully destroyed.
+		// A token that has its privileges through a pool loses access to the guest before the destroy has ended. So an
+		// unreadable guest is checked again if its destroy was requested.
 		return d.requested, err
 	case errors.As(err, &refused) && refused.Ownership == proxmox.Stub:
 		return d.awaitUnlock(ctx, refused.Node, err)
@@ -268,8 +271,8 @@ func (d *destruction) release(ctx context.Context) error {
 	return err
 }
 
-// awaitJobRemovals waits for the guest's replication jobs that PVE is already removing. If the guest has any other
-// job, the destroy fails with cause.
+// awaitJobRemovals waits for the guest's replication jobs that PVE is already removing. If the guest has any other job,
+// the destroy fails with the error in the argument cause.
 func (d *destruction) awaitJobRemovals(ctx context.Context, cause error) (again bool, _ error) {
 	jobs, err := d.c.Replication.Jobs(ctx)
 	if err != nil || d.awaitedJobs {
@@ -346,8 +349,8 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 	return false, fmt.Errorf("cannot stop the guest: %w", err)
 }
 
-// firstNotFound records that PVE has responded with "does not exist", and reports whether this is the first time. The
-// first such error is worth another read of the guest.
+// firstNotFound records that PVE has responded with "does not exist", and reports whether this is the first time. Only
+// after the first such error is the guest read again.
 func (d *destruction) firstNotFound() bool {
 	first := !d.sawNotFound
 	d.sawNotFound = true

@@ -34,8 +34,8 @@ func RecordStorageDeleted(c *proxmox.Client, storage string) { deletedStorage.Ad
 // node only about storages that the cluster does not list, because a request for an offline storage is slow to fail.
 func CheckStorages(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, content string) error {
 	for _, storage := range ownStorages(config) {
-		// Only a storage that this process has planned counts as added. The refresh before a destroy, which runs in
-		// another process, plans storages that are never created.
+		// A storage that the cluster does not list yet is accepted only if this provider process has planned its
+		// creation. The refresh before a destroy runs in another process, and plans storages that are never created.
 		isAdded := c.Facts.Objects(string(proxmox.StoragesPath))[storage].IsOwn
 		_, isListed, _ := c.View.StorageConfig(ctx, storage) // After an error, the storage counts as unlisted.
 		if isListed || isAdded {

@@ -1,10 +1,10 @@
 // Package lifecycle implements the multi-step operations on guests: create, change, move, start,
 // stop and destroy. Its subpackages build on these: agent, volumes, ctreinstall and vmreinstall.
 //
-// Each function takes the client and runs until it finishes or its context ends. Every change
-// requires a permission from [proxmox.Gate]. New VMIDs come from the client's [proxmox.Allocator],
-// which all operations on that client share. The calls that only write a marker,
-// [proxmox.Client.Mark] and [proxmox.Client.Complete], live next to the gate.
+// Each function takes the client and runs until it finishes or its context ends. Every change requires a proof of
+// ownership from [proxmox.Gate]. New VMIDs come from the client's [proxmox.Allocator], which all operations on that
+// client share. The calls that only write an ownership marker, [proxmox.Client.Mark] and [proxmox.Client.Complete],
+// live next to the gate.
 //
 // # Unfinished guests
 //

@@ -24,7 +24,8 @@ func Fingerprint(ctx context.Context, c *proxmox.Client, config *guestconfig.Con
 // SeenVolume is what a storage reports about a volume that no running guest writes to.
 type SeenVolume struct {
 	Listing
-	// Fingerprint is "" if the volume has none.
+	// Fingerprint distinguishes the volume from a later volume with the same name. It is "" if the storage reports
+	// nothing suitable.
 	Fingerprint string
 }
 
@@ -71,7 +72,8 @@ func (f *Fingerprinter) Read(ctx context.Context, volid string) (seen SeenVolume
 	}
 	switch seen.Listing, err = f.lists[disk.Storage()].lookUp(volid); {
 	case seen.CTime != 0 && disk.IsQcow2OnBlockDevice():
-		// The storage lists the size of such a volume only while it is active.
+		// A block storage lists the size of a qcow2 volume only while the volume is active, so the fingerprint omits
+		// the size.
 		seen.Fingerprint = records.Fingerprint(fmt.Sprint(0, seen.CTime))
 	case seen.CTime != 0:
 		seen.Fingerprint = records.Fingerprint(fmt.Sprint(int64(seen.Size), seen.CTime))
@@ -84,13 +86,14 @@ func (f *Fingerprinter) Read(ctx context.Context, volid string) (seen SeenVolume
 	return seen, err
 }
 
-// ReadUsage returns a volume with a fingerprint of its size and used space. It does not list the storage.
+// ReadUsage reads a volume's size and used space, and derives the volume's fingerprint from them. It does not list the
+// storage.
 func (f *Fingerprinter) ReadUsage(ctx context.Context, volid string) (SeenVolume, error) {
 	size, used, err := f.c.Storage.Usage(ctx, f.guest.Node, volid)
 	seen := SeenVolume{Listing: Listing{Size: size}}
 	switch {
 	case err != nil, size == 0:
-	case used == size, used > size && !f.LacksCTime(volid): // All full volumes look alike.
+	case used == size, used > size && !f.LacksCTime(volid): // The used space cannot tell full volumes apart.
 	case used == 0 && !f.isOn(volid, "rbd"):
 		// RBD reports 0 until the first write after a snapshot, and many plugins always do.
 	default:

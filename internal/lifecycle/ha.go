@@ -8,10 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// SetHA adds a guest to HA or changes its HA settings. build receives the current settings, nil if
-// the guest is not in HA, and returns the update; it is called again after a lost response. SetHA
-// then waits for HA to start or stop the guest as its requested state demands, and returns that
-// power state.
+// SetHA adds a guest to HA or changes its HA settings. The function build receives the current settings, nil if the
+// guest is not in HA, and returns the update; it is called again after a lost response. SetHA then waits for HA to
+// start or stop the guest as its requested state demands, and returns that power state.
 func SetHA(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, build func(has map[string]string) (proxmox.ConfigUpdate, error), o PowerOptions) (PowerState, error) {
 	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		status, err := c.HA.FullStatus(ctx)

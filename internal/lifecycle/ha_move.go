@@ -17,7 +17,7 @@ import (
 
 // HAMove describes how the HA rules affect the migration of an HA-managed guest.
 type HAMove struct {
-	// Along are the other managed guests that HA migrates together with the guest.
+	// Along lists the other managed guests that HA migrates together with the guest.
 	Along []proxmox.Guest
 	// Refusal is the reason why the migration must not be requested, or "" if it may be.
 	Refusal string
@@ -94,8 +94,8 @@ func JudgeTarget(ctx context.Context, c *proxmox.Client, target string) gueststa
 func (m HAMove) IsTied() bool { return len(m.affinity.Dependents) > 0 }
 
 // runningContainers returns the running containers among the guest and the guests that HA migrates with it. HA stops
-// these containers for the migration, and starts them again in a later round of its manager. runs is whether the
-// guest itself is running.
+// these containers for the migration, and starts them again in a later round of its manager. The argument runs says
+// whether the guest itself is running.
 func (m HAMove) runningContainers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, runs bool) ([]proxmox.Guest, error) {
 	var running []proxmox.Guest
 	if runs && guest.GuestKind() == guestconfig.KindContainer {
@@ -125,9 +125,9 @@ func (m HAMove) AlongNames() string {
 	return strings.Join(names, ", ")
 }
 
-// WhyHAMovesBack returns why HA would move the guest away from target again after a migration, or "" if it would not. PVE
-// may allow such a migration anyway. Without Sys.Audit on /, the HA rules are unknown and the result is "". started
-// is whether the guest will be running.
+// WhyHAMovesBack returns why HA would move the guest away from target again after a migration, or "" if it would not.
+// PVE may allow such a migration anyway. Without Sys.Audit on /, the HA rules are unknown and the result is "". The
+// argument started says whether the guest will be running.
 func (m HAMove) WhyHAMovesBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, started bool) (string, error) {
 	binding, err := c.HA.Binding(ctx, guest.GuestKind(), guest.VMID)
 	if apierrors.IsPermission(err) {

@@ -16,8 +16,8 @@ const haTakeover = 150 * time.Second
 // haWatch detects that a wait for HA to move, start or stop a guest cannot succeed, because an HA service is not
 // working.
 type haWatch struct {
-	// asked is when HA's status was last read. silentSince is since when every read has found an HA service inactive,
-	// or zero.
+	// asked is the time at which HA's status was last read.
+	// silentSince is the time since which every read has shown an HA service as inactive, or zero.
 	asked, silentSince time.Time
 }
 

@@ -42,7 +42,7 @@ func lastFailure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ty
 type haAgent struct {
 	c           *proxmox.Client
 	lastChecked time.Time
-	// first is the first running task that was seen for the guest.
+	// first is the first running task of the HA agent that was seen for the watched guest.
 	first codec.UPID
 }
 

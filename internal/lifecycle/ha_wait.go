@@ -36,8 +36,8 @@ const (
 	haDone
 )
 
-// pollHA calls read until HA has completed a request. It returns the error late if HA shows no activity for longer
-// than patience. Transient errors of read are retried.
+// pollHA calls the function read until HA has completed a request. If HA shows no activity for longer than the duration
+// patience, pollHA returns the error in the argument late. It retries after transient errors.
 func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read func() (haProgress, error), late error) error {
 	since := c.Clock.Now()
 	for {
@@ -60,9 +60,9 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read
 	}
 }
 
-// awaitMove waits until HA has migrated a guest to target. request is the task that asked HA for the migration. If
-// the migration fails, its error is returned. A node migrates only a few HA-managed guests at a time, and the others
-// wait without a lock.
+// awaitMove waits until HA has migrated a guest to target. The argument request is the task that asked HA for the
+// migration. If the migration fails, its error is returned. A node migrates only a few HA-managed guests at a time, and
+// the others wait without a lock.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, request codec.UPID) error {
 	source := guest
 	var ha haWatch
@@ -184,7 +184,8 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	case errors.Is(err, gaveUp):
 		err = fmt.Errorf("the HA manager failed to bring %s to the state %s%s", guest, want, HAErrorSuffix)
 	case errors.Is(err, late) && state == proxmox.HAFreeze:
-		// A frozen guest was waited for, because the freeze during a node's update is short.
+		// HA's state "freeze" fails the wait only now, at its timeout, because the freeze during a node's update is
+		// short.
 		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
 		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)
 	case errors.Is(err, late):

@@ -37,10 +37,9 @@ func (e *BusyError) Unwrap() []error {
 	return []error{e.Err, &proxmox.LockedError{Kind: a.Guest.GuestKind(), VMID: a.Guest.VMID, Node: a.Guest.Node, Lock: a.Status.Lock}}
 }
 
-// AwaitIdle waits until no backup, migration or rollback is running on a guest, or the context
-// ends. The status that it returns is therefore not a side effect of such an operation. Use it
-// instead of reading the status whenever that status decides whether to stop, start or restart the
-// guest. progress may be nil.
+// AwaitIdle waits until no backup, migration or rollback is running on a guest, or the context ends. The status that it
+// returns is therefore not a side effect of such an operation. Use it instead of reading the status whenever that
+// status decides whether to stop, start or restart the guest. The function progress may be nil.
 func AwaitIdle(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, progress func(string)) (proxmox.GuestStatus, error) {
 	a, err := idleWait{progress: progress}.await(ctx, c, guest)
 	return a.Status, err
@@ -58,7 +57,7 @@ func SteadyPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, pr
 type idleWait struct {
 	// tasks is set if the node's running tasks are checked for such an operation even if the guest is not locked.
 	tasks bool
-	// stopEarly ends the wait, although the operation is still running, if it returns true. It may be nil.
+	// stopEarly is an optional function. If it returns true, the wait ends although the operation is still running.
 	stopEarly func(proxmox.Activity) bool
 	progress  func(string)
 }
@@ -144,7 +143,7 @@ func activityAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 var errBusy = errors.New("another operation is running on the guest")
 
 // perform is [proxmox.Gate.PerformAt] for a change that depends on the guest's power state. It first waits for any
-// backup, migration or rollback, and skips the call if [idleWait.stopEarly] ends the wait.
+// backup, migration or rollback, and does not run the function call if [idleWait.stopEarly] ends the wait.
 func (w idleWait) perform(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
@@ -186,7 +185,7 @@ func checkIdle(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 	return err
 }
 
-// PerformIdle calls PerformAt once no backup, migration or rollback is running on the guest.
+// PerformIdle calls [PerformAt] once no backup, migration or rollback is running on the guest.
 func PerformIdle(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, progress func(string), call func(*proxmox.Owned) error,
 ) (*guestconfig.Config, error) {

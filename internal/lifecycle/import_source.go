@@ -14,7 +14,8 @@ import (
 // ImportSourceError reports why a disk cannot be copied from another VM.
 type ImportSourceError struct {
 	Volume string
-	// Cause continues the phrase "its owner, VM 100,". Remedy is a whole sentence.
+	// Cause is the reason, worded to follow "its owner, VM 100," in the error message.
+	// Remedy is a whole sentence that says what the user can do.
 	Cause, Remedy string
 }
 
@@ -24,9 +25,9 @@ func (e *ImportSourceError) Error() string {
 
 // CheckImportSource checks whether the VM that owns a volume allows importing the volume as a disk on a node.
 //
-// PVE locks a running source VM for the whole copy. At the end it freezes the VM's file systems, or
-// suspends and resumes it, even if it was paused. A running source is therefore rejected with an
-// [*ImportSourceError], unless it is a managed guest, in which case interrupts is true.
+// PVE locks a running source VM for the whole copy. At the end it freezes the VM's file systems, or suspends and
+// resumes it, even if it was paused. A running source is therefore rejected with an [*ImportSourceError], unless it is
+// a managed guest, in which case the result interrupts is true.
 func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid string) (interrupts bool, _ error) {
 	owner := codec.VolumeOwner(volid)
 	if owner == 0 {

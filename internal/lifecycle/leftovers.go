@@ -20,8 +20,8 @@ import (
 // timed out, it logs the failure and goes on. So the provider lists the storage afterwards, and deletes the leftover
 // volumes.
 //
-// A VMID in a volume's name does not make it ours: the VMID may have been used before. A leftover
-// is ours only if
+// A VMID in a volume's name does not make it ours: the VMID may have been used before. A leftover volume is ours only
+// if
 //   - the guest had the volume at the ownership check, right before the task that was to delete it;
 //   - the log of our own task names it, as created or as not deleted; or
 //   - that log counts as many failed deletions on a storage as there are unreferenced volumes with
@@ -32,8 +32,8 @@ type LeftoverError struct {
 	VMID int
 	// Volumes are the IDs of the leftover volumes that provably belong to our guest.
 	Volumes []string
-	// Orphaned is set if the volumes' guest no longer exists. Held is set in addition if a temporary holder VM owns
-	// them now.
+	// Orphaned is set if the volumes' guest no longer exists.
+	// Held is set, together with Orphaned, if a temporary holder VM now owns the volumes.
 	Orphaned, Held bool
 	// Unchecked is set if the operation's context ended before the storage was listed.
 	Unchecked bool
@@ -58,8 +58,8 @@ func (e *LeftoverError) Unwrap() error { return e.Err }
 // UnprovenLeftoverError reports that our task left a volume behind that cannot be identified.
 type UnprovenLeftoverError struct {
 	VMID int
-	// Volumes are the volumes that may be the leftover. Storages are the storages that may have it, but whose volumes
-	// the token cannot list.
+	// Volumes are the candidates for the leftover volume.
+	// Storages are the storages that may have the leftover volume, but whose volumes the token cannot list.
 	Volumes, Storages []string
 }
 
@@ -86,26 +86,27 @@ func keyOf(volid string) volumeName {
 // VolumeTracker keeps track of the volumes that the provider's tasks may have left behind under one VMID.
 type VolumeTracker struct {
 	c *proxmox.Client
-	// guest is the guest whose VMID is tracked. gone is set if that guest does not exist any more.
+	// guest is the guest whose VMID is tracked.
 	guest proxmox.Guest
-	gone  bool
+	// gone is set if the tracked guest does not exist any more.
+	gone bool
 	// target is the storage on which the tasks create disks, or "" if there is not exactly one such storage.
 	target string
 	// unwanted are the guest's volumes that must not exist after the operation, unless the guest has them attached.
 	// The value is the volume's ID, or "" if only its name is known.
 	unwanted map[volumeName]string
-	// all is set if every volume with the VMID is unwanted.
+	// all is set if every volume with the VMID is to be deleted.
 	all bool
-	// reported are the unwanted volumes that a task's log names as not deleted.
+	// reported has the volumes that were to be deleted, and whose deletion has failed according to a task's log.
 	reported map[volumeName]bool
 	// timedOut counts, by storage, the deletions that timed out without the log naming their volume.
 	timedOut map[string]int
 	// hadErrors is set if a task went on after an error, or if its log could not be read.
 	hadErrors bool
-	// unproven are volumes of which some, but not necessarily all, were left by our tasks.
+	// unproven are the candidates for a leftover volume: our tasks have left some of them, but it is not known which.
 	unproven []string
-	// replacedIn is the slot of the volume that replaces the unwanted volumes, or "". They are deleted only if that
-	// volume exists.
+	// replacedIn is the slot of the volume that replaces the volumes to be deleted, or "". If it is set, those volumes
+	// are deleted only if their replacement exists.
 	replacedIn string
 }
 
@@ -132,8 +133,8 @@ func (t *VolumeTracker) expectGone(volids ...string) {
 	}
 }
 
-// untrack stops tracking a volume, so that the caller decides whether to delete it. It reports whether the volume was
-// unwanted, which means that its task has succeeded or may have succeeded.
+// untrack stops tracking a volume, so that the caller decides whether to delete it. It reports whether the tracker was
+// going to delete the volume, which means that the volume's task has succeeded or may have succeeded.
 func (t *VolumeTracker) untrack(volid string) bool {
 	_, wasUnwanted := t.unwanted[keyOf(volid)]
 	delete(t.unwanted, keyOf(volid))
@@ -153,8 +154,8 @@ func (t *VolumeTracker) recordNotDeleted(volids ...string) {
 	}
 }
 
-// read records what the log of our task reports about volumes. If the task has failed, the volumes that it created
-// become unwanted.
+// read records what the log of our task reports about volumes. If the task has failed, the volumes that it created are
+// marked for deletion.
 func (t *VolumeTracker) read(log proxmox.TaskLog, failed bool) {
 	report := log.Volumes()
 	t.hadErrors = t.hadErrors || report.Troubled
@@ -185,7 +186,7 @@ func (t *VolumeTracker) wait(ctx context.Context, upid codec.UPID, o proxmox.Wai
 }
 
 // delete starts a task that deletes the guest's volumes volids and may create other volumes, and waits for the task.
-// The volumes become unwanted if the task has succeeded, may have succeeded, or is still running.
+// The volumes volids are marked for deletion if the task has succeeded, may have succeeded, or is still running.
 func (t *VolumeTracker) delete(ctx context.Context, own *proxmox.Owned, volids []string, progress func(string), start func() (codec.UPID, error)) error {
 	t.guest.Node = own.Node()
 	upid, err := start()
@@ -199,7 +200,8 @@ func (t *VolumeTracker) delete(ctx context.Context, own *proxmox.Owned, volids [
 	return err
 }
 
-// unwantedIDs returns the sorted IDs of the unwanted volumes, as far as their IDs are known.
+// unwantedIDs returns the sorted IDs of the volumes that must not exist after the operation, as far as their IDs are
+// known.
 func (t *VolumeTracker) unwantedIDs() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Values(t.unwanted)), func(volid string) bool { return volid == "" })
 }
@@ -216,7 +218,8 @@ func (t *VolumeTracker) storages() []string {
 
 // findings are the result of searching the storages for the tracked volumes.
 type findings struct {
-	// left are the leftover volumes that provably are ours. unproven are volumes of which only some are ours.
+	// left are the leftover volumes that provably are ours.
+	// unproven are candidates: our tasks have left some of them, but it is not known which.
 	left, unproven []string
 	// unseen are the storages on which a task may have left a volume, but whose volume lists cannot show it.
 	unseen []string
@@ -224,7 +227,8 @@ type findings struct {
 	removed []string
 	// partial is set if a storage's volume list could not be read, or may not show all volumes.
 	partial bool
-	// err is the reason why a storage could not be listed. The unwanted volumes on that storage count as left over.
+	// err is the reason why a storage could not be listed. The volumes that were to be deleted from that storage count
+	// as left over.
 	err error
 }
 
@@ -277,7 +281,8 @@ func (t *VolumeTracker) list(ctx context.Context, storage string) (listed []prox
 // allocatedName matches the names that PVE gives to a guest's new volumes.
 var allocatedName = lazyregexp.New(`^(vm|subvol)-\d+-(disk-\d+|cloudinit)(\.\w+)?$`)
 
-// judge adds to f the leftovers among the volumes that a storage lists for the tracked VMID.
+// judge checks which of the volumes that a storage lists for the tracked VMID were left by our tasks, and adds them to
+// the findings f.
 func (t *VolumeTracker) judge(storage string, listed []proxmox.Volume, refs references, f *findings) {
 	var others []string
 	unnamed := t.timedOut[storage]
@@ -304,9 +309,9 @@ func (t *VolumeTracker) judge(storage string, listed []proxmox.Volume, refs refe
 	}
 }
 
-// infer adds to f the leftovers on a storage whose volume list is not available. It deduces them from the task logs
-// and the guest's configuration. unlisted is the error of the list request, or nil if the token may not see the
-// volumes.
+// infer adds to the findings f the leftover volumes on a storage whose volume list is not available. It deduces them
+// from the task logs and the guest's configuration. The argument unlisted is the error of the list request, or nil if
+// the token may not see the volumes.
 func (t *VolumeTracker) infer(storage string, refs references, unlisted error, f *findings) {
 	if !t.hadErrors {
 		return
@@ -334,8 +339,9 @@ func (t *VolumeTracker) infer(storage string, refs references, unlisted error, f
 	f.err = errors.Join(f.err, unlisted)
 }
 
-// narrowTo replaces the tracked volumes with the leftovers that were found. It drops the counts of timed-out
-// deletions for the storages that could be listed, because the counts are valid only until a leftover is deleted.
+// narrowTo makes the tracker track only the leftover volumes that the search f has found. For each storage that could
+// be listed, it also forgets how many deletions have timed out there, because that number identifies volumes only until
+// one of them is deleted.
 func (t *VolumeTracker) narrowTo(f findings) {
 	clear(t.unwanted)
 	t.expectGone(f.left...)
@@ -354,7 +360,7 @@ func (t *VolumeTracker) unprovenError() error {
 	}
 }
 
-// references are the volumes in a guest's current and pending configuration.
+// references are the volumes in a guest's current and pending configuration in PVE.
 type references struct {
 	attached map[volumeName]bool
 	// unused maps each unused volume to its slot.

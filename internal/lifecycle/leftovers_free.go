@@ -26,8 +26,8 @@ func FreeLeftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	return t.free(ctx)
 }
 
-// CleanUp deletes the volumes that the tasks of an operation have left behind. It returns cause, the operation's
-// error, together with any error of the cleanup.
+// CleanUp deletes the volumes that the tasks of an operation have left behind. It returns the argument cause, the
+// operation's error, together with any error of the cleanup.
 func (t *VolumeTracker) CleanUp(ctx context.Context, cause error) error {
 	ctx = proxmox.Recovering(ctx)
 	found := t.find(ctx, nil)
@@ -72,7 +72,7 @@ func (t *VolumeTracker) tryFree(ctx context.Context) error {
 	}
 	if t.replacedIn != "" {
 		if err := CheckVolumesExist(ctx, t.c, own.Config(), t.replacedIn); err != nil {
-			clear(t.unwanted) // The unwanted volumes are the only copy of the data.
+			clear(t.unwanted) // The volumes to delete are the only copy of the data.
 			return fmt.Errorf("%s is kept because %w", strings.Join(f.left, ", "), err)
 		}
 	}
@@ -119,10 +119,9 @@ func addUnused(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own 
 	return err
 }
 
-// asUnused assigns a free unusedN slot to each volume that the configuration does not refer to yet. It takes the
-// slots with the highest numbers. On a running VM such an entry is pending, and the next start would write it over
-// any disk that PVE has detached into the same slot. PVE detaches a disk into the lowest slot that has no current
-// value.
+// asUnused assigns a free unusedN slot to each volume that the configuration does not refer to yet. It takes the slots
+// with the highest numbers. On a running VM a new unusedN key stays pending, and the next start would write it over any
+// disk that PVE has detached into the same slot. PVE detaches a disk into the lowest slot that has no current value.
 func asUnused(config *guestconfig.Config, volids []string) map[string]string {
 	refs, set, number := referencesOf(config), map[string]string{}, guestconfig.UnusedSlotCount-1
 	for _, volid := range volids {

@@ -15,11 +15,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Once a guest is gone, a token with privileges through a pool can neither list nor delete the guest's volumes. So
-// the provider creates an empty VM with the same VMID, the holder, which owns the leftover volumes. The holder keeps
-// the VMID from being reused, and is destroyed after the volumes are deleted. If they cannot be deleted, the holder
-// stays, so that a later run can continue: its ownership marker names the UID of the guest that the volumes belonged
-// to.
+// Once a guest is gone, a token with privileges through a pool can neither list nor delete the guest's volumes. So the
+// provider creates an empty VM with the same VMID, the holder VM, which owns the leftover volumes. The holder keeps the
+// VMID from being reused, and is destroyed after the volumes are deleted. If they cannot be deleted, the holder stays,
+// so that a later run can continue: its ownership marker names the UID of the guest that the volumes belonged to.
 
 // HoldsLeftovers reports whether a VM is a temporary holder that owns the leftover volumes of another guest.
 func HoldsLeftovers(config *guestconfig.Config) bool {
@@ -36,8 +35,9 @@ func holderIn(config *guestconfig.Config) proxmox.Guest {
 // errVMIDReused reports that no holder VM can be created, because another guest has taken the VMID.
 var errVMIDReused = errors.New("another guest has the VMID by now")
 
-// freeOrphans deletes the leftover volumes of a guest that no longer exists, by means of a temporary holder VM. f has
-// the leftovers that were found without the holder. name and pool are for the holder, and may be "".
+// freeOrphans deletes the leftover volumes of a guest that no longer exists, by means of a temporary holder VM. The
+// argument f has the leftover volumes that were found before the holder VM exists. The arguments name and pool are the
+// holder VM's name and pool, and may be "".
 func (t *VolumeTracker) freeOrphans(ctx context.Context, f findings, name, pool string) error {
 	if len(f.left)+len(f.unseen) == 0 {
 		t.narrowTo(f)
@@ -49,8 +49,8 @@ func (t *VolumeTracker) freeOrphans(ctx context.Context, f findings, name, pool 
 		t.expectGone(f.left...)
 		return t.emptyHolder(ctx, holder)
 	case len(f.left) == 0, errors.Is(err, errVMIDReused) && !t.hadErrors:
-		// No volume is known to be left. The volumes that were found may belong to the guest that has the VMID now,
-		// since it can reuse the names of the deleted volumes.
+		// Nothing proves that a volume is left. If another guest has taken the VMID, the volumes that were found may be
+		// that guest's, because PVE reuses the names of deleted volumes.
 		t.narrowTo(findings{unproven: f.unproven, unseen: f.unseen})
 		return nil
 	case ctx.Err() != nil:
@@ -119,8 +119,8 @@ func finishHolder(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 	return t.emptyHolder(ctx, t.guest)
 }
 
-// FinishDestroy completes the destroy of a VM that has left volumes behind. listed is the guest that has the VM's
-// VMID now. If it is the holder of those volumes, the volumes and the holder are deleted.
+// FinishDestroy completes the destroy of a VM that has left volumes behind. The argument listed is the guest that has
+// the VM's VMID now. If it is the holder VM of those volumes, the volumes and the holder are deleted.
 func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, listed proxmox.Resource) error {
 	if !listed.IsKnownAs(holderNameOf("", vm.VMID)) {
 		return nil
@@ -137,8 +137,8 @@ func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, lis
 }
 
 // findHolder returns the configuration of the holder VM that owns a destroyed guest's leftover volumes, or nil if the
-// guest with that VMID is not this holder. found is the configuration that was read under the VMID. It is nil if a
-// container was expected and a VM has the VMID, or the reverse.
+// guest with that VMID is not this holder. The argument found is the PVE configuration that was read under the VMID. It
+// is nil if a container was expected and a VM has the VMID, or the reverse.
 func findHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, found *guestconfig.Config) (*guestconfig.Config, error) {
 	if found == nil && guest.GuestKind() == guestconfig.KindContainer {
 		s, err := c.Gate.Observe(ctx, proxmox.Guest{Kind: guestconfig.KindVM, VMID: guest.VMID, Node: guest.Node})
@@ -181,7 +181,7 @@ func (t *VolumeTracker) readLastDestroy(ctx context.Context) bool {
 
 // Leftovers returns what is left of a guest that no longer exists: the volumes that its destroy failed to delete, and
 // the holder VM that owns them. If anything is left, the guest must stay in the state, so that [Destroy] is called
-// again. ownership and found are the result of reading the guest.
+// again. The arguments ownership and found are what a read of the guest's VMID has returned.
 func Leftovers(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ownership proxmox.Ownership, found *guestconfig.Config) ([]string, error) {
 	if ownership == proxmox.Gone {
 		t := NewVolumeTracker(c, guest)

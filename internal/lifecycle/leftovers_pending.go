@@ -13,8 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// A PVE task keeps running after an apply has timed out or was interrupted. The volumes that the task was to delete
-// are then reported as leftovers, although the guest still has them attached until the task deletes them.
+// A PVE task keeps running after an apply has timed out or was interrupted. The volumes that the task was to delete are
+// then reported as leftover volumes, although the guest still has them attached until the task deletes them.
 
 // volumeTasks are the types of the tasks that remove a volume from a guest and delete it.
 var volumeTasks = []string{"qmmove", "move_volume", "qmconfig"}

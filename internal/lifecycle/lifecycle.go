@@ -9,8 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Perform checks that the guest is ours, and passes the resulting permission to call: see [proxmox.Gate.Perform]. own
-// is an unused permission, or nil. Perform returns the configuration that the ownership check has read.
+// Perform checks that the provider owns the guest, then runs the function call with the proof of ownership, and retries
+// on transient errors (see [proxmox.Gate.Perform]). If own is not nil, the first attempt uses it as the proof; no
+// earlier request may have used it. Perform returns the PVE configuration that the check read.
 func Perform(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error) (*guestconfig.Config, error) {
 	return PerformAt(ctx, c, limiter.Site{}, guest, own, call)
 }

@@ -17,11 +17,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Migrate moves a guest to another node and waits for the migration. A running VM keeps running. A running container
-// is restarted, even if the migration fails. Migrate does nothing if the guest is already on the target. storage
-// receives the volumes that must be copied, and "" means the storage of the same name on the target. It returns the
-// configuration from before the migration. If the error is a [*proxmox.DamagedCopyError], the guest has moved
-// nevertheless.
+// Migrate moves a guest to another node and waits for the migration. A running VM keeps running. A running container is
+// restarted, even if the migration fails. Migrate does nothing if the guest is already on the target. The argument
+// storage names the storage for the volumes that must be copied, and "" means the storage of the same name on the
+// target. It returns the guest's PVE configuration from before the migration. If the error is a
+// [*proxmox.DamagedCopyError], the guest has moved nevertheless.
 func Migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, target, storage string, o PowerOptions) (*guestconfig.Config, error) {
 	var before *guestconfig.Config
 	err := c.Retry(ctx, func() (again bool, err error) {
@@ -139,7 +139,7 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 }
 
 // migrationError explains why a migration task has failed. The task also fails if the guest has moved, but PVE could
-// not delete the source of a copied volume.
+// not delete a copied volume on the old node.
 func migrationError(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, target string, cause error) error {
 	if left := apierrors.LeftByMigration(cause); len(left) > 0 {
 		return fmt.Errorf("it was migrated to %s, but the old copies of %s remain on %s. Delete them with `pvesm free` on %[3]s, not on %[1]s, and apply again: %[4]w",
@@ -176,7 +176,7 @@ func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig
 			return fmt.Sprintf(" (if the volume of %s is missing, remove that unused disk in Proxmox VE)", slot)
 		}
 	}
-	// After an error, only the advice is missing.
+	// If this read fails, the migration's error is returned without advice.
 	snapshots, _ := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
 	for _, volid := range slices.Sorted(maps.Keys(snapshots)) {
 		if !config.RefersTo(volid) && isRefused(volid) {

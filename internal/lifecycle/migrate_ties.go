@@ -12,9 +12,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// UsesOfLocalVolumes returns where other guests have attached the local volumes that a guest's migration would move.
-// PVE deletes these volumes on the old node even though they are in use, or overwrites them there as replicas. Other
-// guests are read only if the guest has a local volume.
+// UsesOfLocalVolumes returns the other guests, with their slots, that have attached a local volume which a guest's
+// migration would move. PVE deletes such a volume on the old node even though it is in use, or overwrites it there as a
+// replica. Other guests are read only if the guest has a local volume.
 func UsesOfLocalVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]proxmox.ForeignUse, error) {
 	config, err := c.View.GuestConfig(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 	if err != nil {
@@ -36,7 +36,8 @@ func UsesOfLocalVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 	return c.View.ForeignUsesOf(ctx, guest.Node, guest.VMID, local)
 }
 
-// MigrationBlockedByUses returns why a guest must not migrate, given the result of [UsesOfLocalVolumes], or "" if uses is empty.
+// MigrationBlockedByUses returns why a guest must not migrate, given the other guests that use its local volumes (see
+// [UsesOfLocalVolumes]), or "" if there are none.
 func MigrationBlockedByUses(uses []proxmox.ForeignUse) string {
 	if len(uses) == 0 {
 		return ""

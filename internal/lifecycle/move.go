@@ -11,13 +11,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Move moves a guest's volume to another storage, converts it to another format, or both; "" keeps
-// the current value. It does nothing if the volume already matches. A container must be stopped,
-// and its volumes have no choice of format. Pending options stay pending. It returns the
-// configuration from before the move.
+// Move moves a guest's volume to another storage, converts it to another format, or both; "" keeps the current value.
+// It does nothing if the volume already matches. A container must be stopped, and its volumes have no choice of format.
+// Pending options stay pending. It returns the guest's PVE configuration from before the move.
 //
-// If the source, or the copy of a failed attempt, cannot be deleted, the error is a
-// [*LeftoverError]. If the copy may be damaged, the guest keeps the source, and the error is a [*proxmox.DamagedCopyError].
+// If the original volume, or the copy of a failed attempt, cannot be deleted, the error is a [*LeftoverError]. If the
+// copy may be damaged, the guest keeps the original volume, and the error is a [*proxmox.DamagedCopyError].
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
 	before, err := move(ctx, c, guest, own, slot, storage, format, progress)
 	if errors.Is(err, errPendingOptions) {
@@ -71,7 +70,8 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	switch {
 	case kept == nil:
 	case err != nil && ctx.Err() != nil:
-		// The task may still be running. The next run reports the source volume, and keeps it.
+		// The move's task may still be running, so the copy cannot be checked. The next run reports the original
+		// volume, and does not delete it.
 		err = errors.Join(err, kept.uncheckedError(guest))
 	case t.untrack(codec.VolumeIn(kept.device)):
 		err = errors.Join(err, kept.settle(ctx, c, guest))

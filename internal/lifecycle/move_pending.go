@@ -24,7 +24,8 @@ func hasPendingOptions(config *guestconfig.Config, slot string) bool {
 	return config.Pending[slot] != "" && codec.VolumeIn(config.Pending[slot]) == codec.VolumeIn(config.Get(slot))
 }
 
-// withoutPendingOptions reverts the pending options of a disk, calls work, and then writes the options again.
+// withoutPendingOptions reverts the pending options of a disk, calls the function work, and then writes the options
+// again.
 func withoutPendingOptions(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, slot string, work func() error) error {
 	var pending string
 	_, err := Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
@@ -53,7 +54,8 @@ func withoutPendingOptions(ctx context.Context, c *proxmox.Client, guest proxmox
 	return errors.Join(err, lost)
 }
 
-// withVolumeOf returns the property string value with the volume, size and format from the property string other.
+// withVolumeOf returns the disk's property string in the argument value, with its volume, size and format replaced by
+// those in the argument other.
 func withVolumeOf(value, other string) (string, error) {
 	disk, err := codec.ParseDisk(strings.Replace(value, codec.VolumeIn(value), codec.VolumeIn(other), 1))
 	if err != nil {

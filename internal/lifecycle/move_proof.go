@@ -19,7 +19,8 @@ import (
 
 // keptSource is the source volume of a move, which is kept until the copy has been checked for damage.
 type keptSource struct {
-	// slot is where the volume is attached, and device is the slot's property string from before the move.
+	// slot is the slot to which the volume is attached.
+	// device is the slot's property string from before the move.
 	slot, device string
 	copied       proxmox.Copy
 }
@@ -44,8 +45,8 @@ func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	if config.Get("parent") == "" {
 		return true, nil
 	}
-	// PVE rejects the move of a volume with snapshots only if it is asked to delete the source. So the source of such
-	// a volume is not kept, and PVE rejects the move.
+	// PVE refuses to move a volume with snapshots only if it is asked to delete the original. So for such a volume the
+	// provider does ask for the deletion, in order that PVE refuses the move.
 	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
 	return len(snapshots[codec.VolumeIn(config.Get(slot))]) == 0, err
 }

@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Find finds a managed VM or container by VMID. uid is the UID that its marker must have, or "" to
-// accept any.
+// Find finds a managed VM or container by VMID. uid is the UID that its ownership marker must have, or "" to accept
+// any.
 func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
 	kind := guestconfig.KindVM
 	_, err := c.FindWithQuorum(ctx, func(ctx context.Context) (bool, error) {
@@ -28,7 +28,8 @@ func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox
 	return findMarked(ctx, c, kind, vmid, uid)
 }
 
-// findMarked calls [proxmox.Gate.Marked] and rejects a guest with a different UID.
+// findMarked returns the managed guest with a VMID. Unless uid is "", it returns an error if the guest's ownership
+// marker has a different UID.
 func findMarked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid int, uid string) (proxmox.Guest, error) {
 	guest, err := c.Gate.Marked(ctx, kind, vmid)
 	if err != nil || uid == "" || uid == guest.UID {

@@ -46,7 +46,8 @@ type PowerOptions struct {
 	// clearsHAError is set if the guest's HA resource has been disabled, so that HA is about to leave its error
 	// state.
 	clearsHAError bool
-	// reached receives the guest's status at the end of a successful wait for HA. It may be nil.
+	// reached, if not nil, is where the guest's status is stored after HA has brought the guest to the wanted power
+	// state.
 	reached *proxmox.GuestStatus
 }
 
@@ -54,9 +55,9 @@ type PowerOptions struct {
 // experimental. The kernel's freezer would work, but PVE uses it only for backups.
 var ErrNoPause = errors.New("containers cannot be paused or resumed, because Proxmox VE needs CRIU for that and does not ship it; stop the container instead")
 
-// Power brings a guest to the wanted power state, and does nothing if it is already there. It first
-// waits for any backup, migration or rollback that could undo the change. It returns the
-// configuration from before the first request.
+// Power brings a guest to the wanted power state, and does nothing if it is already there. It first waits for any
+// backup, migration or rollback that could undo the change. It returns the guest's PVE configuration from before the
+// first request.
 func Power(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, want PowerState, o PowerOptions) (*guestconfig.Config, error) {
 	o.wait = idleWait{tasks: want != PowerRunning, stopEarly: hasPower(want)}
 	switch want {

@@ -21,9 +21,9 @@ var rebootTasks = map[guestconfig.Kind]string{guestconfig.KindVM: "qmreboot", gu
 // starts it about a second after the reboot task ends, once it has cleaned up.
 const restartTimeout = 15 * time.Second
 
-// Reboot shuts a guest down, which applies pending changes, and waits until it is running again.
-// After a lost response it waits for the reboot that may have started, so a guest is never
-// restarted twice. It returns the configuration from before the reboot.
+// Reboot shuts a guest down, which applies pending changes, and waits until it is running again. After a lost response
+// it waits for the reboot that may have started, so a guest is never restarted twice. It returns the guest's PVE
+// configuration from before the reboot.
 //
 // A system that is still booting ignores the shutdown request, so the request is repeated once
 // after a timeout. A VM is never force-stopped; see [Restart].
@@ -58,7 +58,7 @@ func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Powe
 }
 
 // stopAndStart stops a guest and starts it again. It marks the guest as unfinished while it is down, so that the next
-// run starts it if this run is killed. It keeps the marker of a guest that is unfinished for another reason.
+// run starts it if this run is killed. It keeps the ownership marker of a guest that is unfinished for another reason.
 func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	own, _, err := AwaitState(ctx, c, guest, nil, o.Steps(gueststate.Restart))
 	if err != nil {
@@ -84,15 +84,16 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	return errors.Join(stopErr, err)
 }
 
-// Reopen returns the update that marks a finished guest as unfinished again, with the progress [records.Reopened].
+// Reopen returns the update that changes a finished guest's ownership marker to show the guest as unfinished again. The
+// marker gets the value [records.Reopened], which distinguishes the guest from a new guest.
 func Reopen(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: records.Reopened}
 	description, err := records.ReplaceMarker(config.Description(), marker)
 	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 }
 
-// reboot sends one reboot request and waits for its task. asked is set if a reboot was requested before, so that the
-// guest may have shut down since.
+// reboot sends one reboot request and waits for its task. The argument asked is set if a reboot was requested before,
+// so that the guest may have shut down since.
 func reboot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, asked bool, o PowerOptions,
 ) (*guestconfig.Config, error) {
@@ -156,9 +157,9 @@ func awaitRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	}
 }
 
-// rebooted reports whether the reboot requested at called took place. It waits for a running reboot
-// task, and otherwise checks that the uptime is no longer than the time since the request. Neither
-// check compares the local clock with the node's.
+// rebooted reports whether a reboot took place that was requested at the time in the argument called. It waits for a
+// running reboot task, and otherwise checks that the uptime is no longer than the time since the request. Neither check
+// compares the local clock with the node's.
 func rebooted(ctx context.Context, c *proxmox.Client, own *proxmox.Owned, called time.Time, o PowerOptions) (bool, error) {
 	kind := own.Config().Kind
 	tasks, err := c.Tasks.List(ctx, own.Node(), proxmox.TaskFilter{VMID: own.VMID(), TypeFilter: rebootTasks[kind], Source: proxmox.TasksActive})

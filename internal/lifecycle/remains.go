@@ -15,7 +15,7 @@ import (
 // the remains, and the provider only reports them.
 type Remains struct {
 	proxmox.Bindings
-	// Replicas has one description for each volume with the VMID on the nodes' ZFS pools.
+	// Replicas describes each volume on the nodes' ZFS pools that has the deleted guest's VMID.
 	Replicas []string
 }
 

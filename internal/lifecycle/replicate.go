@@ -19,10 +19,9 @@ import (
 // node's jobs once a minute and runs them one at a time.
 const removalPause = 5 * time.Second
 
-// Replicate creates or updates the job that replicates a guest's volumes to target. targets are all
-// the nodes to replicate to; see [proxmox.ReplicationsTo]. build receives the job's current
-// settings, nil if there is no job, and returns the update; it is called again after a lost
-// response.
+// Replicate creates or updates the job that replicates a guest's volumes to the node target. The argument targets lists
+// all the nodes to replicate to; see [proxmox.ReplicationsTo]. The function build receives the job's current settings,
+// nil if there is no job, and returns the update; it is called again after a lost response.
 func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, targets []string, build func(has map[string]string) (proxmox.ConfigUpdate, error)) error {
 	for {
 		var leaving []string
@@ -61,8 +60,9 @@ func Replicate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	}
 }
 
-// ChangeJobs checks that the guest is ours, and calls change with the current list of all replication jobs. It first
-// sets guest.Node to the node on which the guest was found, because the jobs' targets depend on that node.
+// ChangeJobs checks that the guest is ours, and calls the function change with the current list of all replication
+// jobs. It first sets guest.Node to the node on which the guest was found, because the jobs' targets depend on that
+// node.
 func ChangeJobs(ctx context.Context, c *proxmox.Client, guest *proxmox.Guest, change func(*proxmox.Owned, []proxmox.ReplicationJob) error) error {
 	_, err := Perform(ctx, c, *guest, nil, func(own *proxmox.Owned) error {
 		all, err := c.Replication.Jobs(ctx)
@@ -84,8 +84,8 @@ func freeNumber(jobs []proxmox.ReplicationJob, vmid int) int {
 	return number
 }
 
-// StopReplicating removes a guest's replication jobs to the nodes in to, and waits until the jobs
-// and their replicas are gone. targets are all the nodes that the guest was replicated to.
+// StopReplicating removes a guest's replication jobs whose target nodes are in the argument to, and waits until the
+// jobs and their replicas are gone. The argument targets lists all nodes that the guest was replicated to.
 func StopReplicating(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, to, targets []string) error {
 	var marked []string
 	for _, target := range to {
@@ -140,7 +140,7 @@ func AbandonDeadTargets(ctx context.Context, c *proxmox.Client, guest proxmox.Gu
 }
 
 // DescribeLeftReplicas returns the warning about a guest's replicas that stay on a node which is offline or has left
-// the cluster. absence is the result of [proxmox.AbsenceOf].
+// the cluster. The argument absence is the result of [proxmox.AbsenceOf].
 func DescribeLeftReplicas(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, node, absence string) string {
 	volumes := strings.Join(slices.Sorted(maps.Keys(ReplicatedVolumes(ctx, c, config))), ", ")
 	return fmt.Sprintf("%s %s, so the guest's replicas stay there: %s. "+
@@ -185,8 +185,8 @@ func HasStaleReplicas(ctx context.Context, c *proxmox.Client, config *guestconfi
 	return slices.ContainsFunc(ReplicasOn(ctx, c, config, node), func(volid string) bool { return !config.RefersTo(volid) })
 }
 
-// RunReplication runs each replication job of a guest for which selects returns true, once, and waits for the
-// results.
+// RunReplication runs each replication job of a guest for which the function selects returns true, once, and waits for
+// the results.
 func RunReplication(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, selects func(proxmox.ReplicationJob) bool) error {
 	jobs, err := c.Replication.Jobs(ctx)
 	if err != nil {
@@ -255,7 +255,8 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 				return fmt.Errorf("cannot remove the replication job %s and its replicas on %s yet (Proxmox VE retries every minute): %s", run.ID, run.Target, run.Error)
 			}
 			if !seen && run.Removing == "local" && run.PID != 0 {
-				// This run of the job may have begun before the job was abandoned, and may still fail on the target.
+				// The job's current run may have begun before its removal was changed to skip the dead target node.
+				// That run may still fail on the target, so its failure is ignored.
 				continue
 			}
 			if !seen {

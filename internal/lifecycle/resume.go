@@ -11,11 +11,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// ResumeClone continues a clone after [CreateClone] was interrupted. It waits for the task, if
-// known, and for PVE to finish with the guest, then verifies the marker. If the clone has failed in
-// the meantime, it returns the task's error or an [*proxmox.OwnershipError] with Gone, and
-// Created.Guest is empty. If it is interrupted again, it returns an [*apierrors.InterruptedError]
-// and the guest.
+// ResumeClone continues a clone after [CreateClone] was interrupted. It waits for the task, if known, and for PVE to
+// finish with the guest, then verifies the ownership marker. If the clone has failed in the meantime, it returns the
+// task's error or an [*proxmox.OwnershipError] with Gone, and Created.Guest is empty. If it is interrupted again, it
+// returns an [*apierrors.InterruptedError] and the guest.
 func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, upid codec.UPID) (Created, error) {
 	node := guest.Node
 	var warnings []string

@@ -51,8 +51,8 @@ type lockWatch struct {
 	wasIdle bool
 }
 
-// check is called at each poll, with the guest's lock or "". It returns a [*StaleLockError] if two checks in a row
-// find the lock and no task that could hold it. It never fails for a token that cannot see the tasks of other users.
+// check is called at each poll, with the guest's lock or "". It returns a [*StaleLockError] if two checks in a row find
+// the lock and no task that could hold it. It never fails for a token that cannot see the tasks of other PVE users.
 func (w *lockWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, lock string) error {
 	if lock != w.lock {
 		*w = lockWatch{lock: lock, since: c.Clock.Now()}

@@ -14,7 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 )
 
-// Steps returns the given operations as [gueststate.Steps], which allow a forced stop if the options do.
+// Steps returns the given operations as [gueststate.Steps]. The steps may force the guest to stop if ForceStop is set
+// or ShutdownTimeout is zero.
 func (o PowerOptions) Steps(operations ...gueststate.Operation) gueststate.Steps {
 	return gueststate.Steps{Operations: operations, MayForce: o.ForceStop || o.ShutdownTimeout == 0}
 }
@@ -43,9 +44,9 @@ func ReadState(ctx context.Context, c *proxmox.Client, config *guestconfig.Confi
 	return c.StateOf(ctx, proxmox.Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node}, status), err
 }
 
-// AwaitState waits until the guest's lock, HA state and QEMU state allow the steps, and returns a permission for the
-// next change together with these states. It returns a [*gueststate.RefusedError] or a [*StaleLockError] for a state
-// that does not end by itself. own may be nil.
+// AwaitState waits until the guest's lock, HA state and QEMU state allow the steps, and returns a proof of ownership
+// for the next change together with these states. It returns a [*gueststate.RefusedError] or a [*StaleLockError] for a
+// state that does not end by itself. The argument own is an unused proof of ownership, or nil.
 func AwaitState(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, steps gueststate.Steps) (*proxmox.Owned, gueststate.Found, error) {
 	needsStatus := steps.DependOnHA(guest.GuestKind()) || steps.DependOnQEMU(guest.GuestKind())
 	var watch stateWatch
@@ -141,9 +142,9 @@ func checkStateAllows(found gueststate.Found, steps gueststate.Steps) error {
 	return judged.Err()
 }
 
-// performUnlocked is [proxmox.Gate.PerformAt] with handling of locks and other states. If PVE rejects the call
-// because the guest is locked, or the call returns an error of [checkStateAllows], it waits or fails as package
-// gueststate prescribes, instead of repeating the call.
+// performUnlocked is [proxmox.Gate.PerformAt] with handling of locks and other states. If PVE rejects the request
+// because the guest is locked, or the function call returns an error of [checkStateAllows], it waits or fails as
+// package gueststate prescribes, instead of repeating the request.
 func performUnlocked(
 	ctx context.Context, c *proxmox.Client, at limiter.Site, guest proxmox.Guest, own *proxmox.Owned, call func(*proxmox.Owned) error,
 ) (*proxmox.Owned, error) {
