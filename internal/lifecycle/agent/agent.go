@@ -33,7 +33,8 @@ var (
 
 // WaitError reports that the context ended during the wait for the guest agent.
 type WaitError struct {
-	// Ended is the context's error. Last is the error of the last complete attempt, or nil.
+	// Ended is the context's error.
+	// Last is the error of the last complete attempt to reach the agent, or nil.
 	Ended, Last error
 }
 
@@ -58,7 +59,7 @@ func agentPause(ctx context.Context, c *proxmox.Client, attempt int) error {
 
 // FindVM is [lifecycle.Find] for a guest whose agent is to be used. It rejects containers and templates.
 func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
-	if listed, there, _ := c.View.Guest(ctx, vmid); there && listed.IsKnownTemplate() { // Find reports any error.
+	if listed, there, _ := c.View.Guest(ctx, vmid); there && listed.IsKnownTemplate() { // lifecycle.Find reports any error.
 		return proxmox.Guest{}, ErrTemplateAgent
 	}
 	guest, err := lifecycle.Find(ctx, c, vmid, uid)
@@ -68,9 +69,10 @@ func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxm
 	return guest, err
 }
 
-// withAgent checks that the VM is ours, and runs call, which uses the VM's guest agent. It repeats both as long as
-// the call cannot have had an effect and the VM may only be booting, rebooting, migrating or frozen. The call is also
-// repeated if it returns again = true. If failsIfStopped is set, a stopped VM is an error at once.
+// withAgent checks that the provider owns the VM, and runs the function call, which uses the VM's guest agent. It
+// repeats both after an error if the request cannot have had an effect and the VM may only be booting, rebooting,
+// migrating or frozen. It also repeats them if the function's result again is true. If failsIfStopped is set, a stopped
+// VM is an error at once.
 func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, failsIfStopped bool, call func(*proxmox.Owned) (again bool, err error)) error {
 	var last error
 	var stopped, disabled int
@@ -114,7 +116,7 @@ func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fail
 	}
 }
 
-// ownAgentVM checks that the VM is ours and returns a permission for it. It rejects a VM whose agent can never
+// ownAgentVM checks that the VM is ours and returns the proof of ownership. It rejects a VM whose agent can never
 // respond: a template, or a VM without the agent enabled.
 func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
 	own, err := c.Gate.Own(ctx, guest)
@@ -132,8 +134,8 @@ func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*p
 // FileRequest describes the read of a file in a VM.
 type FileRequest struct {
 	Path string
-	// Wait is set to wait until the file exists. Optional is set to fail at once if the VM is stopped, instead of
-	// waiting for it to start.
+	// Wait is set to wait until the file exists.
+	// Optional is set to fail at once if the VM is stopped, instead of waiting for it to start.
 	Wait, Optional bool
 }
 
@@ -169,8 +171,8 @@ func InstallationOf(config *guestconfig.Config) string {
 	return fmt.Sprintf("%s/%d", marker.UID, vmreinstall.Count(config))
 }
 
-// Precedes reports whether one is an earlier installation of the same VM than other. Both are results of
-// [InstallationOf].
+// Precedes reports whether its first argument identifies an earlier operating system installation of the same VM than
+// its second. Both are results of [InstallationOf].
 func Precedes(one, other string) bool {
 	uid, count, _ := strings.Cut(one, "/")
 	otherCount, isSameVM := strings.CutPrefix(other, uid+"/")

@@ -91,8 +91,8 @@ func awaitExit(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, proc
 	}
 }
 
-// followProcess updates process with the node to which its VM has migrated. missed is the error of the poll that did
-// not reach the VM. It is returned if the VM has stopped instead.
+// followProcess updates the argument process with the node to which its VM has migrated. The argument missed is the
+// error of the poll that did not reach the VM. It is returned if the VM has stopped instead.
 func followProcess(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, process *proxmox.Process, missed error) error {
 	guest.Node = process.Node
 	own, err := c.Gate.Own(ctx, guest)
