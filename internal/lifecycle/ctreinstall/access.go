@@ -17,7 +17,7 @@ import (
 // stored as the holder's own firewall and ACL, not in its notes: notes are limited in size, and anyone who can edit
 // them could make the provider grant any role.
 
-// restoredACL has the VMIDs that were passed to [RecordACLRestored].
+// restoredACL has the VMIDs of the containers whose interrupted reinstall this run finishes: see [RecordACLRestored].
 var restoredACL runfacts.Set[int]
 
 // RecordACLRestored records that this run finishes an interrupted reinstall of a container. A refresh since the
@@ -134,8 +134,8 @@ type accessWriter struct {
 	err       error
 }
 
-// change checks that the container is ours and makes one API call, unless an earlier call has failed. what names the
-// changed object in errors.
+// change checks that the container is ours and makes one API call, unless an earlier call has failed. The argument what
+// names the changed object in errors.
 func (w *accessWriter) change(ctx context.Context, what string, call func(*proxmox.Owned) error) {
 	if w.err != nil {
 		return
@@ -239,7 +239,7 @@ func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
 	return err == nil && !granted.Has(path, "Permissions.Modify")
 }
 
-// without returns the items of list that are not in other, in order.
+// without returns the items of the first slice that are not in the second, in order.
 func without[T comparable](list, other []T) []T {
 	known := make(map[T]bool, len(other))
 	for _, item := range other {

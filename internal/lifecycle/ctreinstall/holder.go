@@ -14,14 +14,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// keepsLine returns the line in a holder container's notes that names the guest whose volumes it holds, and records
-// whether that guest was running.
+// keepsLine returns a line for the notes of the holder container, which keeps a container's volumes during its
+// reinstall. The line names the reinstalled container, and records whether it was running.
 func keepsLine(guest proxmox.Guest, running bool) string {
 	return records.Keeps{UID: guest.UID, VMID: guest.VMID, Running: running}.String()
 }
 
-// keepsVolumesOf reports in ok whether a description belongs to the holder container of the guest's volumes, and in
-// running whether the guest was running before the reinstall stopped it.
+// keepsVolumesOf parses a container's description. The result ok reports whether that container is the holder container
+// of the guest's volumes. The result running reports whether the guest was running before the reinstall stopped it.
 func keepsVolumesOf(guest proxmox.Guest, description string) (running, ok bool) {
 	for _, keeps := range records.KeepsIn(description) {
 		if keeps.UID == guest.UID && keeps.VMID == guest.VMID {
@@ -37,23 +37,23 @@ func holderName(guest proxmox.Guest) string { return records.ContainerHolderName
 // Holder is a temporary container that holds the volumes of a container being reinstalled.
 type Holder struct {
 	Guest proxmox.Guest
-	// Slots are the mount points whose volumes the holder has.
+	// Slots are the mount points whose volumes the holder container has.
 	Slots []string
-	// Volumes has the IDs of the holder's volumes, by slot.
+	// Volumes has the IDs of the holder container's volumes, by slot.
 	Volumes    map[string]string
 	WasRunning bool
-	// OldConfig is the configuration that the reinstalled container had at the start of its reinstall, by key.
+	// OldConfig is the PVE configuration that the reinstalled container had at the start of its reinstall, by key.
 	OldConfig map[string]string
 	// OldSource identifies what the reinstalled container was created from before its reinstall, or is "".
 	OldSource string
-	// HasAccess is set if the holder has a complete copy of the reinstalled container's firewall and ACL.
+	// HasAccess is set if the holder container has a complete copy of the reinstalled container's firewall and ACL.
 	HasAccess bool
 
 	replicas []records.Replica
 }
 
-// AmbiguousHolderError reports a container that is named like the holder of a reinstall, but lacks the notes that
-// would confirm it. Ignoring the container could lose the kept volumes.
+// AmbiguousHolderError reports a container that is named like the holder container of a reinstall, but lacks the notes
+// that would confirm it. Ignoring the container could lose the kept volumes.
 type AmbiguousHolderError struct {
 	Node string
 	VMID int
@@ -68,9 +68,9 @@ func (e *AmbiguousHolderError) Error() string {
 		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
 }
 
-// Holders finds the temporary containers, on any node, that hold a guest's volumes for a reinstall. It returns an
-// error if a container that could be a holder cannot be read, or if its notes were removed ([*AmbiguousHolderError]).
-// The holders that were found are returned even on error.
+// Holders finds the temporary containers, on any node, that hold a guest's volumes for a reinstall. It returns an error
+// if a container that could be a holder container cannot be read, or if its notes were removed
+// ([*AmbiguousHolderError]). The holders that were found are returned even on error.
 func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Holder, error) {
 	resources, err := c.Cluster.Resources(ctx, "vm")
 	if err != nil {
@@ -112,8 +112,8 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 	return found, doubt
 }
 
-// hasOtherName reports whether a listed container is known not to have the name of the guest's holder. A holder is
-// created on its guest's node, so for a container on that node, only the node's own guest list is trusted.
+// hasOtherName reports whether a listed container is known not to have the name of the guest's holder container. A
+// holder is created on its guest's node, so for a container on that node, only the node's own guest list is trusted.
 func hasOtherName(ctx context.Context, c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	if r.Node == guest.Node {
 		if _, err := c.View.LiveGuests(ctx, r.Node, guestconfig.KindContainer); err != nil {
@@ -124,15 +124,15 @@ func hasOtherName(ctx context.Context, c *proxmox.Client, r proxmox.Resource, gu
 	return err == nil && !named
 }
 
-// MayHaveHolder reports whether the cached guest lists have a container that is named like the guest's holder. It
-// adds no per-guest request to a refresh. If the cluster lists a container without a name, as it does for ten seconds
-// after creation, the node's list is used.
+// MayHaveHolder reports whether the cached guest lists have a container that is named like the guest's holder
+// container. It adds no per-guest request to a refresh. If the cluster lists a container without a name, as it does for
+// ten seconds after creation, the node's list is used.
 func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
 	resources, err := c.View.Guests(ctx)
 	if err != nil {
 		return false, err
 	}
-	// A holder is created on its guest's node, and the refresh has already read that node's list.
+	// A holder container is created on its guest's node, and the refresh has already read that node's list.
 	beside, err := c.View.LiveGuests(ctx, guest.Node, guestconfig.KindContainer)
 	name := holderName(guest)
 	return slices.ContainsFunc(resources, func(r proxmox.Resource) bool {
@@ -151,7 +151,7 @@ func MayHaveHolder(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) 
 	}), err
 }
 
-// mayHold reports whether a listed guest could be a holder for guest, regardless of its name.
+// mayHold reports whether a listed guest could be a holder container for guest, regardless of its name.
 func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 	return r.Type == string(guestconfig.KindContainer) && c.VMIDRange().Contains(r.VMID) && r.VMID != guest.VMID
 }
@@ -184,8 +184,8 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 	return nil
 }
 
-// migrateHolderToGuest migrates the holder to the container's node if they are on different nodes, because PVE
-// reassigns volumes only within a node.
+// migrateHolderToGuest migrates the holder container to the reinstalled container's node if they are on different
+// nodes, because PVE reassigns volumes only within a node.
 func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
 	if r.holder.VMID == 0 || r.holder.Node == r.guest.Node {
 		return nil
@@ -198,10 +198,11 @@ func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
 }
 
 // prepareHolder creates the holder container if the reinstall needs one, and copies the old container's firewall and
-// ACL to it. marker is the old container's ownership marker.
+// ACL to it. The argument marker is the old container's ownership marker.
 func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marker) error {
 	if r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
-		// An interrupted reinstall created this container, so the holder already has the original firewall and ACL.
+		// The existing container is not the original: an interrupted reinstall has created it. So the holder
+		// container's copy of the original firewall and ACL must not be overwritten.
 		return nil
 	}
 	access, err := readAccess(ctx, r.c, r.guest)
@@ -238,8 +239,8 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 	return err
 }
 
-// recordRunning updates the holder's notes if they say that the container was stopped, but the container has been
-// started since an earlier run wrote them.
+// recordRunning updates the holder container's notes if they say that the reinstalled container was stopped, but that
+// container has been started since an earlier run wrote them.
 func (r *reinstallation) recordRunning(ctx context.Context) error {
 	if !r.wasRunning || !r.recordsStopped {
 		return nil
@@ -260,7 +261,7 @@ func (r *reinstallation) recordRunning(ctx context.Context) error {
 	return nil
 }
 
-// restoreAccess copies the firewall and the ACL from the holder to the new container.
+// restoreAccess copies the firewall and the ACL from the holder container to the new container.
 func (r *reinstallation) restoreAccess(ctx context.Context) error {
 	if !r.holdsAccess {
 		return nil
@@ -305,7 +306,7 @@ func (r *reinstallation) createHolder(ctx context.Context) error {
 	return nil
 }
 
-// adoptHolder takes over a holder that an earlier run started to create.
+// adoptHolder takes over a holder container that an earlier run started to create.
 func (r *reinstallation) adoptHolder(ctx context.Context, cause error) error {
 	if err := r.findHolder(ctx); err != nil {
 		return err
@@ -324,7 +325,7 @@ func (r *reinstallation) destroyHolder(ctx context.Context) error {
 	return err
 }
 
-// destroyEmpty destroys a holder, provided that it is empty.
+// destroyEmpty destroys a holder container, provided that it is empty.
 func destroyEmpty(ctx context.Context, c *proxmox.Client, holder proxmox.Guest) error {
 	_, err := lifecycle.Destroy(ctx, c, holder, lifecycle.DestroyOptions{Check: mustBeEmpty})
 	return err

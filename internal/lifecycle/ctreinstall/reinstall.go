@@ -49,34 +49,34 @@ type ReinstallSpec struct {
 	// ForceHolder creates the temporary holder container even if there is nothing to keep, so that the container's
 	// VMID stays in the state after a killed run. HA rules and replication jobs refer to that VMID.
 	ForceHolder bool
-	// ChangesTemplate is set if the new container uses another OS template. A holder is then created in any case,
-	// because its creation proves that PVE can unpack the new template. If that is the holder's only purpose and no
-	// VMID is left for it, the reinstall goes on with a warning.
+	// ChangesTemplate is set if the new container uses another OS template. A holder container is then created in any
+	// case, because creating it from that template proves that PVE can unpack the new template. If that is the holder's
+	// only purpose and no VMID is left for it, the reinstall goes on with a warning.
 	ChangesTemplate bool
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
-	// OldConfig is the container's configuration at the start of the reinstall, by key. It is saved in the holder's
-	// notes, for a later run that finds the container already destroyed.
+	// OldConfig is the container's PVE configuration at the start of the reinstall, by key. It is saved in the holder
+	// container's notes, for a later run that finds the container already destroyed.
 	OldConfig map[string]string
-	// OldSource identifies what the old container was created from. It is saved in the holder's notes, so that a
-	// later run can detect that the Terraform configuration was reverted.
+	// OldSource identifies what the old container was created from. It is saved in the holder container's notes, so
+	// that a later run can detect that the Terraform configuration was reverted.
 	OldSource string
-	// Tag is called for the holder and for the new container, once each exists. It may be nil.
+	// Tag is a function that writes tags. It is called for the holder container and for the new container, once each
+	// exists. It may be nil.
 	Tag func(context.Context, proxmox.Guest) error
 	// Check is called right before the container is destroyed, with its remaining configuration. An
 	// error aborts the destroy. It may be nil.
 	Check func(*guestconfig.Config) error
-	// Renew is called after Check. It may adapt New to changes that the old container has had since the reinstall
-	// started. It may be nil.
+	// Renew is called after [ReinstallSpec.Check]. It may update [ReinstallSpec.New] with changes that were made to the
+	// old container since the reinstall started. It may be nil.
 	Renew func(*guestconfig.Config, *lifecycle.ContainerSpec) error
 	// Power configures how the container is stopped.
 	Power lifecycle.PowerOptions
 }
 
-// Reinstall rebuilds a container from a template and moves the kept volumes back into it. Until the
-// caller's last write, its marker contains "creating" and records whether the container should stay
-// stopped because it was not running. Reinstall finishes what an earlier run started, and can be
-// repeated after any error.
+// Reinstall rebuilds a container from a template and moves the kept volumes back into it. Until the caller's last
+// write, its ownership marker contains "creating" and records whether the container should stay stopped because it was
+// not running. Reinstall finishes what an earlier run started, and can be repeated after any error.
 func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (lifecycle.Created, error) {
 	spec.New.VMID, spec.New.UID = spec.Guest.VMID, spec.Guest.UID
 	c.IDs.Keep(spec.Guest.VMID)
@@ -91,18 +91,21 @@ func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (life
 type reinstallation struct {
 	c    *proxmox.Client
 	spec ReinstallSpec
-	// guest is the container being reinstalled. holder has VMID 0 if there is no holder.
+	// guest is the container being reinstalled.
+	// holder is the temporary container that keeps its volumes meanwhile. Its VMID is 0 if there is none.
 	guest, holder proxmox.Guest
 	created       lifecycle.Created
 	// wasRunning reports whether the container was running when the reinstall started.
 	wasRunning bool
-	// recordsStopped is set while the notes of an earlier run's holder say that the container was not running.
+	// recordsStopped is set while the notes of an earlier run's holder container say that the container was not
+	// running.
 	recordsStopped bool
-	// holdsAccess is set once the holder has a complete copy of the firewall and the ACL.
+	// holdsAccess is set once the holder container has a complete copy of the firewall and the ACL.
 	holdsAccess bool
-	// savedConfig and replicas are the configuration and the replication jobs in the holder's notes.
+	// savedConfig is the old container's PVE configuration, as saved in the holder container's notes.
 	savedConfig map[string]string
-	replicas    []records.Replica
+	// replicas are the old container's replication jobs, as saved in the holder container's notes.
+	replicas []records.Replica
 	// foreign has the property strings of the kept mount points whose volumes another guest owns, by slot.
 	foreign map[string]string
 }
@@ -144,7 +147,8 @@ func (r *reinstallation) isGone(err error) bool {
 	return apierrors.IsNotFound(err) || isReportedGone
 }
 
-// resume performs the remaining steps of the reinstall, based on the state of the container and of its holder.
+// resume performs the remaining steps of the reinstall, based on the state of the container and of its holder
+// container.
 func (r *reinstallation) resume(ctx context.Context) error {
 	s, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node)
 	if err != nil {
@@ -168,7 +172,8 @@ func (r *reinstallation) resume(ctx context.Context) error {
 	return r.c.Gate.Refusal(r.guest, s)
 }
 
-// isNew reports whether the container is the unfinished new container, which was created from the wanted source.
+// isNew reports whether a container is the one that this reinstall creates: its ownership marker shows it as
+// unfinished, and as created from the wanted source, such as an OS template.
 func (r *reinstallation) isNew(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
 	wanted := records.SourceIn(r.spec.New.Source)
@@ -270,8 +275,8 @@ func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	return r.spec.Renew(config, &r.spec.New)
 }
 
-// KeptVolumeMissingError reports that a volume in reinstall.keep is neither in the container nor in its holder,
-// because the volume was detached or its container was destroyed.
+// KeptVolumeMissingError reports that a volume in reinstall.keep is neither in the container nor in its holder
+// container, because the volume was detached or its container was destroyed.
 type KeptVolumeMissingError struct {
 	// Slot is the mount point, such as mp0.
 	Slot string
@@ -335,13 +340,13 @@ func (r *reinstallation) build(ctx context.Context) error {
 	return r.moveBack(ctx)
 }
 
-// checkHolderVolumes returns an error if the holder lacks a kept volume.
+// checkHolderVolumes returns an error if the holder container lacks a kept volume.
 func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
 	return r.checkKeptVolumes(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
-// moveBack restores the firewall, the ACL and the kept volumes from the holder to the new container, and destroys the
-// holder.
+// moveBack restores the firewall, the ACL and the kept volumes from the holder container to the new container, and
+// destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
 	if err := r.restoreTags(ctx); err != nil {
 		return err
@@ -351,7 +356,7 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	}
 	r.created.Guest = r.guest
 	if r.holder.VMID != 0 {
-		r.created.Own = nil // The moves below make this permission stale.
+		r.created.Own = nil // The moves below make this proof of ownership stale.
 		if err := r.migrateHolderToGuest(ctx); err != nil {
 			return err
 		}
@@ -448,7 +453,7 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 // errHolderNotEmpty prevents the destroy of a holder container that still has volumes other than its root volume.
 var errHolderNotEmpty = errors.New("the temporary container of the reinstall still has volumes")
 
-// heldSlots returns the slots of a holder's volumes, except its root volume.
+// heldSlots returns the slots of a holder container's volumes, except its root volume.
 func heldSlots(config *guestconfig.Config) []string {
 	slots := slices.Sorted(maps.Keys(config.Unused()))
 	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {

@@ -10,10 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// PVE does not destroy a container that has a replication job. So a reinstall records each job in one line of the
-// holder's notes, removes the job, and later recreates it with the same ID.
+// PVE does not destroy a container that has a replication job. So a reinstall records each job in one line of the notes
+// of the holder container, which keeps the volumes meanwhile. It then removes the job, and later recreates it with the
+// same ID.
 
-// findReplicas lists the container's replication jobs, to be recorded in the notes of a new holder.
+// findReplicas lists the container's replication jobs, to be recorded in the notes of a new holder container.
 func (r *reinstallation) findReplicas(ctx context.Context) error {
 	jobs, err := r.c.Replication.Jobs(ctx)
 	if err != nil {
@@ -28,7 +29,7 @@ func (r *reinstallation) findReplicas(ctx context.Context) error {
 	return nil
 }
 
-// stopReplicas removes the replication jobs that the holder's notes record, and their replicas.
+// stopReplicas removes the replication jobs that the holder container's notes record, and their replicas.
 func (r *reinstallation) stopReplicas(ctx context.Context) error {
 	targets := make([]string, len(r.replicas))
 	for i, job := range r.replicas {
@@ -37,9 +38,9 @@ func (r *reinstallation) stopReplicas(ctx context.Context) error {
 	return lifecycle.StopReplicating(ctx, r.c, r.guest, targets, targets)
 }
 
-// restoreReplicas recreates the replication jobs that the holder's notes record. A job also counts as existing if
-// only its number matches: when a container migrates to a job's target, PVE reverses the job, and the job keeps its
-// number.
+// restoreReplicas recreates the replication jobs that the holder container's notes record. A job also counts as
+// existing if only its number matches: when a container migrates to a job's target, PVE reverses the job, and the job
+// keeps its number.
 func (r *reinstallation) restoreReplicas(ctx context.Context) error {
 	for _, job := range r.replicas {
 		err := lifecycle.ChangeJobs(ctx, r.c, &r.guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {

@@ -20,14 +20,15 @@ const (
 	mostUnpacked = 20
 )
 
-// holderRoot returns the rootfs setting for the holder container. PVE cannot create a container without a template.
-// Unpacking the new template into the holder proves, while the old container still runs, that the template is intact
-// and fits. On a storage that reserves a volume's whole size, the holder's root volume is only large enough for the
-// template: what fits there also fits the new root volume.
+// holderRoot returns the rootfs setting for the holder container, which keeps the volumes during a reinstall. PVE
+// cannot create a container without a template. Unpacking the new template into the holder proves, while the old
+// container still runs, that the template is intact and fits. On a storage that reserves a volume's whole size, the
+// holder's root volume is only large enough for the template: what fits there also fits the new root volume.
 func (r *reinstallation) holderRoot(ctx context.Context) (string, error) {
 	wanted := r.spec.New.Settings[rootSlot]
 	root := codec.ParseMount(wanted)
-	// Without the list, the holder gets the full size, and checkRoom judges that.
+	// If the node's storages cannot be listed, the holder container gets a root volume of the full size. checkRoom
+	// later checks whether the new container still fits.
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node)
 	if !storages.Named(root.Storage()).Features().Thick {
 		return wanted, nil
@@ -51,8 +52,8 @@ func requestedSize(mount codec.Mount) codec.Size {
 }
 
 // requireRoom returns an error if a storage would have no room for the new container's volumes even after the old
-// volumes are destroyed. In that case it also destroys the holder if this run has created it, since it is still
-// empty. A size that cannot be read does not stop the reinstall.
+// volumes are destroyed. In that case it also destroys the holder container if this run has created it, since it is
+// still empty. A size that cannot be read does not stop the reinstall.
 func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Config, hasNewHolder bool) error {
 	requested := map[string]codec.Size{}
 	for slot, value := range r.spec.New.Settings {
@@ -74,8 +75,9 @@ func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Confi
 	return nil
 }
 
-// checkRoom returns an error if one storage has no room for the new volumes, whose total size is requested. On a
-// thin-provisioned storage, the new volumes need only the space that the unpacked template uses in the holder.
+// checkRoom returns an error if one storage has no room for the new volumes, whose total size is in the argument
+// requested. On a thin-provisioned storage, the new volumes need only the space that the unpacked template uses in the
+// holder container.
 func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage, requested codec.Size) error {
 	room := codec.Size(storage.Avail)
 	if storage.Total == 0 || requested <= room {
@@ -98,7 +100,7 @@ func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config,
 		"Free space there, or configure smaller volumes or another storage", storage.Storage, needed/mib, (room+freed)/mib)
 }
 
-// unpackedSize returns the space that the holder's root volume uses on a storage, or 0 if that is not known.
+// unpackedSize returns the space that the holder container's root volume uses on a storage, or 0 if that is not known.
 func (r *reinstallation) unpackedSize(ctx context.Context, storage string) codec.Size {
 	if r.holder.VMID == 0 || codec.ParseMount(r.spec.New.Settings[rootSlot]).Storage() != storage {
 		return 0

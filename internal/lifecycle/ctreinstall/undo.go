@@ -39,16 +39,17 @@ func hasItsVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.C
 // errUndoTooLate reports that the old container of a reinstall was destroyed, in whole or in part, since the plan.
 var errUndoTooLate = errors.New("the old container has been destroyed since the plan, in whole or in part: plan again")
 
-// BeginUndo moves the volumes from a holder back to the old container, and recreates the container's replication
-// jobs. Call [FinishUndo] afterwards. Both can be repeated after any error.
+// BeginUndo moves the volumes from the temporary holder container, which keeps them during a reinstall, back to the old
+// container, and recreates the container's replication jobs. Call [FinishUndo] afterwards. Both can be repeated after
+// any error.
 func BeginUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, o lifecycle.PowerOptions) (warnings []string, _ error) {
 	r := &reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
 	err := r.undo(ctx, holder.Slots)
 	return r.created.Warnings, undoError(guest, err)
 }
 
-// FinishUndo destroys the holder container. If start is set and the old container was running before the reinstall,
-// it starts that container first, because only the holder records that it was running.
+// FinishUndo destroys the holder container. If the argument start is set and the old container was running before the
+// reinstall, it starts that container first, because only the holder records that it was running.
 func FinishUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, start bool, o lifecycle.PowerOptions) error {
 	if start && holder.WasRunning {
 		if _, err := lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, o); err != nil {
