@@ -40,7 +40,7 @@ func unindent(script, indentation string) string {
 	return unindented.String()
 }
 
-// CRRemedy is the advice for a script that has [BareCRs].
+// CRRemedy is the advice for a script that has carriage returns outside quotes: see [BareCRs].
 const CRRemedy = "Save it with LF or CRLF line endings, and put a carriage return that a command needs in quotes."
 
 // BareCRs counts the carriage returns in a normalized script. Carriage returns in quotes do not count, because they
@@ -56,7 +56,7 @@ func Problem(script string) string {
 	case strings.Contains(script[:min(len(script), 2)], "\x00"):
 		return "has a NUL byte in its first character, as a file in UTF-16 does. Save it in UTF-8."
 	case BareCRs(script) >= max(strings.Count(script, "\n"), 1):
-		// Fewer carriage returns may be data, as in a here-document.
+		// A script with fewer carriage returns than line feeds is accepted: they may be data, as in a here-document.
 		return "ends its lines with a carriage return (CR) alone, which a shell does not treat as a line break. " + CRRemedy
 	case cloudConfig.MatchString(script):
 		return "is user data for cloud-init, such as #cloud-config, but a container runs a script. " +

@@ -61,14 +61,15 @@ type Setup struct {
 
 // FailedError reports that a setup script has not succeeded. The script must not run again on the same root volume.
 type FailedError struct {
-	// Cause continues a sentence about the container. Hint is a sentence, or "".
+	// Cause says what went wrong, worded to continue a sentence about the container.
+	// Hint is a whole sentence of advice, or "".
 	Cause, Hint string
 }
 
 func (e *FailedError) Error() string { return e.Cause }
 
 // HasBegun reports whether a container's entrypoint runs the container's own setup script. A clone may instead have
-// inherited the entrypoint of its source.
+// inherited the entrypoint of the container that it was cloned from.
 func HasBegun(config *guestconfig.Config) bool {
 	marker, isMarked := config.Marker()
 	return isMarked && config.SetupUID == marker.UID
@@ -167,8 +168,8 @@ func (s Setup) staysStopped(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// End stops the container, removes the setup script from its configuration, and records result, the error of
-// [Setup.Run], in the ownership marker. After an error other than a [*FailedError], the marker still shows the setup
+// End stops the container, removes the setup script from its configuration, and records the argument result, the error
+// of [Setup.Run], in the ownership marker. After an error other than a [*FailedError], the marker still shows the setup
 // as due. That is safe, because the root volume records whether the script has run.
 func (s Setup) End(ctx context.Context, result error) error {
 	return s.remove(ctx, func(config *guestconfig.Config, update *proxmox.ConfigUpdate) error {
@@ -194,14 +195,14 @@ func (s Setup) End(ctx context.Context, result error) error {
 	})
 }
 
-// Discard stops a container, and removes a setup script that it has inherited because its source was cloned or backed
-// up during the source's setup.
+// Discard stops a container and removes an inherited setup script from it. A container inherits the script if it comes
+// from a clone or backup that was taken while the original container was running its setup script.
 func (s Setup) Discard(ctx context.Context) error {
 	return s.remove(ctx, func(*guestconfig.Config, *proxmox.ConfigUpdate) error { return nil })
 }
 
-// remove stops the container and removes the entrypoint from its configuration. extend can add other changes to the
-// same write.
+// remove stops the container and removes the entrypoint from its configuration. The function extend can add other
+// changes to the same write.
 func (s Setup) remove(ctx context.Context, extend func(*guestconfig.Config, *proxmox.ConfigUpdate) error) error {
 	if err := s.stop(ctx); err != nil {
 		return fmt.Errorf("stop it to remove the setup script from its configuration: %w", err)
