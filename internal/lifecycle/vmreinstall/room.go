@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// A new disk has the size of its source until it is swapped in, because PVE does not resize a pending disk. So if a
-// storage reserves the full size of its disks, the provider checks before the shutdown that it has room for the
-// resize.
+// A new disk has the size of the template's disk or image until it replaces the old disk, because PVE does not resize a
+// pending disk. So if a storage reserves the full size of its disks, the provider checks before the shutdown that it
+// has room for the resize.
 
 // ErrNoRoom reports that a storage has no room to grow the new disks.
 var ErrNoRoom = errors.New("the VM keeps its old disks, because the new ones need room beside them. " +
@@ -49,8 +49,8 @@ type Reservation struct {
 	all *reservations
 	// sizes has the reserved space by storage. The key of a local storage includes its node.
 	sizes map[string]codec.Size
-	// grown and ended are the sequence numbers of two events: the new disks were resized, and the reinstall has
-	// ended. Each is 0 until its event has happened.
+	// grown is the sequence number of the event that the new disks were resized, or 0 before that event.
+	// ended is the sequence number of the event that the reinstall has ended, or 0 before that event.
 	grown, ended int
 }
 
@@ -89,8 +89,9 @@ func (all *reservations) countEvents() int {
 	return all.events
 }
 
-// add reserves the space g if it fits on the storages. events is the number of events that had happened when the
-// storages were read. If the space does not fit, mayFit reports whether another reinstall may still free some.
+// add reserves the space g if it fits on the storages. The argument events is the number of resizes and ends of
+// reinstalls that had happened when the storages were read. If the space does not fit, the result mayFit reports
+// whether another reinstall may still free some.
 func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorages, events int) (_ *Reservation, mayFit bool, _ error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -123,8 +124,8 @@ func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorage
 const freeingTime = 30 * time.Second
 
 // Reserve reserves the space g. If that does not fit beside the reservations of the run's other reinstalls, it waits
-// for them, because each frees its old disks when it ends. A storage that reports no size is not checked. suspend
-// pauses the caller's timeout during the wait.
+// for them, because each frees its old disks when it ends. A storage that reports no size is not checked. The function
+// suspend pauses the caller's timeout during the wait.
 func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, suspend func() (resume func())) (own *Reservation, err error) {
 	all := runfacts.Of[reservations](c.Facts)
 	var freedBy time.Time
@@ -133,7 +134,7 @@ func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, sus
 		storages, _ := c.View.FreshStorages(ctx, node)
 		if own, again, lack = all.add(g, node, storages, events); again {
 			defer suspend()()
-			// The outer Retry reports an interrupt.
+			// The error is ignored here, because the enclosing call of Retry reports an interrupt.
 			_ = c.Retry(ctx, func() (bool, error) { return all.countEvents() == events, nil })
 			freedBy = c.Clock.Now().Add(freeingTime)
 		}

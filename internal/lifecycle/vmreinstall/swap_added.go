@@ -35,7 +35,7 @@ func (s Swap) hasAdded(slot, drive string) bool {
 }
 
 // UnprovenSlots returns the sorted slots to which the reinstall has added a disk, but whose current disk cannot be
-// proven to be that disk. The slots in except are omitted.
+// proven to be that disk. The slots in the argument except are omitted.
 func (s Swap) UnprovenSlots(config *guestconfig.Config, except ...string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
 		return config.Disks()[slot].Volume == "" || s.hasAdded(slot, config.Get(slot)) || slices.Contains(except, slot)
@@ -46,22 +46,23 @@ func (s Swap) UnprovenSlots(config *guestconfig.Config, except ...string) []stri
 // [AsAddition].
 type Additions map[string]codec.Disk
 
-// AddedSlots returns the sorted slots that still have the disks which the reinstall has added. The slots in except
-// are omitted.
+// AddedSlots returns the sorted slots that still have the disks which the reinstall has added. The slots in the
+// argument except are omitted.
 func (s Swap) AddedSlots(config *guestconfig.Config, except ...string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Added)), func(slot string) bool {
 		return !s.hasAdded(slot, config.Get(slot)) || slices.Contains(except, slot)
 	})
 }
 
-// fillsEmptySlot reports whether the new disk for a slot is one of the additions, and the slot is still empty.
+// fillsEmptySlot reports whether the new disk for a slot is one that the reinstall adds to the VM, and the slot is
+// still empty.
 func (a Additions) fillsEmptySlot(config *guestconfig.Config, slot string) bool {
 	_, isAddition := a[slot]
 	return isAddition && config.Get(slot)+config.Wanted(slot) == ""
 }
 
-// recordOld records the disk in a slot as an old disk, which a new disk is about to replace. It also records the disk
-// as an original, which a revert attaches again, unless an earlier swap has added it.
+// recordOld notes in the swap record that the disk in a slot is about to be replaced by a new disk. Unless an earlier
+// swap has added the disk, it is also noted as an original disk, which undoing the reinstall attaches again.
 func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 	old := codec.VolumeIn(config.Get(slot))
 	if old == "" {
@@ -90,8 +91,8 @@ func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions 
 	return withVolume(old, volid), err
 }
 
-// takeBackAdded extends an update so that it detaches the disks which the reinstall has added, and records them as
-// old disks. The slots in staying keep their disks.
+// takeBackAdded extends an update so that it detaches the disks which the reinstall has added, and records them as old
+// disks. The slots in the argument staying keep their disks.
 func (s *Swap) takeBackAdded(config *guestconfig.Config, update *proxmox.ConfigUpdate, staying []string) {
 	for _, slot := range s.AddedSlots(config, staying...) {
 		s.addOld(s.Added[slot])

@@ -33,9 +33,8 @@ func (s Swap) isForeign(slot, volid string) bool {
 	return s.New[slot] != "" && volid != "" && volid != s.New[slot]
 }
 
-// stranded returns the old volumes that a revert of the reinstall neither attaches again nor deletes. If the record
-// does not allow a revert, these are all detached old volumes, because the record then does not distinguish the
-// original disks from the others.
+// stranded returns the old volumes that undoing the reinstall neither attaches again nor deletes. If the swap record no
+// longer allows an undo, it does not say which disks are the original ones, so all detached old volumes are returned.
 func (s Swap) stranded(config *guestconfig.Config) []string {
 	if s.From == "" && !s.Returned {
 		return s.Detached(config)
@@ -43,8 +42,9 @@ func (s Swap) stranded(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(s.Old), func(volid string) bool { return !slices.Contains(s.Stranded, volid) })
 }
 
-// Irreplaceable returns the sorted volumes that undoing the reinstall must never delete: the original disks, the
-// stranded old volumes, and disks that somebody else has put in the place of new disks.
+// Irreplaceable returns the sorted volumes that undoing the reinstall must never delete: the original disks, the old
+// volumes that the undo does not attach again (see [Swap.stranded]), and disks that somebody else has put in the place
+// of new disks.
 func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 	volids := slices.AppendSeq(s.stranded(config), maps.Values(s.Originals))
 	for slot := range s.New {
@@ -61,10 +61,10 @@ func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 // ErrCannotUndo reports that the disks from before a reinstall are gone.
 var ErrCannotUndo = errors.New("the VM no longer has all of its old disks")
 
-// SwapBack undoes an unfinished reinstall: it attaches the original disks to the stopped VM again, in one API call.
-// The disks that they replace become unused, and [FinishSwap] deletes these, except for the [Swap.Irreplaceable]
-// volumes. The disks that the reinstall has added are detached too, unless their slots are in staying. fingerprints
-// and stopped are stored in the swap record.
+// SwapBack undoes an unfinished reinstall: it attaches the original disks to the stopped VM again, in one API call. The
+// disks that they replace become unused, and [FinishSwap] deletes these, except for the [Swap.Irreplaceable] volumes.
+// The disks that the reinstall has added are detached too, unless their slots are in the argument staying. The
+// arguments fingerprints and stopped are stored in the swap record.
 func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fingerprints map[string]string, staying []string, stopped bool) error {
 	var returned string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

@@ -81,9 +81,9 @@ func reservedLast(slots, reserved []string) []string {
 var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: " +
 	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or add disks to reinstall.keep so that fewer are replaced")
 
-// DiscardStaged deletes the new disks that an earlier run has staged. It keeps a disk if it was created from the
-// given source, and its slot is among the replaced slots. It returns a permission for the next change if there was
-// nothing to delete, and otherwise nil.
+// DiscardStaged deletes the new disks that an earlier run has created in spare slots. It keeps a disk if it was copied
+// from the template or image in the argument source, and is meant for a slot in the argument replaced. It returns a
+// proof of ownership for the next change if there was nothing to delete, and otherwise nil.
 func DiscardStaged(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, source string, replaced ...string) (*proxmox.Owned, error) {
 	stale := func(config *guestconfig.Config) []string {
 		swap, _ := SwapOf(config)
@@ -155,9 +155,10 @@ func deleteReverted(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
 
-// StageDisks creates the new disks in spare slots while the VM keeps running. disks maps each slot to the property
-// string that creates its replacement. fresh is the swap record to use if the marker has none yet. A slot in reserved
-// is used only if no other slot is free. After a [*proxmox.DamagedCopyError], the caller must discard the disks.
+// StageDisks creates the new disks in spare slots while the VM keeps running. The argument disks maps each slot to the
+// property string that creates its replacement. The argument fresh is the swap record to use if the ownership marker
+// has none yet. A slot in the argument reserved is used only if no other slot is free. After a
+// [*proxmox.DamagedCopyError], the caller must discard the disks.
 func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string, reserved []string) error {
 	var storages []string
 	for _, value := range disks {
@@ -188,7 +189,8 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
 
-// stagingUpdate returns the update that stages the disks that are not yet staged or swapped.
+// stagingUpdate returns the update that creates new disks in spare slots. It omits the new disks that already exist, in
+// a spare slot or in their final slot.
 func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, disks map[string]string, reserved ...string) (proxmox.ConfigUpdate, error) {
 	swap, begun := SwapOf(config)
 	if !begun {
@@ -273,8 +275,8 @@ func CheckOldDisks(config *guestconfig.Config, additions Additions) error {
 	return nil
 }
 
-// SwapDisks moves the staged disks of a stopped VM into their slots in one call, keeping the
-// options of the disks that they replace. fingerprints and stopped are stored in the swap record.
+// SwapDisks moves the new disks of a stopped VM from their spare slots into their final slots in one call, keeping the
+// options of the disks that they replace. The arguments fingerprints and stopped are stored in the swap record.
 func SwapDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fingerprints map[string]string, additions Additions, stopped bool) error {
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if err := CheckOldDisks(config, additions); err != nil {
@@ -311,9 +313,10 @@ func withVolume(disk codec.Disk, volid string) string {
 	return strings.TrimSuffix(volid+","+disk.Text(), ",")
 }
 
-// FinishSwap deletes the old volumes and the swap record in one call, because other volumes can reuse the names
-// afterward. list must permit the deletion of all old volumes except those in spared, which stay as unused volumes.
-// completion may be nil. FinishSwap returns the resulting configuration.
+// FinishSwap ends a reinstall: it deletes the old volumes and removes the swap record from the ownership marker. It
+// does both in one API call, because other volumes can reuse the names afterward. The volumes in the argument spared
+// stay as unused volumes; the argument list must allow the deletion of all others. The argument completion may be nil.
+// FinishSwap returns the VM's resulting configuration in PVE.
 func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions, spared []string) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewVolumeTracker(c, guest)

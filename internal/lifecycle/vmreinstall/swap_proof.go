@@ -15,10 +15,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// An unused disk is identified only by its name, but PVE reuses names, and restoring a backup brings an old swap
-// record back. So the call that detaches a disk records the disk's fingerprint, and a later run deletes the disk only
-// if the fingerprint still matches. Attaching a disk loses no data, so a disk without a fingerprint may be attached
-// again if its name and size match.
+// An unused disk is identified only by its name, but PVE reuses names, and restoring a backup brings back an old swap
+// record, the list of a reinstall's old disks in the VM's ownership marker. So the call that detaches a disk records
+// the disk's fingerprint, and a later run deletes the disk only if the fingerprint still matches. Attaching a disk
+// loses no data, so a disk without a fingerprint may be attached again if its name and size match.
 
 // Unproven returns the unused disks that a VM's swap record lists as old disks, but that must not be deleted, because
 // their fingerprint differs or was never recorded.
@@ -101,8 +101,8 @@ type Outgoing struct {
 	changing []string
 }
 
-// ReadOutgoing starts collecting the fingerprints of the disks in the given slots. It reads those that do not change
-// while the VM still runs.
+// ReadOutgoing starts collecting the fingerprints of the disks in the given slots. While the VM is still running, it
+// reads the fingerprints that the VM's writes do not change.
 func ReadOutgoing(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slots []string) *Outgoing {
 	o := &Outgoing{reader: lifecycle.NewFingerprinter(ctx, c, config), recorded: map[string]string{}}
 	for _, slot := range slots {
@@ -135,7 +135,7 @@ func (o *Outgoing) AfterStop(ctx context.Context) map[string]string {
 	return o.recorded
 }
 
-// OutgoingSlots returns the slots whose disks [SwapDisks] detaches, or [SwapBack] if back is set.
+// OutgoingSlots returns the slots whose disks [SwapDisks] detaches, or [SwapBack] if the argument back is set.
 func OutgoingSlots(config *guestconfig.Config, back bool) []string {
 	if swap, _ := SwapOf(config); back {
 		return slices.AppendSeq(swap.AddedSlots(config), maps.Keys(swap.Originals))

@@ -11,7 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Swap is the record of a VM's reinstall in progress, which is stored in the VM's ownership marker.
+// Swap is the swap record: the progress of a VM's reinstall, with the old disks that it replaces. It is stored in the
+// VM's ownership marker.
 type Swap struct {
 	records.Swap
 	// Stopped is set if the VM was not running before the reinstall.
@@ -19,7 +20,7 @@ type Swap struct {
 
 	// finished counts the VM's reinstalls that can no longer be undone.
 	finished int
-	// outdated is set if the marker in PVE still lists volumes that were dropped from this record.
+	// outdated is set if the ownership marker in PVE still lists volumes that were dropped from this swap record.
 	outdated bool
 }
 
@@ -56,7 +57,7 @@ func (s Swap) isStillOld(config *guestconfig.Config, volid string) bool {
 }
 
 // forget drops an old volume from the swap record. If it is one of the original disks and has been swapped out, the
-// reinstall can no longer be undone, so the swaps so far count as finished reinstalls.
+// reinstall can no longer be undone, so its disk swaps are added to the VM's count of finished reinstalls.
 func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	s.outdated = true
 	s.Old = slices.DeleteFunc(s.Old, func(old string) bool { return old == volid })
@@ -78,8 +79,8 @@ func (s *Swap) Forget(config *guestconfig.Config, volids ...string) {
 	}
 }
 
-// LimitTo drops the old volumes that are not in earlier, an earlier read of the same swap record. Their names may
-// belong to other volumes by now.
+// LimitTo drops from the swap record each old volume that an earlier read of that record (the argument earlier) does
+// not list. The name of such a volume may belong to another volume by now.
 func (s *Swap) LimitTo(earlier Swap, config *guestconfig.Config) {
 	for _, volid := range slices.Clone(s.Old) {
 		if !slices.Contains(earlier.Old, volid) {
@@ -129,11 +130,11 @@ func (s Swap) Marker(guest proxmox.Guest) records.Marker {
 	return records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: s.Encode(), Stopped: s.Stopped, Reinstalls: s.finished}
 }
 
-// Outdated reports whether the marker in PVE lists a volume that is no longer an old disk. The swap record must then
-// be written before anything creates a volume, which could get the same name.
+// Outdated reports whether the ownership marker in PVE lists a volume that is no longer an old disk. The swap record
+// must then be written before anything creates a volume, which could get the same name.
 func (s Swap) Outdated() bool { return s.outdated }
 
-// Update returns the configuration update that writes the swap record to the VM's marker.
+// Update returns the configuration update that writes the swap record to the VM's ownership marker.
 func (s Swap) Update(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 	description, err := withMarker(config, s.Marker(guest))
 	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
@@ -158,7 +159,7 @@ func Count(config *guestconfig.Config) int {
 	return swap.finished + swap.unfinished(config)
 }
 
-// unfinished counts the swaps that attaching the original disks again would undo.
+// unfinished returns how many disk swaps would be undone by attaching the VM's original disks again.
 func (s Swap) unfinished(config *guestconfig.Config) int {
 	for slot, original := range s.Originals {
 		if codec.VolumeIn(config.Get(slot)) != original {
@@ -168,7 +169,7 @@ func (s Swap) unfinished(config *guestconfig.Config) int {
 	return 0
 }
 
-// countSwap records that the staged disks are being swapped in for the disks in config.
+// countSwap updates the swap record for a swap in which the new disks replace the disks in config.
 func (s *Swap) countSwap(config *guestconfig.Config) {
 	s.Phase, s.Returned = records.SwapSwapped, false
 	if len(s.Originals) == 0 {
@@ -200,7 +201,7 @@ func (s *Swap) addOld(volids ...string) {
 	s.Old = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Old, volids))))
 }
 
-// withMarker returns a VM's description with its marker replaced.
+// withMarker returns a VM's description with its ownership marker replaced.
 func withMarker(config *guestconfig.Config, marker records.Marker) (string, error) {
 	return records.ReplaceMarker(config.Description(), marker)
 }

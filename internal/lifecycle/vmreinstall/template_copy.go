@@ -16,10 +16,10 @@ import (
 // starts. The VM's swap record notes that such a clone may exist, and the clone's name and UID are derived from the
 // VM's, so that a later run finds it.
 
-// CopyTemplate creates the temporary clone of a template on the node of the VM being reinstalled, and returns the
-// clone with its configuration. spec says on which node and storage to clone first. If that is not the VM's node, the
-// clone is migrated, with storage as in [lifecycle.Migrate]. The clone has a VMID whenever it may exist, also after
-// an error, and the caller must then destroy it.
+// CopyTemplate creates the temporary clone of a template on the node of the VM being reinstalled, and returns the clone
+// with its configuration. The argument spec says on which node and storage to clone first. If that is not the VM's
+// node, the clone is migrated, with the argument storage as in [lifecycle.Migrate]. The clone has a VMID whenever it
+// may exist, also after an error, and the caller must then destroy it.
 func CopyTemplate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, spec lifecycle.CloneSpec, storage string) (proxmox.Guest, *guestconfig.Config, error) {
 	spec.Name, spec.UID = records.TemplateCopyName(guest.VMID), records.TemplateCopyUID(guest.UID)
 	spec.Description = fmt.Sprintf("A temporary clone from which VM %d is reinstalled. The next apply or destroy of that VM deletes it.", guest.VMID)
@@ -115,8 +115,8 @@ func mayBeCopy(listed proxmox.Resource, guest proxmox.Guest) bool {
 	return !hasJoined && listed.MayBeNamed(records.TemplateCopyName(guest.VMID))
 }
 
-// RecordCopy writes the swap record before the temporary clone is created, and reports whether any
-// of the disks still has to be staged. The arguments are those of [StageDisks].
+// RecordCopy writes the swap record before the temporary clone is created, and reports whether any of the disks still
+// has to be created in a spare slot. The arguments are those of [StageDisks].
 func RecordCopy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, fresh Swap, disks map[string]string) (needed bool, _ error) {
 	fresh.Copies = true
 	_, err := lifecycle.Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

@@ -27,9 +27,9 @@ func CanUnlinkEFIDisk(ctx context.Context, c *proxmox.Client, vm *guestconfig.Co
 }
 
 // UnlinkEFIDisk replaces the EFI disk of a stopped VM that is being reinstalled with a full copy, if the disk is a
-// linked clone. PVE does not move a disk within its storage, so the VM imports its own disk instead. The same call
-// adds the old volume to the swap record, for [FinishSwap] to delete, and stores fingerprints and stopped there. last
-// is the VM's configuration as last read.
+// linked clone. PVE does not move a disk within its storage, so the VM imports its own disk instead. The same call adds
+// the old volume to the swap record, for [FinishSwap] to delete, and stores the arguments fingerprints and stopped
+// there. The argument last is the VM's PVE configuration as last read.
 func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, last *guestconfig.Config, fingerprints map[string]string, stopped bool) error {
 	storage := codec.Disk{Volume: last.Volumes()[EFISlot]}.Storage()
 	var tried proxmox.ConfigUpdate
