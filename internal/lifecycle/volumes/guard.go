@@ -10,9 +10,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// A holder VM must neither start nor migrate. But PVE's bulk start skips only templates, its bulk migration skips
-// only VMs with devices of their node, and only root@pam can lock a VM. So a holder gets two settings as guards: a
-// machine type that no QEMU can start and, if its volume is local, a USB device whose mapping exists on no node.
+// A holder VM, which exists only to own a volume, must neither start nor migrate. But PVE's bulk start skips only
+// templates, its bulk migration skips only VMs with devices of their node, and only root@pam can lock a VM. So a holder
+// gets two settings as guards: a machine type that no QEMU can start and, if its volume is local, a USB device whose
+// mapping exists on no node.
 const (
 	guardDevice = "mapping=" + records.GuardMapping
 )
@@ -20,9 +21,9 @@ const (
 // guardSlots are the USB slots that every machine type has.
 var guardSlots = []string{"usb0", "usb1", "usb2", "usb3", "usb4"}
 
-// guardRights reports whether the token may set a holder VM's two guards: the machine type and the USB device. path
-// is the ACL path of the holder, or of the pool that it is created in, or "" for any VM. The guards are optional, so
-// that a token without these privileges keeps working.
+// guardRights reports whether the token may set a holder VM's two guards: the machine type and the USB device. The
+// argument path is the ACL path of the holder, or of the pool that it is created in, or "" for any VM. The guards are
+// optional, so that a token without these privileges keeps working.
 func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, device bool, _ error) {
 	const hardware = "VM.Config.HWType"
 	granted, err := c.View.Permissions(ctx)
@@ -33,8 +34,8 @@ func guardRights(ctx context.Context, c *proxmox.Client, path string) (machine, 
 	return machine, machine && granted.Holds(records.GuardMappingPath, "Mapping.Use"), err
 }
 
-// NewGuards returns the settings that keep a new holder VM from being started or migrated. complete is false if the
-// token may not set all the guards that the holder needs.
+// NewGuards returns the settings that keep a new holder VM from being started or migrated. The result complete is false
+// if the token may not set all the guards that the holder needs.
 func NewGuards(ctx context.Context, c *proxmox.Client, s VolumeSpec) (settings map[string]string, complete bool, _ error) {
 	shared, err := c.View.SharesStorage(ctx, s.Node, s.Storage)
 	if err != nil {
@@ -80,7 +81,7 @@ func guardUpdate(ctx context.Context, c *proxmox.Client, v HeldVolume) (proxmox.
 	return update, err
 }
 
-// holdsLocal reports whether a holder has a disk on a storage that is not shared.
+// holdsLocal reports whether a holder VM has a disk on a storage that is not shared.
 func holdsLocal(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (bool, error) {
 	for _, v := range OwnDisks(config) {
 		if shared, err := c.View.SharesStorage(ctx, config.Node, v.Disk.Storage()); err != nil || !shared {

@@ -17,7 +17,7 @@ import (
 )
 
 // PVE deletes a volume together with the guest whose VMID is in the volume's name. A volume that must outlive the VMs
-// that use it therefore belongs to a holder: a protected VM with an ownership marker that never starts. The holder's
+// that use it therefore belongs to a holder VM: a protected VM with an ownership marker that never starts. The holder's
 // notes have a [records.Volume] line for each such volume.
 
 // bootNetwork is the boot setting that makes a holder VM boot only from the network, so that it never boots from the
@@ -29,18 +29,18 @@ type HeldVolume struct {
 	Holder proxmox.Guest
 	Slot   string
 	Disk   codec.Disk
-	// Name is the volume's name as recorded in the holder's notes, or "" if the notes have no line for the slot.
+	// Name is the volume's name as recorded in the holder VM's notes, or "" if the notes have no line for the slot.
 	Name string
 	// Secured is set if the holder VM has the settings that [SecureVolume] writes. The guards against a start or
 	// migration are not checked.
 	Secured bool
-	// Former are the IDs that the volume had before it was moved to another storage, as far as the caller knows them.
+	// Former lists the IDs that the volume had before it was moved to another storage, as far as the caller knows them.
 	Former []string
 
-	// user is the VMID of the VM that attached the volume last, or [records.NeverAttached], as recorded in the
-	// holder's notes. It may be "".
+	// user is the VMID of the VM that attached the volume last, or [records.NeverAttached], as recorded in the holder
+	// VM's notes. It may be "".
 	user string
-	// config is the holder's configuration.
+	// config is the holder VM's configuration.
 	config *guestconfig.Config
 }
 
@@ -50,7 +50,8 @@ func (v HeldVolume) ID() string { return v.Disk.Volume }
 // HolderHas reports whether the holder VM of v has the volume volid among its disks.
 func (v HeldVolume) HolderHas(volid string) bool { return v.config.SlotOf(volid) != "" }
 
-// OldCopies returns the source volumes that earlier moves of v have left as unused disks of its holder VM.
+// OldCopies returns the old copies that earlier moves of v to another storage have left as unused disks of its holder
+// VM.
 func (v HeldVolume) OldCopies() []string {
 	var copies []string
 	for _, slot := range lifecycle.UnusedSlotsOf(v.Former...)(v.config) {
@@ -59,8 +60,9 @@ func (v HeldVolume) OldCopies() []string {
 	return copies
 }
 
-// VolumesKeepingHolder returns the holder VM's other volumes, because of which the holder is not destroyed together with v. It
-// returns nil if the holder also has another volume that its notes list.
+// VolumesKeepingHolder returns the other volumes of the holder VM of v, which keep that VM from being destroyed when v
+// is deleted. It returns nil if the holder VM's notes list one of them, because the VM is then still needed as a
+// holder.
 func (v HeldVolume) VolumesKeepingHolder() []string {
 	if slices.ContainsFunc(OwnDisks(v.config), func(other HeldVolume) bool { return other.Name != "" && other.Slot != v.Slot }) {
 		return nil
@@ -72,7 +74,7 @@ func (v HeldVolume) line() string {
 	return records.Volume{Slot: v.Slot, Name: v.Name, User: v.user}.String()
 }
 
-// HoldsVolumes reports whether a guest is a volume holder rather than an ordinary VM.
+// HoldsVolumes reports whether a guest is a holder VM, which exists only to own volumes, rather than an ordinary VM.
 func HoldsVolumes(config *guestconfig.Config) bool {
 	_, marked := config.Marker()
 	return marked && config.Kind == guestconfig.KindVM && len(records.VolumesIn(config.Description())) > 0
@@ -101,8 +103,8 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	return volumes
 }
 
-// FindVolume finds a holder's volume by ID, or else by name, because a move to another storage
-// changes the ID. name may be "".
+// FindVolume finds a holder VM's volume by ID, or else by name, because a move to another storage changes the ID. name
+// may be "".
 func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, bool) {
 	volumes := OwnDisks(config)
 	i := slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.ID() == volid })
@@ -115,11 +117,10 @@ func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, boo
 	return volumes[i], true
 }
 
-// ErrNotHeld reports a volume whose owner exists but is not its holder.
+// ErrNotHeld reports a volume whose owner exists but is not its holder VM.
 var ErrNotHeld = errors.New("is not a proxmox_volume")
 
-// LookUpVolume finds a volume and its holder by volume ID. It fails unless the owner is a managed
-// holder.
+// LookUpVolume finds a volume and its holder VM by volume ID. It fails unless the owner is a managed holder.
 func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVolume, error) {
 	owner := proxmox.Guest{Kind: guestconfig.KindVM, VMID: codec.VolumeOwner(volid)}
 	if owner.VMID == 0 {
@@ -142,8 +143,8 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	return v, nil
 }
 
-// recordUpdate returns the update that replaces a slot's line in a holder VM's notes. It also writes an ownership
-// marker with uid that shows the holder as finished.
+// recordUpdate returns the update that replaces the line about one slot's volume in a holder VM's notes. The update
+// also writes an ownership marker with the given UID, which shows the holder VM as fully created.
 func recordUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.ConfigUpdate, error) {
 	update := proxmox.ConfigUpdate{Set: map[string]string{}}
 	description, err := records.JoinDescription(records.WithVolumeLine(config.Description(), slot, line), records.Marker{UID: uid, VMID: config.VMID})
@@ -153,8 +154,8 @@ func recordUpdate(config *guestconfig.Config, uid, slot, line string) (proxmox.C
 	return update, err
 }
 
-// changeVolume changes the configuration of a volume's holder VM. build receives the holder's configuration and the
-// volume as they were just read, and returns the update.
+// changeVolume changes the configuration of a volume's holder VM. The function build receives the holder's
+// configuration and the volume as they were just read, and returns the update.
 func changeVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, build func(*guestconfig.Config, HeldVolume) (proxmox.ConfigUpdate, error)) error {
 	_, err := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		now, found := FindVolume(config, v.ID(), "")
@@ -203,7 +204,7 @@ func SecureVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, name str
 	})
 }
 
-// AdoptVolume marks an unmanaged VM as the holder of one of its volumes, in one write. v.Holder has the UID to
+// AdoptVolume marks an unmanaged VM as the holder VM of one of its volumes, in one write. v.Holder has the UID to
 // assign. It returns the holder's actual UID, which differs if another volume of the same VM was adopted first.
 func AdoptVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (uid string, _ error) {
 	s, err := c.Gate.Observe(ctx, v.Holder)

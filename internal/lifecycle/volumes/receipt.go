@@ -7,16 +7,18 @@ import (
 	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
-// If the provider is killed after the last API call of a volume's creation, the volume is in no state, but in PVE it
-// looks like a volume of another state. So a creation writes a receipt, a temporary local file, before that call, and
-// removes it when it returns. Only the run that removes the receipt gets the volume.
+// If the provider is killed after the last API call of a volume's creation, the volume is in no Terraform state, but in
+// PVE it looks like a volume that another state manages. So the creation writes a temporary local file, the receipt,
+// before that call, and removes the file before it returns. Only the run that removes the receipt may put the volume
+// into its state.
 
-// takeReceipt removes the receipt for the holder VM with the given UID, and reports whether there was one. A receipt
-// that still exists means that the holder's creation has not returned.
+// takeReceipt removes the receipt, a temporary local file, for the holder VM with the given UID, and reports whether
+// there was one. A receipt that still exists means that the holder's creation has not returned.
 func takeReceipt(c *proxmox.Client, uid string) bool { return c.Notes().Take(notes.Receipt, uid) }
 
-// withReceipt writes a receipt for uid, calls finish, which marks the holder VM as finished, and removes the receipt
-// if finish succeeds. Without a temporary directory there is no receipt, so no later run can adopt the volume.
+// withReceipt writes a receipt (a temporary local file) for uid, calls the function finish, which marks the holder VM
+// as finished, and removes the receipt if finish succeeds. Without a temporary directory there is no receipt, so no
+// later run can adopt the volume.
 func withReceipt(c *proxmox.Client, uid string, finish func() error) error {
 	written := c.Notes().Add(notes.Receipt, uid) == nil
 	err := finish()

@@ -165,7 +165,7 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		err = lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
 		stale = lockLeftBy(ctx, c, guest, err)
 		if stale != nil {
-			return nil //nolint:nilerr // No retry can succeed, and stale is reported below.
+			return nil //nolint:nilerr // No retry can succeed, and the stale lock is reported below.
 		}
 		return err
 	})

@@ -35,7 +35,8 @@ func checkSnapshotName(held []HeldVolume, config *guestconfig.Config, name strin
 type HeldSnapshots struct {
 	config *guestconfig.Config
 	names  []string
-	// volumes are the held volumes that contain snapshots of the VM, or whose holder's notes record some.
+	// volumes are the volumes of holder VMs that contain snapshots of this VM, or that do according to their holder
+	// VM's notes.
 	volumes []string
 }
 
@@ -67,7 +68,7 @@ func FindHeldSnapshots(ctx context.Context, c *proxmox.Client, config *guestconf
 // IsEmpty reports whether [HeldSnapshots.Delete] has nothing to do.
 func (s HeldSnapshots) IsEmpty() bool { return len(s.volumes) == 0 }
 
-// Delete deletes the snapshots, and records those that remain in the holders' notes.
+// Delete deletes the snapshots, and records those that remain in the holder VMs' notes.
 func (s HeldSnapshots) Delete(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (failed error) {
 	for _, name := range s.names {
 		_, err := DeleteSnapshot(ctx, c, guest, name, func(proxmox.Snapshot) bool { return true })

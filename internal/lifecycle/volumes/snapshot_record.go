@@ -12,16 +12,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// When a VM is destroyed, its snapshots stay inside the volumes that holder VMs own, and no API call lists them. A
-// qcow2 file accepts a second snapshot with the same name, and a rollback then applies the older snapshot. So the
-// holder's notes have a [records.Snapshots] line for each VM with snapshots in a volume.
+// When a VM is destroyed, its snapshots stay inside the volumes that belong to holder VMs (VMs that exist only to own a
+// volume), and no API call lists them. A qcow2 file accepts a second snapshot with the same name, and a rollback then
+// applies the older snapshot. So the holder's notes have a [records.Snapshots] line for each VM with snapshots in a
+// volume.
 
-// snapshotRecords returns what the holder's notes record of the snapshots in the volume.
+// snapshotRecords returns what the holder VM's notes record of the snapshots in the volume.
 func (v HeldVolume) snapshotRecords() []records.Snapshots {
 	return records.SnapshotsIn(v.config.Description(), v.ID())
 }
 
-// recordedSnapshots returns the snapshot names that the holder's notes record for the VM with the given UID.
+// recordedSnapshots returns the snapshot names that the holder VM's notes record for the VM with the given UID.
 func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
 	for _, r := range v.snapshotRecords() {
 		if r.UID == uid {
@@ -31,8 +32,8 @@ func (v HeldVolume) recordedSnapshots(uid string) (names []string) {
 	return names
 }
 
-// checkSnapshotName returns an error if the volume may contain a snapshot with that name which was taken by a VM
-// other than user.
+// checkSnapshotName returns an error if the volume may contain a snapshot with that name which was taken by a VM other
+// than the one in the argument user.
 func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) error {
 	marker, _ := user.Marker()
 	for _, r := range v.snapshotRecords() {
@@ -46,11 +47,11 @@ func (v HeldVolume) checkSnapshotName(user *guestconfig.Config, name string) err
 	return nil
 }
 
-// recordChange describes how an operation changes the snapshot names that a holder's notes record for a VM. All other
-// names stay, because they may belong to snapshots that are being taken at the same time.
+// recordChange describes how an operation changes the snapshot names that a holder VM's notes record for a VM. All
+// other names stay, because they may belong to snapshots that are being taken at the same time.
 type recordChange struct {
-	// adds is the name of a snapshot that is about to be taken. drops is the name of a snapshot that may no longer
-	// exist. Either may be "".
+	// adds is the name of a snapshot that is about to be taken, or "".
+	// drops is the name of a snapshot that may no longer exist, or "".
 	adds, drops string
 	// dropsAll is set if the VM is being destroyed, and so gets no further snapshot.
 	dropsAll bool
@@ -64,7 +65,7 @@ func (r recordChange) apply(recorded, existing []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// recordSnapshots updates the snapshot names that the holder's notes record for the VM with the given UID.
+// recordSnapshots updates the snapshot names that the holder VM's notes record for the VM with the given UID.
 func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid string, existing []string, change recordChange) error {
 	if slices.Equal(v.recordedSnapshots(uid), change.apply(v.recordedSnapshots(uid), existing)) {
 		return nil
@@ -78,8 +79,8 @@ func (v HeldVolume) recordSnapshots(ctx context.Context, c *proxmox.Client, uid 
 	})
 }
 
-// isNotHeld reports whether an error of [LookUpVolume] proves that the volume has no holder that the
-// provider manages.
+// isNotHeld reports whether an error of [LookUpVolume] proves that the volume has no holder VM that the provider
+// manages.
 func isNotHeld(c *proxmox.Client, volid string, err error) bool {
 	return errors.Is(err, ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone) || !c.VMIDRange().Contains(codec.VolumeOwner(volid))
 }
@@ -102,7 +103,7 @@ func heldAmong(ctx context.Context, c *proxmox.Client, vmid int, volids []string
 }
 
 // recordSnapshotsOf records in the holder VM of each held volume which of a guest's snapshots include the volume, and
-// applies change to these names.
+// applies the argument change to these names.
 func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, held []HeldVolume, change recordChange) error {
 	if len(held) == 0 {
 		return nil
@@ -118,7 +119,7 @@ func recordSnapshotsOf(ctx context.Context, c *proxmox.Client, config *guestconf
 	return err
 }
 
-// updateSnapshotRecords is like recordSnapshotsOf, but reads the holders first.
+// updateSnapshotRecords is like recordSnapshotsOf, but reads the holder VMs first.
 func updateSnapshotRecords(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volids []string, change recordChange) error {
 	held, unread := heldAmong(ctx, c, config.VMID, volids)
 	return errors.Join(unread, recordSnapshotsOf(ctx, c, config, held, change))

@@ -21,8 +21,8 @@ const (
 	SnapshotRollback
 )
 
-// CheckSnapshotVolumes returns an error if the change could harm a volume that another guest owns
-// or uses, or if PVE would reject the deletion. foreign lists the snapshot's volumes that the guest does not own.
+// CheckSnapshotVolumes returns an error if the change could harm a volume that another guest owns or uses, or if PVE
+// would reject the deletion. The result foreign lists the snapshot's volumes that the guest does not own.
 func CheckSnapshotVolumes(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, change SnapshotChange) (foreign []string, _ error) {
 	volumes, err := c.Guests(config.Kind).SnapshotVolumes(ctx, config.Node, config.VMID, name)
 	if err != nil {

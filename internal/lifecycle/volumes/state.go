@@ -14,18 +14,19 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// VolumeState is a held volume as its storage and its node report it. The holder VM's configuration is not enough,
-// because it does not show a resize, rollback or move that was done through the VM that uses the volume.
+// VolumeState is a volume of a holder VM, as its storage and its node report it. The holder VM's configuration is not
+// enough, because it does not show a resize, rollback or move that was done through the VM that uses the volume.
 type VolumeState struct {
 	// HeldVolume has the volume's actual size. Its Secured field is set only if the volume exists, and its holder VM
 	// is stopped and has its guards against a start or migration.
 	HeldVolume
-	// Missing is set if the storage does not have the volume, and Started if the holder is running.
+	// Missing is set if the storage does not have the volume.
+	// Started is set if the volume's holder VM is running.
 	Missing, Started bool
 }
 
-// ReadVolume returns the actual state of a held volume. It uses cached lists, which the reads of all volumes share.
-// After an error, it still returns what it could read.
+// ReadVolume returns the actual state of a volume that a holder VM owns. It uses cached lists, which the reads of all
+// volumes share. After an error, it still returns what it could read.
 func ReadVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (VolumeState, error) {
 	s := VolumeState{HeldVolume: v}
 	listed, unlisted := c.View.Disk(ctx, v.Holder.Node, v.ID())

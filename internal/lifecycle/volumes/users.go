@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// VolumeUser is a guest, other than the holder, that references a volume.
+// VolumeUser is a guest that refers to a volume which a holder VM owns. It is never the holder VM itself.
 type VolumeUser struct {
 	// Guest has a UID only if the provider manages the guest.
 	Guest proxmox.Guest
@@ -47,9 +47,9 @@ func (e *VolumeInUseError) Error() string {
 	return fmt.Sprintf("%s is in use by %s", e.Volume, strings.Join(names, ", "))
 }
 
-// attachedGuests lists the guests, other than the VMID except, that have a volume in a current or pending slot. node
-// is a node on which the volume exists. If a node does not respond, it returns the guests found so far and a
-// [*proxmox.UncheckedVMsError].
+// attachedGuests lists the guests, other than the one whose VMID is in the argument except, that have a volume in a
+// current or pending slot. The argument node is a node on which the volume exists. If a node does not respond, it
+// returns the guests found so far and a [*proxmox.UncheckedVMsError].
 func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, except int) ([]VolumeUser, error) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.View.SharesStorage(ctx, node, storage)
@@ -75,8 +75,8 @@ func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, 
 	return append(users, containers...), cmp.Or(err, unchecked)
 }
 
-// userOf builds a VolumeUser. A guest outside the provider's VMID range counts as unmanaged, even if it has an
-// ownership marker.
+// userOf describes a guest that refers to a volume. A guest outside the provider's VMID range counts as unmanaged, even
+// if it has an ownership marker.
 func userOf(c *proxmox.Client, guest proxmox.Guest, name, slot string) VolumeUser {
 	if !c.VMIDRange().Contains(guest.VMID) {
 		guest.UID = ""
@@ -108,8 +108,8 @@ func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]Volume
 	return append(users, others...), cmp.Or(err, unchecked)
 }
 
-// searchUsers calls read for each guest that can reach a volume, and returns those that use it. Its
-// error is a [*proxmox.UncheckedVMsError] if the only problem is a node that does not respond.
+// searchUsers calls the function read for each guest that can reach a volume, and returns those that use it. Its error
+// is a [*proxmox.UncheckedVMsError] if the only problem is a node that does not respond.
 func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, read func(proxmox.Resource) (VolumeUser, error)) ([]VolumeUser, error) {
 	storage, _, _ := codec.SplitVolID(volid)
 	shared, err := c.View.SharesStorage(ctx, node, storage)
@@ -210,7 +210,7 @@ func checkUsers(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int, 
 	return nil
 }
 
-// checkNotedUser returns an error if the holder's notes say that a VM other than vmid attached the volume last, and
+// checkNotedUser returns an error if the holder VM's notes say that a VM other than vmid attached the volume last, and
 // that VM either still has the volume or cannot be read.
 func checkNotedUser(ctx context.Context, c *proxmox.Client, v HeldVolume, vmid int) error {
 	last := v.LastUser()

@@ -1,6 +1,6 @@
-// Package volumes manages the volumes that outlive the VMs which use them. Each such volume is owned by a holder, a
-// VM that never starts. The package also takes, deletes and rolls back snapshots, because those operations must not
-// harm such volumes.
+// Package volumes manages the volumes that outlive the VMs which use them. Each such volume is owned by a holder VM,
+// which never starts. The package also takes, deletes and rolls back snapshots, because those operations must not harm
+// such volumes.
 package volumes
 
 import (
@@ -81,8 +81,8 @@ func RestoreHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder 
 	return err
 }
 
-// createHolder creates a holder VM with one disk. holder has the UID to use, and the VMID, or 0 to allocate one. user
-// is recorded in the holder's notes as the last user of the volume.
+// createHolder creates a holder VM with one disk. The argument holder has the UID to use, and the VMID, or 0 to
+// allocate one. The argument user is written to the holder VM's notes as the VM that attached the volume last.
 func createHolder(ctx context.Context, c *proxmox.Client, s VolumeSpec, holder proxmox.Guest, disk, user string) (HeldVolume, []string, error) {
 	settings, _, err := NewGuards(ctx, c, s)
 	if err != nil {
@@ -213,7 +213,7 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 	if err != nil {
 		return err
 	}
-	// PVE updates size= only in the guest used for the resize, so update it in the holder.
+	// PVE updates size= only in the guest used for the resize, so update it in the holder VM.
 	return changeVolume(ctx, c, v, func(config *guestconfig.Config, now HeldVolume) (proxmox.ConfigUpdate, error) {
 		if now.Disk.Size != nil && now.Disk.Size.Satisfies(size) {
 			return proxmox.ConfigUpdate{}, nil
@@ -264,8 +264,9 @@ func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*Volume
 	return through, nil
 }
 
-// growThrough resizes a volume through the VM through. Unlike [lifecycle.Grow], it ignores the size in that VM's
-// configuration, which is too large after a snapshot rollback through another VM.
+// growThrough resizes a volume with a request to the VM in the argument through. Unlike [lifecycle.Grow], it ignores
+// the size in that VM's PVE configuration, which is too large after another VM has rolled the volume back to a
+// snapshot.
 func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through proxmox.Guest, size codec.Size) error {
 	_, err := lifecycle.Perform(ctx, c, through, nil, func(own *proxmox.Owned) error {
 		slots := guestconfig.SlotsOf(own.Config().Current, v.ID())
@@ -326,7 +327,8 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	list := append(lifecycle.DeletionsIn(before, guestconfig.SlotsOf(before.Current, v.ID())...), proxmox.AsUnused(v.OldCopies()...)...)
 	err = lifecycle.DeleteVolumes(ctx, c, v.Holder, nil, list)
 	_, again := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		// Keep the last volume line in the notes: without any, the holder would look like an ordinary VM.
+		// Keep the last line about a volume in the holder VM's notes. Without such a line, it would look like an
+		// ordinary VM.
 		if config.Get(v.Slot) != "" || len(records.VolumesIn(config.Description())) == 1 {
 			return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
 		}
@@ -345,7 +347,7 @@ func checkHoldsOnly(config *guestconfig.Config, v HeldVolume) error {
 	return nil
 }
 
-// otherVolumes returns the sorted IDs of a holder's own disks, except v and its old copies.
+// otherVolumes returns the sorted IDs of a holder VM's own disks, except v and its old copies.
 func otherVolumes(config *guestconfig.Config, v HeldVolume) []string {
 	disks, copies := config.Disks(), v.OldCopies()
 	maps.Copy(disks, config.Unused())
