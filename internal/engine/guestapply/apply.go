@@ -31,8 +31,8 @@ import (
 type Apply struct {
 	Approved
 	Outcome
-	// Bookkeeping is what the prior state has recorded about applied settings and known volumes. [Volumes] keeps the
-	// known volumes up to date.
+	// Bookkeeping is what the prior state records about earlier applies: which settings they wrote, and which volumes
+	// the provider knows. [Volumes] keeps that list of volumes up to date.
 	settings.Bookkeeping
 
 	// Each of these parts has the fields and steps for one subject of the apply.
@@ -54,10 +54,11 @@ type Apply struct {
 	Diags    *diag.Diagnostics
 	// Private writes the private state.
 	Private tfbase.PrivateWriter
-	// result and identity point to the state and the resource identity in the response to the CLI.
-	result   *tfsdk.State
+	// result points to the new state in the response to Terraform.
+	result *tfsdk.State
+	// identity points to the resource identity in the response to Terraform.
 	identity *tfsdk.ResourceIdentity
-	// facts has what all resources of this run share in memory.
+	// facts is the in-memory store that all resources of this Terraform run share.
 	facts *runfacts.Store
 	// interrupted is closed if the user interrupts the run.
 	interrupted <-chan struct{}
@@ -67,15 +68,16 @@ type Apply struct {
 // the CLI sends with an apply may differ from the one that was planned.
 type Approved struct {
 	Plan, State settings.Document
-	// Managed contains the planned values of the attributes that the configuration sets, and the configuration's
-	// write-only values.
+	// Managed contains the planned values of the attributes that the Terraform configuration sets, and its write-only
+	// values.
 	Managed settings.Document
 	Decided guests.Decision
 
-	// unchanged is the set of configured paths that the plan does not change.
+	// unchanged is the set of attribute paths that the Terraform configuration sets and the plan does not change.
 	unchanged settings.Applied
-	// action names the operation in errors; timeout limits its duration.
-	action  string
+	// action names the operation in error messages.
+	action string
+	// timeout limits the duration of the operation.
 	timeout time.Duration
 }
 
@@ -85,7 +87,7 @@ type Outcome struct {
 	// Unprovisioned is set until the guest has been fully provisioned once. While it is set, the guest's first start is
 	// still due.
 	Unprovisioned bool
-	// Latest is the most recently read configuration of the guest.
+	// Latest is the guest's configuration in PVE, as it was last read.
 	Latest *guestconfig.Config
 	// Configured is set once all planned settings have been written.
 	Configured bool
@@ -93,8 +95,9 @@ type Outcome struct {
 	// on_wait_timeout.
 	FailsOnTimeout bool
 
-	// task is the creation task, which may still be running. created is set once the guest exists.
-	task    codec.UPID
+	// task is the PVE task that creates the guest. It may still be running.
+	task codec.UPID
+	// created is set once the guest exists.
 	created bool
 	// found caches the guest's addresses if they were read before the apply ended.
 	found *guestnet.FoundAddresses
@@ -202,7 +205,7 @@ func (a *Apply) withTimeout(timeout time.Duration, problems diag.Diagnostics) *A
 // Extend lengthens the apply's timeout, for a step that has a timeout of its own. It must be called before [Apply.Run].
 func (a *Apply) Extend(by time.Duration) { a.timeout += by }
 
-// Run calls work within the resource's timeout, and reports whether the guest is finished.
+// Run calls the function work within the resource's timeout, and reports whether the guest is finished.
 //
 // Terraform saves the state only when Create returns, and taints the resource if Create returns an error. So a failed
 // wait produces only a warning, and so does a cancellation or timeout after the creation has started. The guest is then
@@ -229,8 +232,9 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	var changed *guests.ChangedError
 	var unplanned *proxmox.UnplannedDeletionError
 	onlyWarns := a.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail && !a.FailsOnTimeout
-	// After a warning, the plan is saved as the state. That would lose track of removed settings that the guest still
-	// has.
+	// If the apply ends with only a warning, the plan is saved as the state. That state would not show the settings
+	// that were removed from the Terraform configuration but are still in PVE, so a warning is enough only if there are
+	// none.
 	hasNothingToRemove := a.Configured || len(a.Decided.Removed) == 0
 	begun := a.Unprovisioned && a.Guest.VMID != 0 && hasNothingToRemove
 	canResumeAfterTimeout := begun && onlyWarns && a.IsAsCopied()

@@ -19,7 +19,7 @@ func (a *Apply) RecordCloudInit(ctx context.Context, changes guests.CloudInitCha
 }
 
 // RecordStale records the changes that PVE has stored, but that a running container does not use until its next start.
-// configs are the container's configurations, from the oldest to the newest.
+// The argument configs has the container's PVE configurations, from the oldest to the newest.
 func RecordStale(ctx context.Context, a *Apply, configs ...map[string]string) {
 	follow := func(stale predict.Stale) predict.Stale {
 		for i, after := range configs[1:] {

@@ -36,8 +36,8 @@ type createdGuest struct {
 	roomDone func()
 }
 
-// AwaitRoom waits until the node of the source has enough storage space for a full clone, in addition to the other
-// clones of the run.
+// AwaitRoom waits until the node of the template or guest to be cloned has enough storage space for a full clone, in
+// addition to the other clones of the run.
 func (a *Apply) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string) (err error) {
 	a.createdGuest.roomDone, err = a.Client.AwaitRoom(ctx, source, storage, a.Plan.Node() != "" && a.Plan.Node() != source.Node)
 	return err
@@ -65,14 +65,14 @@ func (a *Apply) StartConfigured(ctx context.Context) error {
 	return err
 }
 
-// privateNamesake is set for an unfinished guest that was created while another managed guest had the same name. The
-// apply that creates the guest writes this key for the apply that finishes the guest.
+// privateNamesake is a key of the private state. It is set for an unfinished guest that was created while another
+// managed guest had the same name, so that the later apply that finishes the guest knows this.
 const privateNamesake tfbase.PrivateKey[bool] = "namesake"
 
-// releaseName records in the ownership marker that a new guest is finished, if only its start or the wait for it has
-// failed. The state still has provisioned = false. Otherwise, with create_before_destroy, the guest's replacement would
-// mistake the guest for one that a killed run has left. If the run was interrupted, the guest may never reach the
-// state, and may really be such a leftover.
+// releaseName marks a new guest as finished in its ownership marker if only its start, or the wait for it, has failed.
+// The state still has provisioned = false. Without this, a later replacement with create_before_destroy would be
+// blocked, because it would take the guest for one that a killed run has left. After an interrupt the guest may never
+// reach the state, so it then stays marked as unfinished, unless it may be replacing a guest of the same name.
 func (c *createdGuest) releaseName(expired context.Context, err error) {
 	reachesState := c.created && !c.State.Exists() && !errors.Is(expired.Err(), context.Canceled)
 	releasesAfterWait := errors.As(err, new(*WaitError)) && (c.hasNamesake || reachesState)
@@ -85,8 +85,9 @@ func (c *createdGuest) releaseName(expired context.Context, err error) {
 	}
 }
 
-// recordCandidate records how the guest's provisioning has ended. The destroys of the run need that, because this guest
-// may replace the guest that they destroy.
+// recordCandidate records, for the other resources of this run, how the guest's provisioning has ended. With
+// create_before_destroy, this guest may be the replacement of a guest that the run is about to destroy, and that
+// destroy checks the result.
 func (c *createdGuest) recordCandidate(err error) {
 	if c.State.Provisioned() && (!c.Turn.hasRecovered() || c.Diags.HasError()) {
 		return
@@ -121,8 +122,9 @@ func (c *createdGuest) recordNamesakes(found []string) {
 	}
 }
 
-// DescriptionFrom returns the description for a guest that is cloned or restored from source. That is the configured
-// description, or else the source's description without its ownership marker.
+// DescriptionFrom returns the description for a guest that is cloned or restored from a template, container or backup.
+// That is the description in the Terraform configuration, or else the original's description without its ownership
+// marker.
 func (a *Apply) DescriptionFrom(source *guestconfig.Config) string {
 	if settings.IsNull(a.Managed.Values["description"]) {
 		return records.SplitDescription(source.Description())

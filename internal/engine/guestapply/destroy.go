@@ -39,7 +39,7 @@ type Deletion struct {
 	private  guests.PrivateState
 	groups   *rolling.Run
 	defaults tfbase.Defaults
-	// hidden has the warnings of the plan that the CLI may not have shown.
+	// hidden has the warnings of the plan that Terraform may not have shown to the user.
 	hidden diag.Diagnostics
 	// kept is the state that the CLI keeps if the destroy fails.
 	kept *tfsdk.State
@@ -183,8 +183,8 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	return err == nil
 }
 
-// Afterwards returns the context for the steps after [Deletion.Destroy]. If one of those steps fails, the CLI does not
-// create the replacement guest, so they run with [proxmox.WhileDown].
+// Afterwards returns the context for the steps after [Deletion.Destroy]. If one of those steps fails, Terraform does
+// not create the replacement guest. So their API calls are retried until the deadline: see [proxmox.WhileDown].
 func (d *Deletion) Afterwards(ctx context.Context) context.Context {
 	if d.last == nil {
 		return ctx
@@ -201,8 +201,8 @@ func (d *Deletion) saveNode(ctx context.Context, journal *proxmox.Journal) {
 	}
 }
 
-// asPlanned returns a journal that makes the ownership check reject any change of the guest, if the guest owns a volume
-// that the plan did not show.
+// asPlanned returns a [proxmox.Journal] that adds a condition to each ownership check: the check fails if the guest
+// owns a volume that the plan did not show, so that the destroy cannot delete that volume.
 func (d *Deletion) asPlanned() *proxmox.Journal {
 	shown := d.kind.Expect(d.State)
 	shown.Destroys = true
@@ -218,8 +218,8 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 	}
 	stop := guests.StopOptions(d.State)
 	o.ShutdownTimeout, o.ForceStop = stop.ShutdownTimeout, stop.ForceStop
-	// The API calls of these checks may take so long that the ownership check expires and is repeated. These variables
-	// keep such a retry from repeating the calls.
+	// The checks below make API calls. If those take so long that the proof of ownership expires, the checks are called
+	// again. These variables remember which checks have passed, so that their calls are not repeated.
 	checkedStorages, checkedRequest := false, false
 	var checkedVolumes *guestconfig.Config
 	o.Check = func(config *guestconfig.Config) error {
@@ -238,7 +238,8 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 		if checkedRequest {
 			return nil
 		}
-		// PVE checks the destroy request itself, which is too late if other changes come first.
+		// PVE's own check of the destroy request would come too late if the guest is changed first, such as by its
+		// removal from HA. Only then does the provider check in advance that PVE would accept the request.
 		prepares := func() bool { return o.BeforeDelete != nil && o.BeforeDelete.IsDue(ctx, config) }
 		if changesFirst := o.HA || len(o.Replicas) > 0 || prepares(); !changesFirst {
 			return nil

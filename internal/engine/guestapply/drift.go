@@ -22,7 +22,7 @@ type drift struct {
 	shown *guests.Expected
 }
 
-// asPlanned wraps work, so that it runs only if the guest has not changed since the plan.
+// asPlanned wraps the function work, so that it runs only if the guest has not changed since the plan.
 func (d *drift) asPlanned(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if len(d.Decided.Missing) > 0 {
@@ -36,10 +36,11 @@ func (d *drift) asPlanned(work func(context.Context) error) func(context.Context
 }
 
 // compareWithPlan makes every later ownership check compare the guest with the plan, and runs one such check before the
-// first change. The first change reuses the permission from that check.
+// first change. The first change reuses the proof of ownership from that check.
 func (d *drift) compareWithPlan(ctx context.Context) error {
-	// The devices of a guest that is being created or recreated still change by themselves.
-	// A single task creates all devices of a container.
+	// A guest that is still being created or recreated is not compared with the plan, because the creation still
+	// changes its devices. A container has all of its devices as soon as it has any, because a single task creates
+	// them.
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil
 	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.Volumes.givesUp)
 	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
@@ -62,8 +63,8 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 	})
 	switch _, err := d.Permission.Obtain(ctx); {
 	case proxmox.HasOwnership(err, proxmox.Gone):
-		// A reinstall continues with the volumes in its holder container. Any other update fails its next ownership
-		// check.
+		// If a container is gone, its reinstall continues with the volumes in the holder container. Any other update of
+		// a missing guest fails at its next ownership check.
 		return nil
 	case proxmox.HasOwnership(err, proxmox.Stub) && !d.task.IsZero():
 		// The update first waits for the task that creates the guest. The next ownership check compares the guest.
@@ -96,7 +97,8 @@ func (d *drift) slotsToChange(config *guestconfig.Config) []string {
 	return slots
 }
 
-// addedProtection describes a protection that somebody has turned on, if it prevents the update.
+// addedProtection returns a message if somebody has turned on the guest's protection since the plan, and the protection
+// prevents the update.
 func (d *drift) addedProtection(config *guestconfig.Config, writes proxmox.Writes) []string {
 	blocksUpdate := config.Get(guests.ProtectionName) == "1" && len(d.Decided.NeedsUnprotected) > 0
 	if !blocksUpdate || d.turnsProtectionOff() || writes.Sets(guests.ProtectionName) {

@@ -20,9 +20,9 @@ import (
 )
 
 // A refresh reads only the settings and slots that the state has. So the state of a failed update must include the
-// settings and slots that the update has written. Otherwise a user who reverts the configuration would get an empty
-// plan, and the written values would stay in the guest. The client's journal has all writes, whichever step has sent
-// them.
+// settings and slots that the update has written. Otherwise a user who reverts the Terraform configuration would get an
+// empty plan, and the written values would stay in the guest. The client's journal has all writes, whichever step has
+// sent them.
 
 // readBackTimeout is the timeout for reading a guest after a failure. It is short, because the cause of the failure may
 // be that the node is down.
@@ -31,10 +31,12 @@ const readBackTimeout = 5 * time.Second
 // failedState builds the state of a failed update.
 type failedState struct {
 	*Apply
-	// saved is the new state. record is the new state's record of applied settings and known volumes.
-	saved  settings.Document
+	// saved is the state that is saved after the failed update.
+	saved settings.Document
+	// record is the part of that state which lists the applied settings and the known volumes.
 	record settings.Bookkeeping
-	// before and after are the guest's PVE configuration without and with the update's writes.
+	// before is the guest's PVE configuration without the update's writes.
+	// after is the guest's PVE configuration with them.
 	before, after *guestconfig.Config
 }
 
@@ -54,7 +56,8 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 	if a.marked && !a.Kind.OnlyTemplates {
 		state.Values["marked"] = types.BoolValue(true)
 	}
-	// Only a guest that is being created counts all of its settings as applied after a failure.
+	// After a failure, all configured settings count as applied only if the guest is still being created. For any other
+	// guest, only the settings that were really written are added below.
 	a.Configured = a.Configured && a.IsAsCopied()
 	a.saveApplied(state)
 	if len(a.writes()) > 0 {
@@ -99,10 +102,10 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 	}
 }
 
-// readBack reads the guest, and sets its configurations before and after the update. If the guest cannot be read, a
-// value counts as written if no later read has shown the result of its write. That is safe, because a refresh drops a
-// value that is not there. A value that a running task may still write counts as written too. isFinal is false in both
-// cases.
+// readBack reads the guest from PVE, and sets f.before and f.after. If the guest cannot be read, it assumes that the
+// writes since the last successful read have taken effect. That is safe, because a refresh drops a value that is not
+// there. It assumes the same for the values that a running task may still write. In both cases the result isFinal is
+// false.
 func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 	writes := f.writes()
 	latest, isRead := f.journal.LastRead(f.Guest.VMID), f.read(ctx) == nil
@@ -135,7 +138,9 @@ func outstandingValues(writes proxmox.Writes, config *guestconfig.Config) map[st
 	for _, w := range writes {
 		maps.Copy(values, w.Update.Set)
 		maps.DeleteFunc(values, func(key, _ string) bool {
-			// For a create, w.Before is the old container that the reinstall replaces.
+			// If the write has created a container during a reinstall, w.Before is the configuration of the old
+			// container. A key that the new container lacks then differs from w.Before, although its value has not
+			// arrived.
 			isStillMissing := w.Op == proxmox.OpCreate && config.Wanted(key) == ""
 			hasArrived := config.Wanted(key) != w.Before.Wanted(key) && !isStillMissing
 			return hasArrived || slices.Contains(w.Update.Delete, key) || slices.Contains(w.Update.Revert, key)
@@ -168,9 +173,9 @@ func (f *failedState) ignoreHalfDeletions() {
 	}
 }
 
-// leaveUnmanaged keeps a device unmanaged if the guest already had it, and the failed update was the first to configure
-// it. Reverting the configuration would otherwise remove the device. The options that the update has written still
-// count as applied.
+// leaveUnmanaged keeps a device unmanaged if the guest already had it, and the failed update was the first to have it
+// in the Terraform configuration. Reverting the Terraform configuration would otherwise remove the device from the
+// guest. The device's options that the update has written still count as applied.
 func (f *failedState) leaveUnmanaged() {
 	for _, slot := range f.Decided.Touches {
 		was, is := f.before.Get(slot), f.after.Get(slot)
@@ -191,10 +196,11 @@ func (f *failedState) leaveUnmanaged() {
 	}
 }
 
-// savePower saves the planned power in the state if the update has reached it, because power acts only when its value
-// changes. If the change has only begun, power is saved as null, so that both the old and the new configuration act on
-// it. A change has begun if a task may still finish it, if it is part of a reinstall, or if the guest already has the
-// tag of a group member that should run. The power state of an unfinished create is in the ownership marker instead.
+// savePower sets the attribute power in the state of a failed update. An apply acts on that attribute only if its value
+// changes, so the planned value is saved only if the guest has reached it. If the change has only begun, null is saved,
+// so that the next apply acts with either the old or the new Terraform configuration. A change has begun if a task may
+// still finish it, if it is part of a reinstall, or if the guest is already tagged as a rolling update group member
+// that should run. For an unfinished create, the ownership marker records the power state instead.
 func (f *failedState) savePower() {
 	// HA carries out a start or stop only after the request's task has ended.
 	isLeftToHA := !settings.IsNull(f.State.Values[guestschema.HA.Name])
@@ -226,8 +232,8 @@ func (f *failedState) saveSettings(before, after map[string]string) {
 	}
 }
 
-// saveChanges adds the configured settings that differ between before and after to the state, and records them as
-// applied. Both values are objects with the settings of table.
+// saveChanges adds the configured settings that differ between the arguments before and after to the state, and records
+// them as applied. Both arguments are objects whose attributes the argument table describes.
 func (f *failedState) saveChanges(table *settings.Group, before, after attr.Value) {
 	maps.Copy(f.saved.Values, table.Additions(f.saved.Object(), before, after))
 	for at := range table.ChangedPaths(before, after) {
@@ -235,8 +241,8 @@ func (f *failedState) saveChanges(table *settings.Group, before, after attr.Valu
 	}
 }
 
-// forgetRemoved records the removed settings that differ between before and after as no longer applied. Both values are
-// objects with the settings of table.
+// forgetRemoved records a setting as no longer applied if it was removed from the Terraform configuration, and differs
+// between the arguments before and after. Both are objects whose attributes the argument table describes.
 func (f *failedState) forgetRemoved(table *settings.Group, before, after attr.Value) {
 	for at := range table.ChangedPaths(after, before) {
 		if f.Decided.Removed[at] {
@@ -268,9 +274,9 @@ func (f *failedState) saveVolumes() {
 	}
 }
 
-// disownDeleted stops claiming the slots of removed devices, if the update has sent their deletion but could not read
-// the result. If such a device is still there, a destroy asks the user before it deletes the volume, and the next
-// removal only detaches the volume.
+// disownDeleted stops treating the volume in a slot as the provider's own, if the failed update has sent the removal of
+// that device but could not read the result. If the device is still there, a destroy asks the user before it deletes
+// the volume, and the next removal only detaches the volume.
 func (f *failedState) disownDeleted() {
 	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) }
 	f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, isGivenUp)
@@ -297,8 +303,8 @@ func (f *failedState) hasDeleted(key string) bool {
 
 // savePassword records that the update has written a cloud-init password. No refresh can find that out, because PVE
 // masks the password. The mask also hides whether the change of an existing password has arrived. So a changed or
-// removed password gets a password_wo_version that neither the old nor the new configuration has, and both write their
-// password again.
+// removed password gets a password_wo_version that neither the old nor the new Terraform configuration has, and the
+// next apply writes the password with either of them.
 func (f *failedState) savePassword() {
 	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
 	at := settings.At(object).AtName("password_wo")

@@ -12,16 +12,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Inheritance is the part of an apply that records which values the guest had before its settings were configured: see
+// Inheritance is the part of an apply that records the guest's inherited values. These are the values that it had, for
+// example from its template, before the provider wrote the Terraform configuration's settings: see
 // [settings.Inheritance].
 type Inheritance struct {
 	*Apply
 	// record is the guest's record of inherited values from before the update, or nil.
 	record *settings.Inheritance
-	// isImported is set if a guest without a record was imported.
+	// isImported is set if the guest was imported, and has no record of inherited values yet.
 	isImported bool
-	// copied has the values of a new guest before it is configured. It is nil if the guest is neither cloned nor
-	// restored.
+	// copied has the values that a new guest has got from its template, container or backup, before the provider writes
+	// its settings. It is nil if the guest is neither cloned nor restored.
 	copied map[string]string
 	// renewed are the PVE keys whose values a reinstall takes from another image.
 	renewed []string
@@ -33,9 +34,9 @@ func (h *Inheritance) CopyFrom(source *guestconfig.Config) {
 	h.copied = guests.ValuesOfCopy(source)
 }
 
-// recordCopy takes the inherited values from the new guest itself, because its source may have changed since the source
-// was read. The name and the description still come from the source, because the API call that copies a guest
-// overwrites them.
+// recordCopy reads the inherited values from the new guest itself, because the template or container that it was copied
+// from may have changed since it was read. Only the name and the description come from the original, because the API
+// call that copies a guest overwrites them.
 func (h *Inheritance) recordCopy(config *guestconfig.Config) {
 	h.Volumes.expectFrom(config)
 	source := h.copied
@@ -51,13 +52,15 @@ func (h *Inheritance) recordCopy(config *guestconfig.Config) {
 // Renew drops keys from the record of inherited values, because a reinstall takes their values from another image.
 func (h *Inheritance) Renew(keys []string) { h.renewed = keys }
 
-// save stores the record of the values that the configured settings replace in the private state.
+// save stores the guest's inherited values in the private state. They are the values that the guest had before the
+// configured settings replaced them.
 func (h *Inheritance) save(ctx context.Context) {
 	record := h.next(ctx)
 	if record == nil {
 		return
 	}
-	// The guest's own backup has the values of its earlier configuration, which are not inherited.
+	// A guest that is restored from its own backup has the values that an earlier Terraform configuration has set. So
+	// its masked values, such as a password, are not recorded as inherited.
 	if guests.IsFromOwnBackup(h.Plan, h.Guest.VMID) {
 		record.ForgetMasked(h.Kind.Table)
 	}
@@ -102,7 +105,8 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 
 // startRecordLate starts the record of inherited values for a guest that already has configured settings. The values
 // that those settings have replaced are unknown. The same is true for a newly configured setting whose value the guest
-// already has, because a killed update may have written it, unless the guest's source has that value too.
+// already has, because a killed update may have written it, unless the template, container or backup that the guest was
+// copied from has that value too.
 func (h *Inheritance) startRecordLate(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
 	start := settings.AtUpdate
 	if h.isImported && !h.IsAsCopied() {
@@ -114,7 +118,7 @@ func (h *Inheritance) startRecordLate(ctx context.Context, edit settings.Edit, b
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 		defer cancel()
 		name, guest := h.Kind.SourceName(h.Managed, h.State), h.Kind.ValuesSharedWithSource(before, h.Plan, h.Decided.Applied)
-		// If the source cannot be read, these settings stay unrecorded.
+		// If the template, container or backup cannot be read, no inherited value is recorded for these settings.
 		source, _ := h.Kind.ReadSource(ctx, h.Client, h.State, name, h.Guest.Node, guest)
 		unrecorded = append(unrecorded, slices.DeleteFunc(doubtful, func(line settings.Omission) bool { return edit.IsInherited(line, source.Values) })...)
 	}
@@ -124,8 +128,9 @@ func (h *Inheritance) startRecordLate(ctx context.Context, edit settings.Edit, b
 	return record
 }
 
-// forgetIgnored keeps a value from counting as applied if only ignore_changes has put it into the plan's configuration.
-// Deleting ignore_changes then reverts no such value. written returns the paths that the user has really configured.
+// forgetIgnored keeps an attribute from counting as applied if it is not in the Terraform configuration, and has a
+// planned value only because of ignore_changes. Removing ignore_changes then does not reset the attribute in PVE. The
+// function written returns the attribute paths that the user has really configured.
 func (h *Inheritance) forgetIgnored(written func() settings.Applied) {
 	added := h.Kind.ConfiguredPaths(h.State) // The CLI takes the values of ignored attributes from the state.
 	maps.DeleteFunc(added, func(at string, _ bool) bool { return h.Applied[at] || !h.Decided.Applied[at] })

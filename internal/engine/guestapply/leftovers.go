@@ -11,8 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// withLeftovers wraps work, so that it first deletes the volumes that an earlier apply has failed to delete, because
-// work may need their names. It also records the volumes that work fails to delete.
+// withLeftovers wraps the function work, so that it first deletes the volumes that an earlier apply has failed to
+// delete, because work may need their names. It also records the volumes that work fails to delete.
 func (v *Volumes) withLeftovers(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		failed := v.freeLeftovers(ctx)
@@ -35,8 +35,8 @@ func (v *Volumes) withLeftovers(work func(context.Context) error) func(context.C
 	}
 }
 
-// freeLeftovers deletes the leftover volumes of earlier applies that are proven to be the recorded volumes. It forgets
-// the other leftover volumes.
+// freeLeftovers deletes the volumes that earlier applies failed to delete, if it can prove that they are still the same
+// volumes. It drops the others from the state's list of leftover volumes, without deleting them.
 func (v *Volumes) freeLeftovers(ctx context.Context) error {
 	if len(v.Known.Leftovers) == 0 {
 		return nil
@@ -61,8 +61,8 @@ func (v *Volumes) saveLeftovers(state settings.Document) {
 	}
 }
 
-// recheckLeftovers waits for the tasks of the earlier apply, and then forgets the leftover volumes that a refresh would
-// forget.
+// recheckLeftovers waits for the PVE tasks of an earlier apply that may still be deleting volumes. It then checks the
+// state's list of leftover volumes as a refresh does, and drops those that no longer belong there.
 func (v *Volumes) recheckLeftovers(ctx context.Context) error {
 	planned := guests.DeletableLeftovers(v.Known)
 	config, err := lifecycle.AwaitVolumeTasks(ctx, v.Client, v.Guest)

@@ -15,7 +15,7 @@ func (d *Deletion) linkedCloneAdvice(ctx context.Context, err error) (advice []s
 	if !strings.Contains(err.Error(), "in use by linked clone") {
 		return nil
 	}
-	// After an error, the advice only lacks the names of the clones.
+	// If the linked clones cannot be listed, the advice is given without their names.
 	clones, _ := guests.LinkedClonesOf(ctx, d.kind, d.Client, d.State.VMID(), func(string) bool { return true })
 	var names []string
 	for _, clone := range clones {

@@ -26,7 +26,8 @@ type Location struct {
 	hadMoved bool
 }
 
-// withPlacement calls work. If the plan has left the choice of the node to the apply, it chooses the node first.
+// withPlacement calls the function work. If the plan has left the choice of the node to the apply, it chooses the node
+// first.
 func (l *Location) withPlacement(ctx context.Context, work func(context.Context) error) error {
 	switch _, isGuest := l.Managed.Values[guestschema.PlacementName]; {
 	case isGuest && l.State.Exists() && len(l.Decided.Nodes) > 0:
@@ -58,7 +59,8 @@ func (l *Location) afterDestroy(ctx context.Context) context.Context {
 	return ctx
 }
 
-// chooseTarget chooses the node that a guest migrates to. Later placements in the run count the guest on that node.
+// chooseTarget chooses the node that a guest migrates to. When the run later chooses nodes for other guests, it counts
+// this guest as being on that node.
 func (l *Location) chooseTarget(ctx context.Context) error {
 	guest := &placement.Guest{Name: l.State.Text(l.Kind.NameAttribute), Group: l.Plan.Text(guestschema.AntiAffinityName), Memory: l.Decided.Memory}
 	placements := runfacts.Of[placement.Run](l.Client.Facts)
@@ -70,8 +72,8 @@ func (l *Location) chooseTarget(ctx context.Context) error {
 	return nil
 }
 
-// place chooses the node of a new guest if the plan has not. Later placements in the run count every new guest whose
-// node and memory are known.
+// place chooses the node of a new guest if the plan has not. When the run later chooses nodes for other guests, it
+// takes into account every new guest whose node and memory are known.
 func (l *Location) place(ctx context.Context) (*placement.Guest, error) {
 	guest := &placement.Guest{Name: l.Plan.Text(l.Kind.NameAttribute), Node: l.Plan.Node(), Group: l.Plan.Text(guestschema.AntiAffinityName), Memory: guests.MemoryOf(l.Plan.Values)}
 	if !guests.Spreads(l.Managed) && len(l.Decided.Nodes) == 0 {
@@ -104,7 +106,8 @@ func (l *Location) movePool(ctx context.Context) error {
 // Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
 // or was planned to move. A guest that has moved since the plan stays where it is.
 func (l *Location) Moves() bool {
-	// If a new guest has a state, that state has the planned node.
+	// The state of an unfinished new guest already has the planned node, so comparing the plan with the state would not
+	// show that the guest has to move.
 	isNew := l.Unprovisioned && l.IsAsCopied() && l.State.Devices() == nil
 	return l.isElsewhere() && (isNew || l.Plan.Node() != l.State.Node())
 }
@@ -116,9 +119,9 @@ func (l *Location) isElsewhere() bool {
 }
 
 // Relocate moves the guest to its planned pool and node. From a new guest, it first removes the devices in
-// drop_inherited. After the move, it ends replication if the plan removes all jobs. It obtains a permission for the
-// next change, and returns the configuration that the ownership check has read. storage is the target for volumes that
-// must be copied; "" means the storage of the same name.
+// drop_inherited. After the move, it ends replication if the plan removes all jobs. It obtains a proof of ownership for
+// the next change, and returns the PVE configuration that the ownership check has read. The argument storage is the
+// target for volumes that must be copied; "" means the storage of the same name.
 func (l *Location) Relocate(ctx context.Context, storage string) (*guestconfig.Config, error) {
 	l.Turn.join(ctx)
 	if err := l.dropInherited(ctx); err != nil {
@@ -199,8 +202,8 @@ func (l *Location) restartsToMigrate() bool {
 }
 
 // returnToNode migrates a guest back to its planned node if HA has started it on another node during this apply, as
-// ha-rebalance-on-start does. The guest stays if its configuration allows the other node, or if an HA rule keeps it
-// there.
+// ha-rebalance-on-start does. The guest stays if its Terraform configuration allows the other node, or if an HA rule
+// keeps it there.
 func (l *Location) returnToNode(ctx context.Context) error {
 	allowed, target := l.Plan.AllowedNodes(), l.Plan.Node()
 	involvedHA := l.Power.Started || l.writes().Has(proxmox.OpHA)

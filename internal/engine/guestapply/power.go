@@ -46,7 +46,8 @@ func (p *Power) StartNew(ctx context.Context) error {
 	if mayReboot := !p.State.Provisioned() && p.Decided.Restarts; !mayReboot && len(p.Volumes.remainingSizes()) == 0 {
 		return nil
 	}
-	// An earlier run has started the guest. After a reboot, the configuration that was read is outdated.
+	// An earlier run has started the guest, so changes may be pending. The proofs of ownership are dropped, because a
+	// reboot makes the PVE configuration in them outdated.
 	p.Permission.Forget()
 	if _, err := p.rebootIfPending(ctx); err != nil {
 		return err
@@ -74,7 +75,7 @@ func (p *Power) start(ctx context.Context) error {
 		p.reached = guests.PowerStopped
 		return nil
 	case want == "", p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State):
-		// In the second case, the guest was running before its reinstall.
+		// The guest is started if no power state is wanted, or if it was running before its reinstall.
 		want = lifecycle.PowerRunning
 	}
 	if want != lifecycle.PowerRunning {
@@ -105,9 +106,9 @@ func (p *Power) RunsAfterReinstall() bool {
 	return starts || mayBeInterrupted
 }
 
-// ChangeStopped stops a running guest, calls change, and starts the guest again even if change fails or times out. In
-// the meantime the ownership marker shows the guest as unfinished, so that the next run starts the guest if this run is
-// killed.
+// ChangeStopped stops a running guest, calls the function change, and starts the guest again even if change fails or
+// times out. In the meantime the ownership marker shows the guest as unfinished, so that the next run starts the guest
+// if this run is killed.
 func (p *Power) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
 	err := p.whileStopped(ctx, change, p.startWithServices)
 	if guests.Waits(p.Plan) {
@@ -260,8 +261,8 @@ func (p *Power) warnOfPending(waiting []string) {
 }
 
 // restart reboots the guest. Pending volumes that have to grow are grown while the guest is down, so that it boots with
-// their full size. That is skipped during an unfinished create or a reinstall, whose record in the ownership marker
-// must not be overwritten.
+// their full size. That is skipped during an unfinished create or a reinstall, because their progress is recorded in
+// the ownership marker and must not be overwritten.
 func (p *Power) restart(ctx context.Context) error {
 	if len(p.Volumes.remainingSizes()) == 0 || !p.State.Provisioned() || p.Decided.RunsReinstall {
 		return lifecycle.Restart(ctx, p.Client, p.Guest, p.Options(ctx))
@@ -269,7 +270,8 @@ func (p *Power) restart(ctx context.Context) error {
 	err := p.whileStopped(ctx, p.Volumes.growRemaining, p.boot)
 	p.found = nil // The guest has no addresses yet.
 	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
-		// Unwrap the error so that it does not become a warning, because the plan has provisioned = true.
+		// Return a plain error, because a lastWriteError would be reported as a warning only. That would leave the
+		// guest unprovisioned, although the plan has provisioned = true.
 		return errors.New(err.Error())
 	}
 	return err
@@ -290,15 +292,16 @@ func (p *Power) Set(ctx context.Context, want lifecycle.PowerState) error {
 	return p.setWith(ctx, nil, want)
 }
 
-// setWith is like [Power.Set], but takes a permission for its first request. The permission may be nil.
+// setWith is like [Power.Set], but takes a proof of ownership for its first request. The proof may be nil.
 func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
-	p.Permission.Take() // Drop the unused permission: a stop applies pending changes, and so changes the configuration.
+	p.Permission.Take() // Drop the unused proof of ownership: a stop applies pending changes, which outdates it.
 	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, p.Options(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
 	if p.Decided.Resumes || p.State.Status() == guests.PowerPaused {
-		// The recorded condition of the guest is outdated, and the next plan may have no refresh.
+		// The guest's condition in the private state, such as paused or hibernated, is now outdated. Drop it here,
+		// because the next plan may run without a refresh.
 		guests.PrivateStates.Drop(ctx, p.Private, p.Diags)
 	}
 	p.Latest, p.reached = before, string(want)
@@ -318,7 +321,7 @@ func (p *Power) Status() string {
 	return cmp.Or(p.reached, p.State.Status())
 }
 
-// warn reports the warnings of a PVE task, if it has any. heading names the guest.
+// warn reports the warnings of a PVE task, if it has any. The argument heading names the guest.
 func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
 	if len(warnings) > 0 {
 		diags.AddWarning(summary, heading+":\n"+strings.Join(warnings, "\n"))

@@ -47,8 +47,8 @@ func (a *Apply) RemoveInherited(ctx context.Context, config *guestconfig.Config,
 	})
 }
 
-// WithoutInheritedProtection calls change, which changes a new guest's drives. If the guest has inherited protection
-// from its source, protection is turned off during the call.
+// WithoutInheritedProtection calls the function change, which changes a new guest's drives. If the guest has inherited
+// protection from the template, container or backup that it was copied from, protection is turned off during the call.
 func (a *Apply) WithoutInheritedProtection(ctx context.Context, config *guestconfig.Config, change func() error) error {
 	protected := config.Get("protection") == "1"
 	if protected {
@@ -108,7 +108,8 @@ func (a *Apply) turnsProtectionOff() bool {
 // RemoveVolumes prepares the guest for the write of its settings. It turns protection off if the plan does so and the
 // change of a drive requires it. It then removes the devices whose volumes the plan deletes.
 func (a *Apply) RemoveVolumes(ctx context.Context) error {
-	// The plan reads a backup too late to know which drives of the restored guest change.
+	// For a restored guest, the plan cannot know which drives will change, because the backup is read too late. So the
+	// guest is treated as if a drive changes.
 	isBeingRestored := a.AwaitsSettings() && guests.IsRestored(a.Plan)
 	if len(a.Decided.NeedsUnprotected) > 0 || isBeingRestored {
 		if err := a.Unprotect(ctx); err != nil {

@@ -25,8 +25,8 @@ func checkSuccessor(ctx context.Context, client *proxmox.Client, state settings.
 }
 
 // checkSuccessorNeeds checks that the node, storages and template of the replacement guest are still available. The
-// create cannot switch to another allowed node than the plan showed. The plan shows the node because configurations
-// depend on it, for example in the keys of for_each.
+// create cannot switch to another allowed node than the plan showed. The plan shows the node because Terraform
+// configurations depend on it, for example in the keys of for_each.
 func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private guests.PrivateState, diags *diag.Diagnostics) error {
 	needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, private, diags)
 	if !isReplaced {
@@ -54,7 +54,8 @@ type successorNeeds struct {
 	inventory proxmox.Inventory
 }
 
-// onNodes returns the obstacles on all planned nodes, or "" if at least one node has none.
+// onNodes returns why the replacement guest cannot be created on any of its planned nodes, or "" if at least one node
+// is suitable.
 func (s successorNeeds) onNodes(ctx context.Context) string {
 	var obstacles []string
 	for _, node := range s.Nodes {

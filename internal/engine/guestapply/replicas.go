@@ -29,8 +29,8 @@ func (r *Replicas) requireOriginals(ctx context.Context) error {
 	return err
 }
 
-// removeJobs removes the replication jobs whose entries the plan removes. A job that only moves to another key of the
-// replication attribute stays, and is returned: see [guests.RenamedJobs].
+// removeJobs removes the replication jobs that the plan removes from the attribute replication. A job that only moves
+// to another key of that attribute stays, and is returned: see [guests.RenamedJobs].
 func (r *Replicas) removeJobs(ctx context.Context, wanted []string) (renamed map[string]string, _ error) {
 	removed := slices.Clone(r.Decided.Removed.Slots(settings.At(guestschema.Replication.Name)))
 	if len(removed) == 0 {

@@ -46,8 +46,8 @@ func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config)
 	return v.recordBackupCopies(ctx, config)
 }
 
-// recordBackupCopies records the fingerprints of the restored volumes whose slots are configured with an existing
-// volume instead.
+// recordBackupCopies records the fingerprint of each volume that a restore has created in a slot where the Terraform
+// configuration attaches an existing volume instead. The fingerprint later identifies the restored copy.
 func (v *Volumes) recordBackupCopies(ctx context.Context, config *guestconfig.Config) error {
 	if !v.AwaitsSettings() {
 		return nil
@@ -106,7 +106,7 @@ func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state set
 	return nil
 }
 
-// Restore creates the guest from its backup. storage is the target for the volumes; "" means their
+// Restore creates the guest from its backup. The argument storage is the target for the volumes; "" means their
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
 	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)

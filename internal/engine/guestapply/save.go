@@ -157,7 +157,8 @@ func (a *Apply) saveApplied(state settings.Document) {
 
 // sentPaths returns the attribute paths that an unfinished creation may have written. Including a setting that has not
 // arrived is harmless: if it is removed later, it returns to the value that it still has. A device is included only if
-// it was sent, because its slot may have a device of the source or of an operator.
+// it was sent, because its slot may have a device that was copied from the template, container or backup, or that an
+// operator has added.
 func (a *Apply) sentPaths() settings.Applied {
 	// HA and replication are written last.
 	sent, services := settings.Applied{}, guestschema.Services.ConfiguredPaths(a.Managed)
@@ -175,9 +176,9 @@ func (a *Apply) sentPaths() settings.Applied {
 	return sent
 }
 
-// AppliedWith returns the value of the attribute applied for a fully configured guest that has its own volumes in the
-// given slots. It lists the configured paths of the plan, and the secrets that the plan did not see because of
-// ignore_changes.
+// AppliedWith returns the value of the attribute "applied" for a guest whose settings are all written, and whose own
+// volumes are in the given slots. The value lists the attribute paths that the Terraform configuration sets, including
+// the secrets that the plan did not see because of ignore_changes.
 func (a *Apply) AppliedWith(slots []string) attr.Value {
 	applied := a.Kind.ConfiguredPaths(a.Managed)
 	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })

@@ -42,8 +42,8 @@ func (s *Services) apply(ctx context.Context) error {
 	return s.setHA(ctx)
 }
 
-// isChanged reports whether the settings of g, which is the HA or the replication group, must be written. For a guest
-// that is being created they are always written, although an earlier run may already have done so.
+// isChanged reports whether the guest's HA settings or its replication settings must be written; the argument g says
+// which. For a guest that is being created they are always written, although an earlier run may already have done so.
 func (s *Services) isChanged(g *settings.Group) bool {
 	config, prior := s.Managed.Values[g.Name], s.State.Values[g.Name]
 	if s.Unprovisioned || s.released {
@@ -81,13 +81,13 @@ func (s *Services) setHA(ctx context.Context) error {
 	return nil
 }
 
-// diff returns the update for an HA resource or replication job. has is its current
-// settings in PVE, or nil if it does not exist.
+// diff returns the update for an HA resource or replication job. The argument has contains its current settings in PVE,
+// or nil if it does not exist.
 func (s *Services) diff(g *settings.Group, at path.Path, has map[string]string, config, planned attr.Value) (proxmox.ConfigUpdate, error) {
 	w := &settings.Writer{Applied: s.Applied, Actual: has, Desired: map[string]string{}}
 	maps.Copy(w.Desired, has)
 	if has == nil {
-		w.Applied = nil // Whatever was applied before no longer exists.
+		w.Applied = nil // The HA resource or job does not exist, so none of its settings counts as applied.
 	} else if s.changesOnly() && !s.released {
 		w.Unchanged = guestschema.Services.Unchanged(s.Managed, s.Plan, s.State)
 	}
@@ -99,7 +99,7 @@ func (s *Services) diff(g *settings.Group, at path.Path, has map[string]string, 
 // If an earlier run has already destroyed the guest, that run has also removed it from both.
 //
 // A replication job stays if its configured target is the guest's own node, so that the reinstall's holder container
-// can record the job. PVE has reversed such a job, or will reverse it in the migration that follows, and the
+// can record the job. PVE has reversed such a job, or will reverse it in the migration that follows, and the Terraform
 // configuration could not create it again.
 func (s *Services) Release(ctx context.Context) error {
 	s.released = true

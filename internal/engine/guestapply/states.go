@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// inAllowedState wraps work, so that it runs only if the guest's condition, such as a lock, allows all planned steps.
-// If the plan resumes a hibernated VM, that happens before work too.
+// inAllowedState wraps the function work, so that it runs only if the guest's condition, such as a lock, allows all
+// planned steps. If the plan resumes a hibernated VM, that happens before work too.
 func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if a.Decided.Resumes {
@@ -37,17 +37,17 @@ func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Co
 }
 
 // checkGuestState returns an error if the guest's condition does not allow one of the steps. It waits for temporary
-// conditions of HA and QEMU. It leaves a lock to the first API call that runs into it, unless that call is a request to
-// HA. It reads the guest's status only if the status can matter, and the next change reuses the permission that it
-// obtains.
+// conditions of HA and QEMU. It does not wait for a lock, which the first API call that PVE rejects handles, unless
+// that call is a request to HA. It reads the guest's status only if the status can matter, and the next change reuses
+// the proof of ownership that it obtains.
 func (a *Apply) checkGuestState(ctx context.Context, steps gueststate.Steps) error {
 	if len(steps.Operations) == 0 {
 		return nil
 	}
 	config, err := a.Permission.Obtain(ctx)
 	if proxmox.HasOwnership(err, proxmox.Damaged) || proxmox.HasOwnership(err, proxmox.Gone) {
-		// A guest without its ownership marker gets the marker first, and a reinstall continues with its holder
-		// container.
+		// There is nothing to check yet. A guest that has lost its ownership marker gets the marker first, and the
+		// reinstall of a container that is gone continues with its holder container.
 		return nil
 	}
 	if err != nil {

@@ -22,7 +22,8 @@ import (
 // DiskSwap is the part of an apply that stops a VM during its reinstall, replaces its disks, and starts it again.
 type DiskSwap struct {
 	*Apply
-	// staged are the new disks that the reinstall has prepared. The reinstall may delete them again.
+	// staged are the new disks that the reinstall has created in spare slots. The reinstall is allowed to delete them
+	// again.
 	staged []string
 	// IgnoresRoom is set if ignore_checks overrules the checks of storages.
 	IgnoresRoom bool
@@ -34,8 +35,8 @@ type DiskSwap struct {
 }
 
 // SwapIn stops a VM whose new disks are prepared, and attaches them in place of the old disks. It returns the swap as
-// recorded in the ownership marker. resumed is set if an earlier run started the reinstall, and so may have stopped the
-// VM. The other arguments are passed to [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
+// recorded in the ownership marker. The argument resumed is set if an earlier run started the reinstall, and so may
+// have stopped the VM. The other arguments are passed to [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
 func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) (vmreinstall.Swap, error) {
 	config, err := s.ReadStaged(ctx)
 	if err != nil {
@@ -86,8 +87,8 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	return swap, nil
 }
 
-// readOutgoing reads the disks that the swap will detach, and runs before the shutdown. It drops the unused permission,
-// because it may have to list a storage, which can be slow.
+// readOutgoing reads the disks that the swap will detach, and runs before the shutdown. It drops the unused proof of
+// ownership, because it may have to list a storage, which can be slow.
 func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config, back bool) *vmreinstall.Outgoing {
 	slots := vmreinstall.OutgoingSlots(config, back)
 	if s.Decided.CopiesEFIDisk && !back {
@@ -160,7 +161,8 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig
 	return before, s.Power.Set(ctx, lifecycle.PowerRunning)
 }
 
-// Finish deletes the disks that a reinstall has replaced, except those in spared. It is the last API call of the apply.
+// Finish deletes the disks that a reinstall has replaced, except those in the argument spared. It is the last API call
+// of the apply.
 func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
 	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Decided.Deletes...), spared)
 	if err != nil {
@@ -172,7 +174,8 @@ func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
 
 // RolledBackError reports that a VM did not become ready after its reinstall.
 type RolledBackError struct {
-	// Cause is why the VM did not become ready. Err is the error of the rollback, or nil.
+	// Cause is why the VM did not become ready.
+	// Err is the error of the rollback, or nil.
 	Cause, Err error
 	// OldSystemNotReady is why the VM's turn in the rolling update has not ended, although the VM runs with its old disks again.
 	// It may be nil.

@@ -28,26 +28,30 @@ import (
 // its turn is its right to be down while the other members serve.
 type Turn struct {
 	*Apply
-	// OnHalt, if set, is called when the group is halted, so that the member cannot get its turn. It undoes what an
-	// earlier apply has prepared for that turn.
+	// OnHalt, if set, is called when the rolling update is halted, so that this guest cannot get its turn to go down.
+	// It undoes what an earlier apply has prepared for that turn.
 	OnHalt func(context.Context) error
 
-	// member is nil for a guest that is in no group, or does not exist yet.
+	// member represents the guest in its rolling update group. It is nil if the guest is in no group, or does not exist
+	// yet.
 	member *rolling.Member
 	// deadline is the apply's context if its timeout can be suspended. Otherwise it is nil.
 	deadline *rolling.Deadline
-	// notReady is set while the guest is tagged as not ready. isSeenReady is set once the guest was seen ready again.
+	// notReady is set while the guest has the tag that shows its rolling update group that it is not ready.
+	// isSeenReady is set once the guest was seen ready again.
 	notReady, isSeenReady bool
-	// hasTakenTurn is set once the guest has got its turn, or has turned out to need none.
+	// hasTakenTurn is set once the guest has got its turn in the rolling update, or has turned out to need none.
 	hasTakenTurn bool
-	// wasUp is set if the guest was running when it got its turn. It may have been started since the plan.
+	// wasUp is set if the guest was running when it got its turn in the rolling update. It may have been started since
+	// the plan.
 	wasUp bool
-	// tagsTurn is set if this apply was able to tag the guest as being in its turn.
+	// tagsTurn is set if this apply was able to write the tag which shows that the guest has its turn in the rolling
+	// update.
 	tagsTurn bool
 }
 
-// withDeadline returns the apply's context, with its timeout. For a group member and for a VM's reinstall, the timeout
-// can be suspended.
+// withDeadline returns the apply's context, with its timeout. For a member of a rolling update group and for a VM's
+// reinstall, the timeout can be suspended.
 func (t *Turn) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if guests.PolicyOf(t.Plan).Group == "" && (!t.Decided.RunsReinstall || t.Kind.Kind != guestconfig.KindVM) {
 		return context.WithTimeout(ctx, t.timeout)
@@ -57,8 +61,8 @@ func (t *Turn) withDeadline(ctx context.Context) (context.Context, context.Cance
 	return deadline, cancel
 }
 
-// inGroup calls work. If the guest is in a rolling update group, it joins the group first, and afterwards waits until
-// the guest is ready.
+// inGroup calls the function work. If the guest is in a rolling update group, it joins the group first, and afterwards
+// waits until the guest is ready.
 func (t *Turn) inGroup(ctx context.Context, work func(context.Context) error) error {
 	if guests.PolicyOf(t.Plan).Group == "" {
 		defer leaveGroup(runfacts.Of[rolling.Run](t.facts), t.Kind, t.State)()
@@ -92,8 +96,8 @@ func (t *Turn) inGroup(ctx context.Context, work func(context.Context) error) er
 	return nil
 }
 
-// recordFailure records the result of a member's failed update, both for the other members and in the guest's tags for
-// later applies. It returns err.
+// recordFailure records the result of a failed update of a guest in a rolling update group, both for the other members
+// and in the guest's tags for later applies. It returns err.
 func (t *Turn) recordFailure(expired context.Context, err error) error {
 	if !t.notReady {
 		return err
@@ -105,21 +109,23 @@ func (t *Turn) recordFailure(expired context.Context, err error) error {
 	}
 	ctx, cancel := t.Afterwards(expired)
 	defer cancel()
-	// If removing a tag fails, the next update of this member removes it.
+	// If removing a tag fails, the next update of this guest removes it.
 	var waited *WaitError
 	t.Permission.Take()
 	switch {
 	case t.isSeenReady:
 		_ = t.retag(ctx, func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = false, false })
 	case errors.As(err, &waited) && !m.Hooks.Exist():
-		// The member has been down, so its readiness checks now show whether it is back.
+		// The guest has been down during its turn in the rolling update, so its readiness checks now show whether it is
+		// back.
 		_ = t.retag(ctx, func(tags *records.GroupTags) { tags.InTurn = false })
 	}
 	return err
 }
 
-// leaveGroup makes the other group members wait for a guest that is permanently stopped or destroyed. Such a guest
-// counts as unavailable while it still has the group's tag. The caller calls done afterwards.
+// leaveGroup makes the other members of a rolling update group wait for a guest that is permanently stopped or
+// destroyed. Such a guest counts as unavailable while it still has the group's tag. The caller calls the returned
+// function done afterwards.
 func leaveGroup(run *rolling.Run, kind *guests.Kind, state settings.Document) (done func()) {
 	policy := guests.PolicyOf(state)
 	policy.Name = state.Text(kind.NameAttribute)
@@ -129,8 +135,9 @@ func leaveGroup(run *rolling.Run, kind *guests.Kind, state settings.Document) (d
 	return run.Depart(policy, proxmox.Guest{Kind: kind.Kind, VMID: state.VMID()})
 }
 
-// loadNotReady finds out whether an earlier apply left the member not ready. It also asks the group, because the state
-// does not show this if that apply also added rolling_update, or if a container is missing during its reinstall.
+// loadNotReady finds out whether an earlier apply left the guest not ready in its rolling update group. Besides the
+// state, it checks the group's members in PVE. The state does not show it if that same apply added rolling_update, or
+// if a container is missing during its reinstall.
 func (t *Turn) loadNotReady(ctx context.Context) (err error) {
 	t.notReady = settings.IsFalse(guests.RollingFields(t.State)["ready"])
 	if t.notReady || t.member == nil {
@@ -142,7 +149,7 @@ func (t *Turn) loadNotReady(ctx context.Context) (err error) {
 	return nil
 }
 
-// join registers the apply with the guest's group, once the guest has a VMID.
+// join registers the apply with the guest's rolling update group, once the guest has a VMID.
 func (t *Turn) join(ctx context.Context) {
 	canJoin := t.deadline != nil && t.member == nil && t.Guest.VMID != 0
 	if !canJoin || guests.PolicyOf(t.Plan).Group == "" {
@@ -150,7 +157,7 @@ func (t *Turn) join(ctx context.Context) {
 	}
 	policy := guests.PolicyOf(t.Plan)
 	policy.Checks.Wait = func(ctx context.Context, config *guestconfig.Config) (string, error) {
-		own := settings.Document{} // The seed image of another member is unknown.
+		own := settings.Document{} // The cloud-init seed image of another group member is unknown.
 		if config.VMID == t.Guest.VMID {
 			own = t.Plan
 		}
@@ -177,12 +184,12 @@ func (t *Turn) checkTurnIsPossible(ctx context.Context) error {
 	return err
 }
 
-// Take waits until a group member may go down, tags the member as not ready, and runs its before_command. Every step of
-// an update that takes a guest down calls it first.
+// Take waits until it is the guest's turn to go down in its rolling update group, tags the guest as not ready, and runs
+// its before_command. Every step of an update that takes a guest down calls it first.
 func (t *Turn) Take(ctx context.Context) error { return t.takeIf(ctx, func() error { return nil }) }
 
-// takeIf is like [Turn.Take], but also calls check, even for a guest that is in no group. check runs after the wait for
-// the turn, and a member that fails it stays in service.
+// takeIf is like [Turn.Take], but also calls the function check, even for a guest that is in no rolling update group.
+// The check runs after the wait for the guest's turn, and a guest that fails it stays in service.
 func (t *Turn) takeIf(ctx context.Context, check func() error) error {
 	m := t.member
 	if m == nil || t.hasTakenTurn || !t.State.Exists() {
@@ -220,8 +227,8 @@ func (t *Turn) takeIf(ctx context.Context, check func() error) error {
 	return errors.Join(err, restored)
 }
 
-// takeToReboot is like [Turn.Take], for a reboot that turns out to be needed for pending changes. If the member cannot
-// get its turn because the group is halted, it reverts those changes.
+// takeToReboot is like [Turn.Take], for a reboot that turns out to be needed for pending changes. If the guest cannot
+// get its turn because the rolling update is halted, it reverts those changes.
 func (t *Turn) takeToReboot(ctx context.Context) error {
 	err := t.Take(ctx)
 	writes := t.writes()
@@ -236,8 +243,8 @@ func (t *Turn) takeToReboot(ctx context.Context) error {
 	return errors.Join(err, lifecycle.RevertPending(ctx, t.Client, t.Guest, writes[0].Before, sent))
 }
 
-// AwaitReady waits until a running member that is tagged as not ready becomes ready. It then runs the member's
-// after_command, checks the other members, and ends the turn.
+// AwaitReady waits until a running member of a rolling update group that is tagged as not ready becomes ready. It then
+// runs the member's after_command, checks the other members, and ends the member's turn.
 func (t *Turn) AwaitReady(ctx context.Context) error {
 	if !t.isExpectedBack() {
 		return nil
@@ -264,7 +271,7 @@ func (t *Turn) AwaitReady(ctx context.Context) error {
 	return err
 }
 
-// isExpectedBack reports whether the guest is a running member that has yet to be seen ready.
+// isExpectedBack reports whether the guest is a running member of a rolling update group that has yet to be seen ready.
 func (t *Turn) isExpectedBack() bool {
 	isStillUp := t.wasUp && t.Power.reached == ""
 	runs := t.Power.Status() == guests.PowerRunning || isStillUp
@@ -281,7 +288,8 @@ func (t *Turn) waitLimit() string {
 	return ""
 }
 
-// HaltGroup prevents further members of the group from going down, even if this member becomes ready again.
+// HaltGroup prevents further members of the rolling update group from going down, even if this member becomes ready
+// again.
 func (t *Turn) HaltGroup(reason string) {
 	if t.member != nil {
 		t.member.Fail(reason)
@@ -292,7 +300,7 @@ func (t *Turn) HaltGroup(reason string) {
 // unavailable.
 func (t *Turn) IsMember() bool { return t.member != nil }
 
-// IsNotReady reports whether the guest is a member that is tagged as not ready.
+// IsNotReady reports whether the guest is a member of a rolling update group that is tagged as not ready.
 func (t *Turn) IsNotReady() bool { return t.notReady }
 
 // RollbackTimeout returns how long a VM may take to become ready after its reinstall was rolled back.
@@ -301,14 +309,14 @@ func (t *Turn) RollbackTimeout() time.Duration {
 	return max(t.timeout, policy.ReadyTimeout) + policy.Pause
 }
 
-// reportNotReady adds the error for a group member that did not become ready.
+// reportNotReady adds the error for a member of a rolling update group that did not become ready.
 func (t *Turn) reportNotReady(waited *WaitError) {
 	limit, remedy := "timeouts.update", "Fix it or revert its configuration, and apply again. "
 	if !t.State.Exists() {
 		limit = "timeouts.create"
 	}
 	if t.createdGuest.hasNamesake {
-		remedy = "" // Reverting the configuration would replace this guest too.
+		remedy = "" // Reverting the Terraform configuration would replace this guest too.
 	}
 	detail := fmt.Sprintf("The cause: %s.\n\nNo other member of the group %q is taken down until this one is ready. %sIf it only needs more time, raise %s.",
 		waited.cause(), guests.PolicyOf(t.Plan).Group, remedy, cmp.Or(waited.limit, limit))
@@ -323,7 +331,8 @@ func (t *Turn) quorumRemedy() string {
 	return t.member.QuorumRemedy()
 }
 
-// ProveReady is like [Turn.AwaitReady], but also waits for a running member that is not tagged as not ready.
+// ProveReady is like [Turn.AwaitReady], but also waits for a running member of a rolling update group that is not
+// tagged as not ready.
 func (t *Turn) ProveReady(ctx context.Context) error {
 	if err := t.tagNotReady(ctx); err != nil {
 		return err
@@ -331,9 +340,10 @@ func (t *Turn) ProveReady(ctx context.Context) error {
 	return t.AwaitReady(ctx)
 }
 
-// checkAfterApply returns a function that waits for a member's readiness checks after its apply has ended. All callers
-// share one wait. If the checks fail, the member stays tagged as not ready, so the next run plans an update that waits
-// again. The result is nil unless the guest is a running member that has not passed its checks.
+// checkAfterApply returns a function that waits for the readiness checks of a rolling update group's member after the
+// member's apply has ended. All callers share one wait. If the checks fail, the member stays tagged as not ready, so
+// the next run plans an update that waits again. The result is nil unless the guest is a running member that has not
+// passed its checks.
 func (t *Turn) checkAfterApply() func(context.Context) string {
 	if t.member == nil || t.isSeenReady || t.Power.Status() != guests.PowerRunning {
 		return nil
@@ -358,7 +368,8 @@ func (t *Turn) checkAfterApply() func(context.Context) string {
 	}
 }
 
-// limitWait returns a context with ready_timeout, if the guest is a running member that has yet to be seen ready.
+// limitWait returns a context with ready_timeout, if the guest is a running member of a rolling update group that has
+// yet to be seen ready.
 func (t *Turn) limitWait(ctx context.Context) (_ context.Context, done func()) {
 	if !t.isExpectedBack() {
 		return ctx, func() {}
@@ -366,7 +377,8 @@ func (t *Turn) limitWait(ctx context.Context) (_ context.Context, done func()) {
 	return t.member.LimitWait(ctx)
 }
 
-// nodeDown returns a channel that is closed if the member's node goes down during the member's turn.
+// nodeDown returns a channel that is closed if the guest's node goes down during the guest's turn in the rolling
+// update.
 func (t *Turn) nodeDown() <-chan struct{} {
 	if t.member == nil {
 		return nil
@@ -374,14 +386,16 @@ func (t *Turn) nodeDown() <-chan struct{} {
 	return t.member.NodeDown()
 }
 
-// isLeftNotReady reports whether the member is tagged as not ready without having had a turn in this apply.
+// isLeftNotReady reports whether the guest is tagged as not ready without having had a turn in the rolling update
+// during this apply.
 func (t *Turn) isLeftNotReady() bool { return t.notReady && !t.hasTakenTurn }
 
-// hasRecovered reports whether the member was seen ready without having had a turn in this apply.
+// hasRecovered reports whether the guest was seen ready without having had a turn in the rolling update during this
+// apply.
 func (t *Turn) hasRecovered() bool { return t.isSeenReady && !t.hasTakenTurn }
 
-// expectReady makes a new, started member pass its readiness checks if it replaces a member of the same name. Other new
-// members are not checked, because a later step of the run may install their service.
+// expectReady makes a new, started member of a rolling update group pass its readiness checks if it replaces a member
+// of the same name. Other new members are not checked, because a later step of the run may install their service.
 func (t *Turn) expectReady(ctx context.Context) error {
 	if !t.createdGuest.hasNamesake || t.member == nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// tagTurn tags a member that is about to go down, and returns the tags that it had.
+// tagTurn tags a guest that is about to go down for its turn in the rolling update, and returns the tags that it had.
 func (t *Turn) tagTurn(ctx context.Context) (before records.GroupTags, _ error) {
 	t.notReady, t.tagsTurn = true, true
 	isRead := false
@@ -28,7 +28,8 @@ func (t *Turn) tagTurn(ctx context.Context) (before records.GroupTags, _ error) 
 	if !apierrors.IsPermission(err) {
 		return before, err
 	}
-	// The cluster's user-tag-access list may have been written before the provider used the tag tf-rolling-in-turn.
+	// The token may be denied only the tag tf-rolling-in-turn, if the cluster's user-tag-access list is older than the
+	// provider's use of that tag. So try again without it.
 	t.tagsTurn = false
 	if err = t.retag(ctx, tag); err == nil {
 		t.Diags.AddWarning("A second apply may not notice a member's turn",
@@ -37,8 +38,8 @@ func (t *Turn) tagTurn(ctx context.Context) (before records.GroupTags, _ error) 
 	return before, err
 }
 
-// TagReady removes a member's not-ready tag once the member is ready. rolledBack identifies the template or image of a
-// reinstall that was rolled back, or is "".
+// TagReady removes the not-ready tag from a member of a rolling update group once it is ready. The argument rolledBack
+// identifies the template or image of a reinstall that was rolled back, or is "".
 func (t *Turn) TagReady(ctx context.Context, rolledBack string) error {
 	if t.member == nil {
 		return nil
@@ -54,7 +55,8 @@ func (t *Turn) TagReady(ctx context.Context, rolledBack string) error {
 	return nil
 }
 
-// retag writes the tags for the guest's planned groups, after change has edited them.
+// retag writes the tags for the guest's planned rolling update and anti-affinity groups, after the function change has
+// edited them.
 func (t *Turn) retag(ctx context.Context, change func(*records.GroupTags)) error {
 	return t.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return t.retagging(config, change), nil
@@ -71,8 +73,9 @@ func (t *Turn) retagging(config *guestconfig.Config, change func(*records.GroupT
 	return proxmox.ConfigUpdate{Set: map[string]string{guests.TagsName: tags.Join(user)}}
 }
 
-// TagHolderOrNewContainer writes the group's tags to the holder container of a member that is being reinstalled, or to its new
-// container. The group then knows of the member while the member itself does not exist.
+// TagHolderOrNewContainer writes the tags of a container's rolling update group during its reinstall, either to the
+// temporary holder container that keeps its volumes, or to the new container. The group then knows of this member even
+// while the container itself does not exist.
 func (t *Turn) TagHolderOrNewContainer(ctx context.Context, guest proxmox.Guest) error {
 	if !t.IsMember() {
 		return nil
@@ -88,7 +91,8 @@ func (t *Turn) TagHolderOrNewContainer(ctx context.Context, guest proxmox.Guest)
 	return err
 }
 
-// groupTags returns the tags for the guest's planned groups. current are the group tags that the guest has now.
+// groupTags returns the tags for the guest's planned rolling update and anti-affinity groups. The argument current has
+// the group tags that the guest has now.
 func (t *Turn) groupTags(current records.GroupTags) records.GroupTags {
 	policy := guests.PolicyOf(t.Plan)
 	tags := records.GroupTags{AntiAffinity: t.Plan.Text(guestschema.AntiAffinityName)}
@@ -96,13 +100,14 @@ func (t *Turn) groupTags(current records.GroupTags) records.GroupTags {
 		return tags
 	}
 	tags.Group, tags.Checks = policy.Group, policy.Checks.Digest(t.Kind.Kind)
-	if t.State.Exists() || t.notReady { // The current tags of a new guest come from its source, and are not kept.
+	if t.State.Exists() || t.notReady { // The current tags of a new guest were copied with it, and are not kept.
 		tags.NotReady, tags.InTurn, tags.RolledBack = current.NotReady, current.InTurn, current.RolledBack
 	}
 	return tags
 }
 
-// writeGroupTags adds the guest's group tags to the desired and the actual tags that w compares.
+// writeGroupTags adds the tags of the guest's rolling update and anti-affinity groups to the tags that the writer w
+// compares, on both its desired and its actual side.
 func (t *Turn) writeGroupTags(w *settings.Writer, config *guestconfig.Config) {
 	_, current := records.SplitTags(config.Wanted(guests.TagsName))
 	tags := t.groupTags(current)
@@ -113,8 +118,8 @@ func (t *Turn) writeGroupTags(w *settings.Writer, config *guestconfig.Config) {
 	w.Desired[guests.TagsName], w.Actual[guests.TagsName] = tags.Join(w.Desired[guests.TagsName]), config.Wanted(guests.TagsName)
 }
 
-// tagNotReady tags a running member as not ready, because it has to pass its readiness checks without having had a
-// turn.
+// tagNotReady tags a running member of a rolling update group as not ready, because it has to pass its readiness checks
+// although it has not had a turn to go down.
 func (t *Turn) tagNotReady(ctx context.Context) error {
 	if t.member != nil && !t.notReady && t.Power.Status() == guests.PowerRunning {
 		t.notReady = true

@@ -26,7 +26,7 @@ type Volumes struct {
 	// Grown contains the sizes that volumes were grown to, by slot.
 	Grown map[string]codec.Size
 
-	// areKnown is set once Known has the volumes that an unfinished guest was created with.
+	// areKnown is set once the volumes that an unfinished guest was created with have been recorded in the field Known.
 	areKnown bool
 	// sourceSlots are the slots in which the template or backup of an unfinished guest has volumes.
 	sourceSlots guests.CreationSlots
@@ -39,7 +39,8 @@ type Volumes struct {
 func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes map[string]attr.Value) error {
 	v.Grown = map[string]codec.Size{}
 	slots, err := tooSmall(config, sizes)
-	// A guest whose predecessor is already destroyed keeps a volume that is too large, as its plan has warned.
+	// A volume that is larger than configured is no error if the guest that this one replaces is already destroyed. The
+	// volume keeps its size, as the plan has warned.
 	if err != nil && !v.Decided.FollowsDestroy {
 		return err
 	}
@@ -226,7 +227,8 @@ func (v *Volumes) Move(ctx context.Context, slot, storage, format string) error 
 // CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.
 func (v *Volumes) CheckDeletions(config *guestconfig.Config) error {
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
-		// A pending volume gets its name only when the guest stops, so the plan has named it by its allocation request.
+		// A pending volume gets its name only when the guest stops. So the plan lists it by its slot and by the request
+		// to allocate it, such as "local-lvm:8".
 		wasRequested := slices.ContainsFunc(v.Decided.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
 		if device := config.Get(slot); v.Kind.IsOwnVolume(config.VMID, slot, device) && !v.Decided.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
 			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
@@ -240,8 +242,9 @@ func (v *Volumes) expectFrom(source *guestconfig.Config) {
 	v.sourceSlots = v.sourceSlots.With(v.Kind.Attached(guests.AllValues(source)))
 }
 
-// creationSlots returns the slots whose volumes come from the guest's source or its current configuration. It omits a
-// slot that only an earlier configuration had, because the guest's destroy must not delete that volume.
+// creationSlots returns the slots that have a volume in the template, container or backup that the guest was copied
+// from, or in its Terraform configuration. A slot that was only in an earlier Terraform configuration is left out, so
+// that destroying the guest does not delete its volume.
 func (v *Volumes) creationSlots() guests.CreationSlots {
 	return v.sourceSlots.With(v.Kind.ConfiguredVolumes(v.Managed))
 }
@@ -288,7 +291,8 @@ func (v *Volumes) knownDisks() []string {
 	return known
 }
 
-// givesUp reports whether the update removes the volume in a slot: the device was applied, and is no longer configured.
+// givesUp reports whether the update removes the volume in a slot: an earlier apply has written the device, and the
+// Terraform configuration no longer has it.
 func (v *Volumes) givesUp(slot string) bool {
 	return !slices.Contains(v.Decided.Baseline.Staying, slot) && slices.ContainsFunc(v.Kind.Table.Groups, func(g *settings.Group) bool {
 		isVolumeSlot := g.Volume != nil && g.Has(slot)

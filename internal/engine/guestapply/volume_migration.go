@@ -39,7 +39,8 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 		}
 	}
 	if err := v.checkMigrated(ctx, before, after); err != nil {
-		// The new names of these volumes are not proven. A leftover volume is deleted only if its fingerprint matches.
+		// It is not proven what the volumes that the plan deletes are named after the migration, so none of them may be
+		// deleted by name. A leftover volume is deleted only if its fingerprint matches.
 		v.Decided.Deletes = nil
 		return err
 	}

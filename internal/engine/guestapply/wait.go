@@ -14,7 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Wait waits for the condition in wait_for, if the apply has started the guest. what names the condition in messages.
+// Wait waits for the condition in wait_for, if the apply has started the guest. The argument what names the condition
+// in messages.
 func (a *Apply) Wait(ctx context.Context, what string) error {
 	if !guests.Waits(a.Plan) || !a.Power.Started || a.Power.Status() != guests.PowerRunning {
 		return nil
@@ -35,8 +36,9 @@ func (a *Apply) Wait(ctx context.Context, what string) error {
 // pollInterval is the polling interval while waiting for a guest.
 const pollInterval = time.Second
 
-// poll calls ask until it returns no unmet condition, and keeps waiting while the guest or its agent is unavailable. A
-// permission error, or a command that the agent rejects, ends the wait with a [WaitError], for which the guest is kept.
+// poll calls the function ask until it reports that the awaited condition is met, and keeps waiting while the guest or
+// its agent is unavailable. A missing privilege, or a command that the agent rejects, ends the wait with a [WaitError],
+// after which the guest is kept.
 func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error)) error {
 	waited := &WaitError{What: what, IsSilent: true}
 	var lastErr error
@@ -81,7 +83,7 @@ func mayBeSilentAgent(err error) bool {
 }
 
 // Afterwards returns a context with a new timeout, to clean up after ctx has timed out. The new context still ends if
-// the run is interrupted, or if a group member's node goes down during the member's turn.
+// the run is interrupted, or if the guest's node goes down during the guest's turn in a rolling update.
 func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	const least = 5 * time.Minute
 	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(a.Turn.RollbackTimeout(), least))
@@ -103,8 +105,8 @@ type WaitError struct {
 	Err  error
 	// IsSilent is set if the guest has responded to no check of wait_for.
 	IsSilent bool
-	// last is the result of the last check, or "". limit names the attribute of the timeout, or is "" for the
-	// operation's timeout.
+	// last is the result of the last check, or "".
+	// limit names the attribute that sets the timeout. It is "" if the operation's timeout applies.
 	last, limit string
 }
 

@@ -22,9 +22,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-// Configure writes the update that build returns to the guest's PVE configuration. The caller interprets the error if
-// PVE rejects a value, or if the node does not know a key. If the plan allows a restart, a change that cannot be
-// hotplugged stays pending until that restart.
+// Configure writes the update that the function build returns to the guest's PVE configuration. The caller interprets
+// the error if PVE rejects a value, or if the node does not know a key. If the plan allows a restart, a change that
+// cannot be hotplugged stays pending until that restart.
 func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
 	own, configure := a.Permission.Take(), lifecycle.Configure
 	if a.Decided.Restarts {
@@ -39,8 +39,8 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 	return err
 }
 
-// Writer returns a writer that has compared the configured values with the guest's current values. It calls create for
-// the initial value of a slot that the guest lacks.
+// Writer returns a [settings.Writer] that has compared the Terraform configuration's values with the guest's values in
+// PVE. For a slot that the guest does not have yet, the function create supplies the initial property string.
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	actual := guests.EffectiveValues(config)
 	w := &settings.Writer{Applied: a.Decided.Removed, Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
@@ -61,8 +61,8 @@ func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group
 // gets all configured values.
 func (a *Apply) changesOnly() bool { return a.State.Provisioned() }
 
-// Leaves reports whether the apply does not write a configured value, even if someone has changed the value in PVE
-// since the plan.
+// Leaves reports whether the apply skips writing a configured attribute because the plan does not change it. The
+// attribute is skipped even if someone has changed its value in PVE since the plan.
 func (a *Apply) Leaves(at path.Path) bool {
 	return a.changesOnly() && a.unchanged.Has(at) && !a.isReinstalled(at.String())
 }
@@ -81,7 +81,8 @@ func (a *Apply) LeavesAttribute(name string) bool {
 	return a.changesOnly() && a.Plan.Values[name].Equal(a.State.Values[name])
 }
 
-// Rewrite lets the apply write a configured value that PVE has changed as a side effect.
+// Rewrite makes the apply write a configured attribute although the plan does not change it, because PVE has changed
+// its value as a side effect.
 func (a *Apply) Rewrite(at path.Path) { delete(a.unchanged, at.String()) }
 
 // ConfigUpdate turns the differences that w has found into one update for PVE. It keeps the ownership marker in the
@@ -100,8 +101,8 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 }
 
 // BeforeWrite runs before the guest's settings are written. It first frees the names of deleted volumes on the
-// replication targets. If the write disconnects a group member or needs a reboot, it then takes the member's turn, so
-// that no change is left pending on a member that never gets its turn.
+// replication targets. If the write disconnects a member of a rolling update group or needs a reboot, it then takes the
+// member's turn, so that no change is left pending on a member that never gets its turn.
 func (a *Apply) BeforeWrite(ctx context.Context) error {
 	if err := a.Replicas.freeDeletedNames(ctx); err != nil {
 		return err
@@ -112,8 +113,8 @@ func (a *Apply) BeforeWrite(ctx context.Context) error {
 	return a.Turn.Take(ctx)
 }
 
-// recoverNICs handles the network devices that a rejected write has left disconnected. before is
-// the configuration before that write.
+// recoverNICs handles the network devices that a rejected write has left disconnected. The argument before is the
+// guest's PVE configuration before that write.
 func (a *Apply) recoverNICs(ctx context.Context, before *guestconfig.Config, err error) {
 	slots := slices.DeleteFunc(apierrors.FailedPlugs(err), func(slot string) bool { return before.Get(slot) == "" })
 	if len(slots) == 0 {
