@@ -18,10 +18,11 @@ import (
 // addressAttributes lists the attributes that report addresses.
 var addressAttributes = []string{"addresses", "addresses_stale", "ipv4_address", "ipv6_address"}
 
-// addressPlan finds the addresses that an update may change.
+// addressPlan works out which IP addresses of a guest an update may change.
 type addressPlan struct {
 	*Change
-	// listed is the prior state without the imported slots that are not configured, which the plan drops.
+	// listed is the prior state without the devices that were only imported and are not in the Terraform configuration.
+	// The plan drops those devices from the state.
 	listed settings.Document
 }
 

@@ -50,8 +50,8 @@ func (n nodePlan) architectureOf(source *guestconfig.Config) proxmox.Architectur
 }
 
 // suitableNode returns the first node that has the guest's architecture. It tries the provider's default node, then the
-// node usual, and then the other allowed nodes. system is the architecture of the guest's template or image, or "" if
-// it is unknown.
+// node in the argument usual, and then the other allowed nodes. The argument system is the architecture of the guest's
+// template or image, or "" if it is unknown.
 func (n nodePlan) suitableNode(usual string, system proxmox.Architecture) string {
 	if !n.allowsBothArchitectures() {
 		return usual

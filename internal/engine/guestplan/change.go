@@ -18,36 +18,38 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// Change is what a plan knows about one guest: its configuration, state and planned values, the decisions for the
-// apply, and the guest [Change.Before] and [Change.After] the apply. Its methods only answer questions, and do not
+// Change is what a plan knows about one guest: its Terraform configuration, state and planned values, the decisions for
+// the apply, and the guest [Change.Before] and [Change.After] the apply. Its methods only answer questions, and do not
 // modify the plan.
 type Change struct {
-	// Bookkeeping is what the prior state has recorded about applied settings and known volumes.
+	// Bookkeeping is the prior state's record of the settings that earlier applies have written, and of the volumes
+	// that the provider knows as the guest's.
 	settings.Bookkeeping
 
 	Kind                *guests.Kind
 	Config, State, Plan settings.Document
 	Defaults            tfbase.Defaults
-	// Client and Data are nil while the cluster cannot be queried. Client also sees the objects that the run has
+	// Client is the API client, or nil while the cluster cannot be queried. It also sees the objects that the run has
 	// planned so far: see [proxmox.Client.Planned].
 	Client *proxmox.Client
-	Data   *tfbase.ProviderData
+	// Data is what the provider shares with its resources, or nil while the cluster cannot be queried.
+	Data *tfbase.ProviderData
 	// Imported is set from the guest's import until its first update.
 	Imported bool
 	// Adopting is the uid for an imported guest that has no ownership marker yet, or "".
 	Adopting string
-	// Jobs are the replication jobs in PVE that belong to the replication attribute of the state.
+	// Jobs are the replication jobs in PVE that this resource manages through its replication attribute.
 	Jobs proxmox.KnownJobs
 	// PendingCloudInit has the changes of earlier applies that the running guest has not read yet.
 	PendingCloudInit guests.PendingCloudInit
 
 	// Source is the template, container or backup that a new guest is copied from, and Inherited is the part of Source
-	// that the guest keeps. Both are nil if there is no source, or if it is unknown. SourceError is the error from
-	// reading a backup.
+	// that the guest keeps. Both are nil if the guest is not a copy, or if its source is unknown.
 	Source, Inherited *guestconfig.Config
-	SourceError       error
-	// Actual contains all settings of an existing guest, or the inherited settings of a new guest. It is an object with
-	// the type of the kind's table of settings, or nil if the settings were not read.
+	// SourceError is the error from reading the backup that a new guest is restored from.
+	SourceError error
+	// Actual contains all settings of an existing guest, or the inherited settings of a new guest, as a Terraform
+	// object with one attribute for each setting. It is nil if the settings were not read.
 	Actual attr.Value
 
 	// Replaces lists the attributes that force replacement.
@@ -69,13 +71,13 @@ type Change struct {
 	HasHolder bool
 	// FetchedHolder is the holder container if the apply migrates it to the guest's node. Otherwise it is nil.
 	FetchedHolder *proxmox.Guest
-	// Held has the IDs of the guest's volumes that are in the holder container, by slot. They return to the guest
-	// before it migrates.
+	// Held has the IDs of the guest's volumes that an unfinished reinstall has left in the temporary holder container,
+	// by slot. They are moved back to the guest before it migrates.
 	Held map[string]string
-	// NewDisks has what a VM's reinstall puts into each slot: a volume or image to copy, or "" for an empty disk. Swap
-	// describes what the reinstall does with the old disks.
+	// NewDisks has what a VM's reinstall puts into each slot: a volume or image to copy, or "" for an empty disk.
 	NewDisks map[string]string
-	Swap     predict.Swap
+	// Swap describes what a VM's reinstall does with the old disks.
+	Swap predict.Swap
 	// Reinstall specifies whether the guest gets a new operating system. A reinstall that an earlier run has begun
 	// counts too.
 	Reinstall Reinstall
@@ -91,10 +93,11 @@ type Change struct {
 
 	// Node is the node for which the checks run, or "" while the node is unknown.
 	Node string
-	// Scope is the part of the privilege scope that depends on the kind of guest. Storages maps each storage on which
-	// the apply creates volumes to the attribute that names the storage. Both are set only for the checks of the
-	// cluster and the node.
-	Scope    privileges.Scope
+	// Scope names the objects on which the apply needs privileges, as far as they depend on the kind of guest. It is
+	// set only for the checks of the cluster and the node.
+	Scope privileges.Scope
+	// Storages maps each storage on which the apply creates volumes to the attribute that names the storage. It is set
+	// only for the checks of the cluster and the node.
 	Storages map[string]path.Path
 
 	// ignoredChecks is the provider's ignore_checks.
@@ -113,7 +116,8 @@ type Change struct {
 	// changed caches the settings that [Change.EachChange] has last found, or is nil. The checks of a finished plan
 	// share it.
 	changed []changedSetting
-	// ownership is the guest's ownership state at the last refresh.
+	// ownership is the result of the last refresh's ownership check, for example that the guest is gone or has lost its
+	// ownership marker.
 	ownership string
 	// states are the lasting conditions of the guest, such as a lock, that the last refresh found.
 	states gueststate.States
@@ -126,8 +130,8 @@ type Change struct {
 	read *guestconfig.Config
 	// reverts is what becomes of the settings and devices that are no longer configured. [Draft.PlanReverts] sets it.
 	reverts Reverts
-	// written are the attribute paths that the apply treats as applied earlier. unchanged are the paths that the apply
-	// does not write.
+	// written has the attribute paths that the apply treats as written by an earlier apply. unchanged has the attribute
+	// paths that the apply does not write.
 	written, unchanged settings.Applied
 	predictor          Predictor
 	// backups caches the results of reading the guest's backup, by node. The copies of a Change share it.

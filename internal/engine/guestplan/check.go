@@ -25,20 +25,20 @@ type Check func(ctx context.Context, c *Change, f *Findings)
 
 // Checks lists the checks for one kind of guest, in the order in which they run.
 type Checks struct {
-	// Replaced are the checks of the old guest in the first plan of a replacement. No other check runs in that plan,
-	// because the other checks run for the new guest. c.Client may be nil.
+	// Replaced has the checks of the old guest. They run when the CLI first plans a replacement, with the old guest's
+	// state. All other checks run only when the CLI then plans the new guest. c.Client may be nil.
 	Replaced []Check
-	// Always run for every plan except the first plan of a replacement. If the plan has no changes, they make no API
-	// call of their own. c.Client may be nil.
+	// The checks in Always run for every plan except the first plan of a replacement. If the plan has no changes, they
+	// make no API call of their own. c.Client may be nil.
 	Always []Check
-	// Settings run for a plan with changes, and make no API call. c.Client may be nil.
+	// The checks in Settings run for a plan with changes, and make no API call. c.Client may be nil.
 	Settings []Check
-	// Cluster run for a plan with changes. If the apply chooses the node, they run
-	// once for each candidate. c.Node may be "".
+	// The checks in Cluster run for a plan with changes. If the apply chooses the node, they run once for each
+	// candidate node. c.Node may be "".
 	Cluster []Check
-	// Node run after the checks in Cluster, if the node is known.
+	// The checks in Node run after the checks in Cluster, if the node is known.
 	Node []Check
-	// Last run once for a plan with changes and without an error.
+	// The checks in Last run once for a plan with changes and without an error.
 	Last []Check
 }
 
@@ -89,10 +89,10 @@ func (f *Findings) Forecast(finding forecast.Finding) (fails bool) {
 	return f.policy.Report(&f.Diagnostics, finding)
 }
 
-// WillNotRun reports that PVE will not create a new guest, or will fail to start it during the apply. The finding is
-// only a warning, unless the apply destroys a running guest for the new guest. It is then handled as by
-// [Findings.Forecast], because the CLI hides the warnings of a -replace. The finding's summary may become the summary
-// of a warning, so it must not name an object.
+// WillNotRun reports that PVE will not create a new guest, or will fail to start it during the apply. This is only a
+// warning, unless the new guest replaces a running guest. In that case it is reported as by [Findings.Forecast], which
+// can fail the plan, because the CLI hides the warnings of a -replace. The finding's summary may become the summary of
+// a warning, so it must not name an object.
 func (f *Findings) WillNotRun(finding forecast.Finding) (fails bool) {
 	return f.policy.ReportIfCostly(&f.Diagnostics, finding)
 }
@@ -107,17 +107,18 @@ func (f *Findings) WillNotStart(c *Change, finding forecast.Finding) {
 	f.WillNotRun(finding)
 }
 
-// MayNotRun is like [Findings.WillNotRun] for something that is missing from a list, if the list may be incomplete or
-// the same run may add to it. Such a list proves nothing, so the finding is always a warning. Placement still prefers a
-// node that has no such warning.
+// MayNotRun warns that a guest may not be created or started, because something that it needs, such as a bridge, is
+// missing from a list in PVE. It is for lists that may be incomplete, or that the same run may add to. Such a list
+// proves nothing, so unlike [Findings.WillNotRun] it never fails the plan. When the provider chooses a node, it still
+// prefers one without such a warning.
 func (f *Findings) MayNotRun(finding forecast.Finding) { f.Append(finding.AsWarning()) }
 
 // Halt skips the remaining checks of the cluster and the node, which would only repeat an error.
 func (f *Findings) Halt() { f.isHalted = true }
 
-// CouldNotCheck records err, the error of a read that a check needs, and reports whether err is not nil. what completes
-// the sentence "could not check ...". A missing privilege is not recorded: every plan with that API token would warn of
-// it, and Proxmox VE checks the apply anyway.
+// CouldNotCheck records err, the error of a read that a check needs, and reports whether err is not nil. The argument
+// what completes the sentence "could not check ...". A missing privilege is not recorded: every plan with that API
+// token would warn of it, and Proxmox VE checks the apply anyway.
 func (f *Findings) CouldNotCheck(what string, err error) bool {
 	if err != nil && !apierrors.IsPermission(err) && f.IsFirst(err.Error()) {
 		f.unchecked = append(f.unchecked, what+": "+err.Error())
@@ -125,8 +126,8 @@ func (f *Findings) CouldNotCheck(what string, err error) bool {
 	return err != nil
 }
 
-// IsFirst reports whether this is the first call with a subject, so that several checks can avoid reporting the same
-// problem.
+// IsFirst reports whether it is called with this subject for the first time. The subject is any string that identifies
+// a problem, so that several checks do not report the same problem.
 func (f *Findings) IsFirst(subject string) bool {
 	if f.reported == nil {
 		f.reported = map[string]bool{}
@@ -145,7 +146,8 @@ func (f *Findings) run(ctx context.Context, c *Change, checks []Check) {
 	}
 }
 
-// checker runs the checks for a kind of guest on copies of a plan whose values are all planned.
+// checker runs the checks of a VM, container or template once all values are planned. The checks get copies of the
+// plan.
 type checker struct {
 	*Draft
 	planner Planner
@@ -206,7 +208,7 @@ func (c *Change) forecastPolicy() *forecast.Policy {
 	}
 }
 
-// who names the guest for messages, whether or not it exists.
+// The method who names the guest for messages, whether or not it exists.
 func (c *Change) who() string {
 	if c.Creates() {
 		return strings.TrimSuffix(fmt.Sprintf("the new %s %q", c.Kind, c.Plan.Text(c.Kind.NameAttribute)), ` ""`)

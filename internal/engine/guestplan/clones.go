@@ -13,8 +13,8 @@ import (
 
 const linkedClone = "linked_clone"
 
-// PlanLinked plans linked_clone, which matters only at creation. forces specifies whether a change of the value forces
-// replacement. It is false if the guest's source is unknown.
+// PlanLinked plans linked_clone, which matters only at creation. The argument forces specifies whether a change of the
+// value forces replacement. It is false if the template or container that the guest was cloned from is unknown.
 func (d *Draft) PlanLinked(forces bool) {
 	config, state := d.Config.Values[linkedClone], d.State.Values[linkedClone]
 	switch {

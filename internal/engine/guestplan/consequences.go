@@ -49,12 +49,13 @@ func (k checker) announceConsequences(ctx context.Context, c *Change, f *Finding
 // announcement builds the warnings about an update's effects.
 type announcement struct {
 	*Change
-	// found has the details that the checks supply for the warnings.
+	// The field found has the details that the checks supply for the warnings.
 	found *Findings
 }
 
-// statements returns one statement for each possible effect of the update. It omits the effect on cloud-init's user
-// data, which follows from the contents of the seed image.
+// statements returns what the plan may say about each possible effect of the update, such as a restart or a deleted
+// volume. Whether cloud-init runs its user data again is not included, because that follows from the contents of the
+// seed image.
 func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	ofReinstall, otherDeletions := a.deletions(ctx)
 	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + ofReinstall}}
@@ -131,7 +132,7 @@ func (a announcement) describeCauseOfReboot() string {
 	after := a.After()
 	names := a.changedAttributes(func(key string) bool { return after.Waited[key] >= max(after.Reboots, predict.Maybe) })
 	if guests.RebootsForCloudInit(a.Plan) {
-		// An edit of cloud_init may only spell out values that the VM already has.
+		// An edit of cloud_init causes no reboot if it only sets values that the VM already has.
 		inputs := slices.DeleteFunc(a.CloudInitInputs(), func(name string) bool {
 			return name == "cloud_init" && !slices.Contains(a.found.CloudInitChanges, name)
 		})
@@ -163,8 +164,8 @@ func (a announcement) shutdown() consequences.Statement {
 	return s
 }
 
-// pause returns the statement that the update pauses the guest. It has no warning if power is unknown, because the plan
-// then already warns that the guest may be shut down.
+// pause returns the plan's warning that the update pauses the guest. There is no warning if the attribute power is
+// unknown, because the plan then already warns that the guest may be shut down.
 func (a announcement) pause() consequences.Statement {
 	s := consequences.Statement{Of: consequences.Pause, At: settings.At("power"), Detail: `It does not respond until power is "running" again.`}
 	if a.Plan.Power() == guests.PowerPaused && a.State.Status() != guests.PowerPaused {
@@ -174,8 +175,8 @@ func (a announcement) pause() consequences.Statement {
 	return s
 }
 
-// liveMigration returns the statement that the VM migrates while it runs. It has no warning if that would only repeat
-// the user's edit of node.
+// liveMigration returns the plan's warning that the VM is live-migrated. There is no warning if the Terraform
+// configuration names the target node and no volume changes its storage, because the diff already shows that.
 func (a announcement) liveMigration() consequences.Statement {
 	if node := a.Config.Node(); node != "" && node == a.Plan.Node() && len(a.Decided.StorageMap) == 0 {
 		return consequences.Statement{}
@@ -201,8 +202,8 @@ func (a announcement) describeRoute() string {
 	return "from " + a.State.Node() + " to " + cmp.Or(a.Plan.Node(), strings.Join(a.Targets, " or "), "a node that is unknown until apply")
 }
 
-// disconnection returns the statement that the update disconnects network devices. It has no warning for a guest that
-// goes down anyway.
+// disconnection returns the plan's warning that the update disconnects network devices. There is no warning for a guest
+// that goes down anyway.
 func (a announcement) disconnection() consequences.Statement {
 	after := a.After()
 	s := consequences.Statement{Of: consequences.Disconnection, Holds: after.Disconnects(), At: settings.At("network")}
@@ -248,8 +249,8 @@ func (a announcement) keepsOldLease(slot string) bool {
 	return stale.HasOldLease(slot)
 }
 
-// unplug returns the statement that the update unplugs disks from a running VM. It has no warning if the VM goes down
-// anyway, and omits a disk whose deletion has a warning of its own.
+// unplug returns the plan's warning that the update unplugs disks from a running VM. There is no warning if the VM goes
+// down anyway. It omits a disk whose deletion has a warning of its own.
 func (a announcement) unplug() consequences.Statement {
 	after := a.After()
 	s := consequences.Statement{Of: consequences.Unplug, At: settings.At("disks")}
@@ -266,8 +267,8 @@ func (a announcement) unplug() consequences.Statement {
 	return s
 }
 
-// describeTurn returns a paragraph that explains when a running member of a rolling update group goes down. It returns
-// "" for any other guest.
+// describeTurn returns a paragraph for a warning, which explains how many members of the guest's rolling update group
+// go down at a time. It returns "" unless the guest is a running member of such a group.
 func (a announcement) describeTurn() string {
 	policy := guests.PolicyOf(a.Plan)
 	isServing := a.State.Provisioned() && a.State.Status() == guests.PowerRunning

@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// deletions lists the volumes that the update deletes. The client's ownership gate lets the apply delete no other
-// volume. The volumes that a reinstall replaces are returned separately, as a paragraph for the warning about the
-// reinstall.
+// deletions lists the volumes that the update deletes, for the plan's warnings. The API client does not let the apply
+// delete any other volume. The volumes that a reinstall replaces are returned separately, as a paragraph for the
+// warning about the reinstall.
 func (a announcement) deletions(ctx context.Context) (ofReinstall string, others consequences.Statement) {
 	others.Of = consequences.Deletion
 	var replaced, lines []string
@@ -42,7 +42,7 @@ func (a announcement) deletions(ctx context.Context) (ofReinstall string, others
 	return ofReinstall, others
 }
 
-// isRemoved reports whether the entry for a slot was removed from the configuration.
+// isRemoved reports whether the device in a slot was removed from the Terraform configuration.
 func (a announcement) isRemoved(slot string) bool {
 	return slot != "" && !settings.IsNull(a.Kind.DeviceIn(a.State, slot)) && settings.IsNull(a.Kind.DeviceIn(a.Plan, slot))
 }

@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// pendingChanges returns the statement that a running guest gets some changes only at its next start. The next plan
-// will be empty, as if the changes were in effect. Changes that were already pending are listed only together with new
-// ones.
+// pendingChanges returns the plan's warning that some changes take effect only at the running guest's next start. The
+// next plan will be empty, as if the changes were in effect. Changes that were already pending are listed only together
+// with new ones.
 func (a announcement) pendingChanges() consequences.Statement {
 	before, after, cloudInit := a.Before(), a.After(), a.found.CloudInitChanges
 	// If an earlier run has already swapped a VM's disks, the VM keeps running.
@@ -65,7 +65,7 @@ func (a announcement) pendingChanges() consequences.Statement {
 		holds = predict.Maybe
 	}
 	names := slices.Concat(certain, possible)
-	// A pending key that this update changes again is already named by its attribute.
+	// If this update changes a PVE key again that is already pending, the warning names only its attribute.
 	earlier = slices.DeleteFunc(earlier, func(key string) bool {
 		return slices.ContainsFunc(a.changedAttributes(func(each string) bool { return each == key }), func(name string) bool { return slices.Contains(names, name) })
 	})
@@ -100,8 +100,8 @@ func (a announcement) awaitingRoute(holds predict.Fact) (names []string) {
 	return names
 }
 
-// changedAttributes returns the sorted names of the changed attributes that belong to the PVE keys which selects
-// accepts.
+// changedAttributes returns the sorted names of the Terraform attributes that cause the changes of some PVE keys. The
+// function selects chooses those keys.
 func (a announcement) changedAttributes(selects func(key string) bool) (names []string) {
 	before, after := a.Before().Wanted, a.After().Wanted
 	for _, key := range after.Changed(before) {

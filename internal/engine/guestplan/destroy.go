@@ -125,8 +125,8 @@ func checkInRange(data *tfbase.ProviderData, kind *guests.Kind, vmid int, action
 	return err == nil
 }
 
-// rejectLoss adds an error for each reason that prevents a destroy. It adds none if the guest may only be removed from
-// the state, and leaves the errors to the apply.
+// rejectLoss adds an error for each reason that prevents a destroy. If the plan may turn out only to remove the guest
+// from the state, it adds no error, and the apply reports the reasons instead.
 func rejectLoss(l losses.Loss, refusals []guests.Refusal, diags *diag.Diagnostics) {
 	if l.MayBeForgotten {
 		return

@@ -43,8 +43,8 @@ type Draft struct {
 	mayKeep path.Paths
 	// offline lists the nodes that were offline at the last refresh or, for an HA guest, in maintenance mode.
 	offline []string
-	// mayReturn is the value of [guests.PrivateReturns]. It is set if a removed setting that PVE would keep, such as a
-	// bridge, may return to its inherited value.
+	// mayReturn is set if a setting such as a bridge, which would otherwise keep its value when it is removed from the
+	// Terraform configuration, may return to its inherited value: see [guests.PrivateReturns].
 	mayReturn bool
 	// inheritance returns the guest's record of inherited values, or nil: see [guests.PrivateInheritance]. It is a
 	// function so that only a plan that removes a setting decodes the record.
@@ -53,8 +53,8 @@ type Draft struct {
 	backup guests.BackupPlace
 	// loss describes the old guest that the plan replaces. It is nil unless that guest can be destroyed.
 	loss *losses.Loss
-	// reportsUpdate is set once [Draft.PlanReported] has run for an existing guest. finishes is set by
-	// [Draft.PlanUnfinished] if the update finishes the work of an earlier run.
+	// The flag reportsUpdate is set once [Draft.PlanReported] has run for an existing guest. The flag finishes is set
+	// by [Draft.PlanUnfinished] if the update finishes the work of an earlier run.
 	reportsUpdate, finishes bool
 }
 
@@ -129,8 +129,8 @@ func (d *Draft) PlanPlace(ctx context.Context) {
 	}
 }
 
-// PlanSettings plans the power state and all settings of the kind's table. It drops the values that only an import has
-// put into the state.
+// PlanSettings plans the power state and all settings of the VM, container or template. It drops the values that only
+// an import has put into the state.
 func (d *Draft) PlanSettings() {
 	d.planPower(false)
 	d.planTable(false)
@@ -177,9 +177,9 @@ func (c *Change) writesMarker() bool {
 	return lost && (c.Adopting != "" || settings.IsTrue(c.Config.Values["restore_marker"]))
 }
 
-// OnlyImported reports whether an imported guest matches its configuration, apart from the settings that exist only in
-// the provider. PVE cannot report those settings, so they cause no diff, and the next real change records them. The
-// exceptions are in [Change.needsRecording] and [Change.LacksSource].
+// OnlyImported reports whether an imported guest matches its Terraform configuration, apart from the settings that
+// exist only in the provider. PVE cannot report those settings, so they cause no diff, and the next real change records
+// them. The exceptions are in [Change.needsRecording] and [Change.LacksSource].
 func (c *Change) OnlyImported() bool {
 	isImportedGuest := c.Imported && c.State.Exists() && c.State.Provisioned()
 	if !isImportedGuest || c.Changes() {
@@ -188,9 +188,10 @@ func (c *Change) OnlyImported() bool {
 	return len(c.Known.Leftovers) == 0 && !c.needsRecording()
 }
 
-// needsRecording reports whether the state of an imported guest lacks a configured value that cannot wait for the next
-// change. There are two reasons. The CLI accepts the state's value in place of a configured attribute only if that
-// value is not null. And a destroy or a refresh gets no configuration, so it reads from the state what it may do.
+// needsRecording reports whether an imported guest needs an update only to write a configured value into its state.
+// That can be so for two reasons. The CLI lets a plan keep the state's value of a configured attribute only if that
+// value is not null. And a destroy or a refresh gets no Terraform configuration, so it has to read options such as
+// on_destroy from the state.
 func (c *Change) needsRecording() bool {
 	isMissing := func(name string) bool {
 		return !settings.IsNull(c.Config.Values[name]) && settings.IsNull(c.State.Values[name])
@@ -263,7 +264,7 @@ func (d *Draft) planTable(keepLocal bool) {
 // reports nothing if the plan restores the marker. The refresh cannot do this, because it does not see the
 // configuration.
 func (d *Draft) reportLostMarker() {
-	adoptsTemplate := d.Kind.OnlyTemplates && d.Adopting != "" // A template has no attribute marked.
+	adoptsTemplate := d.Kind.OnlyTemplates && d.Adopting != "" // A template has no attribute named "marked".
 	if d.ownership != proxmox.Damaged.String() || d.writesMarker() || adoptsTemplate {
 		return
 	}

@@ -21,8 +21,8 @@ type Planner interface {
 	// Resolve plans the values that follow from a clone's source or a migration's target. It runs only if the plan has
 	// changes. If it cannot read something, the checks report the error.
 	Resolve(ctx context.Context)
-	// Needs returns the privilege scope for the kind of guest, and the storages on which the apply creates volumes,
-	// each with the attribute that names the storage.
+	// Needs returns the objects on which this kind of guest needs privileges. It also returns the storages on which the
+	// apply creates volumes, each with the attribute that names the storage.
 	Needs(c *Change) (privileges.Scope, map[string]path.Path)
 	Predictor
 	// Checks returns the checks for the kind of guest.

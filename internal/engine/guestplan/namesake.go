@@ -22,9 +22,10 @@ func WarnOfNamesake(k *guests.Kind, other proxmox.Guest, name string, diags *dia
 			proxmox.NameGuest(k.Kind, other.VMID, name, other.Node), k, other.VMID))
 }
 
-// warnOfNewKey calls [WarnOfNamesake] in the plan of a guest that is removed from the configuration. That is needed if
-// a new guest of the same name was planned first, and has treated this guest as the tainted guest that it replaces. It
-// does not warn if another guest of that name is tainted, because this guest is then deposed.
+// warnOfNewKey warns that a new guest takes the name of a guest that is removed from the Terraform configuration, as
+// after a change of a for_each key. It runs in the removed guest's plan, if the new guest was planned first and did not
+// warn, because it mistook the removed guest for a tainted guest that it replaces. It does not warn if another guest of
+// that name is tainted, because the removed guest is then a deposed object.
 func warnOfNewKey(r *guests.Resource, guest run.ManagedGuest, diags *diag.Diagnostics) {
 	isNamesake := func(other run.ManagedGuest) bool { return other.Name == guest.Name }
 	if r.Data.Run().Guest(guest.VMID).IsTreatedAsTainted && !slices.ContainsFunc(r.Data.Run().MayBeTainted(r.Data.ForTemplates), isNamesake) {

@@ -16,28 +16,30 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Origin has the values that a guest had before a setting or device was configured. They come from the guest's record
-// of inherited values. If that record lacks them, they come from the guest's template or backup as it is today.
+// Origin has the values that a guest had before a setting or device was added to its Terraform configuration. They come
+// from the inherited values that are recorded in the guest's private state. If they are not recorded, they come from
+// the guest's template or backup as it is today.
 type Origin struct {
-	// IsNone is set for a guest that is created without a source.
+	// IsNone is set for a guest that is neither cloned nor restored, and so inherits nothing.
 	IsNone bool
-	// Source names the template or backup for a message. It is "" if the values come from the record.
+	// Source names the template or backup for a message. It is "" if the values come from the guest's private state.
 	Source string
-	// Problem is a clause that explains why the source is gone or unknown, or "".
+	// Problem is a clause for messages that explains why the template or backup is gone or unknown, or "".
 	Problem string
-	// IsRebuilt is set if the source is another build of the guest's template.
+	// IsRebuilt is set if the template was rebuilt after the guest was cloned from it.
 	IsRebuilt bool
-	// isPresent is set if the values are the guest's current values, because Problem prevents reading the source.
+	// isPresent is set if the guest's current values stand in for the inherited ones, because the template cannot be
+	// read.
 	isPresent bool
 	// values are the PVE settings that a new guest would inherit from the origin, by key.
 	values map[string]string
-	// isOpen is set if the values may be different by the time of the apply.
+	// isOpen is set if the inherited values are not final yet, for example because the run changes the template.
 	isOpen bool
 	// err is the error from reading a source that may still exist.
 	err error
 }
 
-// has reports whether a new guest would inherit a device.
+// The method has reports whether a new guest would inherit a device from the origin.
 func (o *Origin) has(device settings.Omission) bool {
 	value := o.values[device.Key]
 	if value == "" || device.Group.Slots == nil {
@@ -47,26 +49,27 @@ func (o *Origin) has(device settings.Omission) bool {
 	return isOfGroup
 }
 
-// origins finds the [Origin] of each line that was deleted from the configuration. A line is a setting or a device's
-// entry.
+// origins finds the [Origin] of each setting or device that was removed from the Terraform configuration. This file
+// calls such a setting or device a deleted line.
 type origins struct {
 	c     *Change
 	diags *diag.Diagnostics
-	// record is the guest's record of inherited values, or nil if it has none.
+	// record has the inherited values that are recorded in the guest's private state, or is nil if there are none.
 	record *settings.Inheritance
-	// lines are the settings that were deleted from the configuration.
+	// lines are the settings that were removed from the Terraform configuration.
 	lines []settings.Omission
 	// isReinstalled specifies whether the VM's operating system comes from a reinstall from the planned template, in
 	// this apply or an earlier one.
 	isReinstalled predict.Fact
-	// These cache the origins from the record, the guest's source, its template and its current values. Each is nil
-	// until a deleted line needs it.
+	// These fields cache the four possible origins: the private state, the template or backup that the guest was copied
+	// from, the planned template, and the guest's current values. Each is nil until it is first needed.
 	recorded, lookedUp, template, present *Origin
-	// blocked are the deleted lines whose result depends on a source that cannot be read.
+	// blocked has the removed settings and devices whose result depends on a template or backup that cannot be read.
 	blocked []settings.Omission
 }
 
-// of returns the origin of a deleted line. It makes API calls only if the guest's record does not decide the line.
+// The method of returns the inherited values for a setting or device that was removed from the Terraform configuration.
+// It makes API calls only if the values that are recorded in the private state do not suffice.
 func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	r, unit := all.record, line.Unit()
 	if all.followsTemplate(line) {
@@ -76,7 +79,8 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 		}
 	}
 	isUnrecorded := r == nil || r.Unrecorded[unit]
-	// If a device stays although its entry is deleted, the user has not asked to unset its imported options.
+	// If a device stays in the guest although it was removed from the Terraform configuration, the user has not asked
+	// to unset its imported options.
 	if isUnrecorded || (r.Repeated[unit] && !all.c.Stays(line.Key)) {
 		if all.lookedUp == nil {
 			all.lookedUp = all.lookUp(ctx, all.c.Kind.SourceName(all.c.Config, all.c.Plan))
@@ -98,9 +102,10 @@ func (all *origins) of(ctx context.Context, line settings.Omission) *Origin {
 	return &replaced
 }
 
-// followsTemplate reports whether a deleted line returns to the template's value, although the guest's record or a
-// backup has a value too. After a reinstall, the record and the backup have the boot hardware of the erased system.
-// After a restore from the guest's own backup, they have the value that the deleted line itself had set.
+// followsTemplate reports whether a setting that was removed from the Terraform configuration returns to the template's
+// value, instead of the value in the private state or in a backup. Those can be wrong in two cases. After a reinstall,
+// they have the boot hardware of the erased operating system. After a restore from the guest's own backup, they have
+// the value that the removed setting itself had written.
 func (all *origins) followsTemplate(line settings.Omission) bool {
 	r, unit := all.record, line.Unit()
 	switch {
@@ -119,14 +124,15 @@ func (all *origins) followsTemplate(line settings.Omission) bool {
 	return !slices.ContainsFunc(all.lines, func(each settings.Omission) bool { return each.Unit() == unit && !each.Repeats(r.Before(each)) })
 }
 
-// ofTemplate returns the origin of a deleted line that returns to the template's value. If the template cannot be read,
-// the guest keeps its current value. It returns nil for a network device that stays although the template lacks it.
+// ofTemplate returns the template's values, for a setting that was removed from the Terraform configuration. If the
+// template cannot be read, the guest keeps its current value. It returns nil for a network device that stays although
+// the template lacks it.
 func (all *origins) ofTemplate(ctx context.Context, line settings.Omission) *Origin {
 	if all.template == nil {
 		all.template = all.lookUpTemplate(ctx)
 	}
 	switch origin := all.template; {
-	case origin.isOpen, line.Row.ByName: // If a named item of a set stayed, no edit of the configuration could delete it.
+	case origin.isOpen, line.Row.ByName: // If a NAME=value item of a set were kept, no edit could ever delete it.
 		return origin
 	case origin.Problem == "":
 		isStayingNIC := all.c.Kind.Network.Has(line.Key) && all.c.Stays(line.Key)
@@ -165,14 +171,14 @@ func (all *origins) isFromImage() bool {
 	return all.c.State.Text("template") != "" || !settings.IsNull(settings.Field(all.c.State.Disks()[boot], "import_from"))
 }
 
-// isOpen reports whether a source that was read may be different by the time of the apply.
+// isOpen reports whether a template or backup that was read may still change before the apply.
 func (all *origins) isOpen() bool {
 	mayChange := func(origin *Origin) bool { return origin != nil && origin.isOpen }
 	return mayChange(all.lookedUp) || mayChange(all.template)
 }
 
-// require is like [origins.of] for a deleted line whose result cannot be planned without its origin. If the source
-// cannot be read, [reverter.rejectBlocked] fails the plan.
+// require is like [origins.of], for a removed setting or device that cannot be planned without its inherited value. If
+// the template or backup cannot be read, [reverter.rejectBlocked] fails the plan.
 func (all *origins) require(ctx context.Context, line settings.Omission) *Origin {
 	origin := all.of(ctx, line)
 	if origin.err != nil {
@@ -205,7 +211,7 @@ func (all *origins) lookUp(ctx context.Context, name string) *Origin {
 	return origin
 }
 
-// withoutDropped returns the values of a source without the devices in drop_inherited.
+// withoutDropped returns the values of a template or backup without the devices in drop_inherited.
 func (all *origins) withoutDropped(source map[string]string) map[string]string {
 	dropped, values := all.c.Kind.Dropped(all.c.Config, source), map[string]string{}
 	maps.Copy(values, source)
@@ -213,8 +219,8 @@ func (all *origins) withoutDropped(source map[string]string) map[string]string {
 	return values
 }
 
-// rejectBlocked fails the plan if a deleted line returns to a value of a source that cannot be read. The plan would
-// otherwise have to guess that value.
+// rejectBlocked fails the plan if a removed setting has to return to its value in a template or backup that cannot be
+// read. The plan would otherwise have to guess that value.
 func (p reverter) rejectBlocked() {
 	if len(p.origins.blocked) == 0 {
 		return

@@ -204,7 +204,7 @@ func (d *Draft) PlanClone(source *guestconfig.Config) {
 	d.inherit(source)
 }
 
-// HasLeft reports whether the node in the state responds that it does not have the guest.
+// HasLeft reports whether the guest is no longer on the node that its state names. It queries that node.
 func (c *Change) HasLeft(ctx context.Context) bool {
 	_, err := c.Client.Pending(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID())
 	return apierrors.IsNotFound(err)

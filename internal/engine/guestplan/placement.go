@@ -46,8 +46,8 @@ func (c *Change) withNode(node attr.Value) *Change {
 	return other
 }
 
-// checkOnEach runs the checks for each node, and records the nodes that pass for the apply to choose from. outcome
-// words what happens to the guest on such a node, such as "is created on".
+// checkOnEach runs the checks for each candidate node, and records the nodes that pass, for the apply to choose from.
+// The argument outcome is a phrase for messages, such as "is created on".
 func (k checker) checkOnEach(ctx context.Context, f *Findings, nodes []string, outcome string, check func(*Change, *Findings)) {
 	var fit, reasons []string
 	var failures diag.Diagnostics
@@ -110,8 +110,8 @@ func compareForecasts(a, b *Findings) int {
 	return slices.Compare(counts(a), counts(b))
 }
 
-// addCandidateWarnings adds the warnings that the checks have found for one candidate node. It skips forecasts,
-// warnings about the node attribute, and warnings that an earlier candidate had too.
+// addCandidateWarnings adds the warnings that the checks have found for one candidate node. It skips the warnings that
+// PVE may reject something, warnings about the node attribute, and warnings that an earlier candidate had too.
 func (f *Findings) addCandidateWarnings(there *Findings) {
 	earlier := f.Warnings()
 	for _, warning := range there.Warnings() {

@@ -41,7 +41,8 @@ func (d *Draft) planPredicted() {
 	if !d.finishes {
 		d.planAddresses()
 	}
-	// A removed network device is already gone from the guest, and only the record of applied settings still lists it.
+	// The plan may have got its first change only now, from a removed network device that is already gone from the
+	// guest, and that only the attribute applied still lists.
 	if !changes && d.Changes() {
 		d.planPaths()
 	}
@@ -68,8 +69,8 @@ func (c *Change) mayDisconnect() bool {
 	return predict.Apply(start, applySteps{c, start}.steps()).Disconnects() != predict.No
 }
 
-// planPaths decides which attribute paths the apply writes. It marks the attribute applied as unknown if the set of
-// configured paths changes, or may change once all values are known.
+// planPaths decides which attribute paths the apply writes. The computed attribute named "applied" records the
+// configured paths, so it is marked as unknown if they change, or may change once all values are known.
 func (d *Draft) planPaths() {
 	if d.Creates() {
 		return

@@ -19,14 +19,15 @@ import (
 // state, because they must stay the same when the CLI repeats the plan during the apply, without a refresh. The checks
 // use a prediction that starts with the guest's configuration in PVE, if the run has read it.
 
-// Predictor is the part of the prediction that is specific to one kind of guest.
+// Predictor is the part of predicting the guest after the apply that is specific to VMs or to containers.
 type Predictor interface {
 	// Copy returns how a new guest is cloned or restored, or nil if the guest has no source.
 	Copy(c *Change) *predict.Copy
 	// NewDevice returns the initial value of a device that the apply adds to an empty slot.
 	NewDevice(c *Change, g *settings.Group, slot string) predict.Value
-	// WriteBaseline changes values, which an existing guest has inherited, into the values that a new guest with the
-	// same configuration would have. It calls write to put the configured settings over the values.
+	// WriteBaseline computes the settings that a new guest with the same Terraform configuration would have. It
+	// modifies the argument values, which starts as the inherited settings, and calls the function write to put the
+	// configured settings over them.
 	WriteBaseline(c *Change, origin *Origin, values *predict.Values, write func())
 	// AddSteps adds the steps that the apply performs for this kind of guest, besides writing the settings of its
 	// table.
@@ -148,8 +149,8 @@ func (c *Change) isStale(key string) bool {
 	return slices.Contains(c.PendingCloudInit.Stale.Keys(), key)
 }
 
-// withoutRecords converts a configuration from PVE to a guest for the prediction. It removes what the provider has
-// recorded there: the ownership marker, and the tags of the guest's groups.
+// withoutRecords converts a guest's configuration in PVE to the form that package predict uses. It removes the
+// provider's own data: the ownership marker in the notes, and the tags that name the guest's groups.
 func withoutRecords(config *guestconfig.Config, up predict.Fact) predict.Guest {
 	g, values := predict.Of(config, up), guests.EffectiveValues(config)
 	for _, key := range []string{"description", guests.TagsName} {
@@ -176,7 +177,8 @@ func (p startingPoint) lastKnown() predict.Guest {
 	g.Wanted = predict.OpenValues(func(key string) bool { return devices == nil || !p.Kind.IsDevice(key) })
 	pending := slices.DeleteFunc(p.State.RebootRequired(), p.Kind.IsCloudInitKey)
 	isRecorded := func(key string) bool { return p.hotplugInputs != nil && slices.Contains(guests.HotplugInputs, key) }
-	// An unfinished container may be created again, so this holds only for a VM.
+	// Only an unfinished VM is sure to keep the settings that an earlier apply wrote, because an unfinished container
+	// may be created again.
 	isConfiguredVM := p.Kind.Kind == guestconfig.KindVM && p.WasConfigured
 	isConfigured := p.State.Provisioned() || isConfiguredVM
 	for _, key := range guests.HotplugInputs {
@@ -213,7 +215,7 @@ func (p startingPoint) lastKnown() predict.Guest {
 		current, hasCurrent := p.hotplugInputs[key]
 		switch wanted := g.Wanted.Get(key); {
 		case p.isStale(key) && wanted.Exists() != predict.No:
-			continue // PVE's configuration has only one value for this key.
+			continue // PVE does not list this change as pending, so it has no separate current value.
 		case isRecorded(key):
 			g.Current.Set(key, predict.Value{Text: current})
 		case slices.Contains(p.pending.Incoming, key):
@@ -232,7 +234,8 @@ func (p startingPoint) lastKnown() predict.Guest {
 			g.Pending[slot] = predict.Yes
 		}
 	}
-	// The private state lacks the slots of these volumes, so they get slots that PVE does not use.
+	// These are other guests' volumes that the container unmounts at its next start. The private state lacks their
+	// slots, so they get mount point numbers that PVE never uses.
 	for i, volid := range p.pending.Foreign {
 		slot := "mp" + strconv.Itoa(firstSpareMount+i)
 		g.Current.Set(slot, predict.Value{Text: volid})

@@ -32,7 +32,8 @@ func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	tfbase.RecordDecision(ctx, resp.Private, d.Decided, d.Diags)
 }
 
-// appliedAfter returns the attribute paths that count as applied after this plan has been applied.
+// appliedAfter returns the attribute paths that the state records as written by the provider, once this plan has been
+// applied.
 func (d *Draft) appliedAfter() settings.Applied {
 	applied := d.Kind.ConfiguredPaths(d.Config)
 	if d.State.Provisioned() {
@@ -41,8 +42,8 @@ func (d *Draft) appliedAfter() settings.Applied {
 		}
 	}
 	applied.MarkEmptySlots(d.keptNullEntries)
-	// ignore_changes turns a write-only value into null, and no plan shows that. So a secret is
-	// removed only together with another change of its object.
+	// ignore_changes turns a write-only value into null, which looks like its removal, and no diff would show that. So
+	// a write-only secret is removed only if the object that contains it changes in another way too.
 	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, prior attr.Value) {
 		if d.Applied.Has(at) && settings.IsSame(planned, prior) {
 			applied[at.String()] = true

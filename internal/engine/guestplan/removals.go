@@ -19,7 +19,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Removal is a device of the guest that was applied, and is no longer configured.
+// Removal is a device that an earlier apply has written, and that is no longer in the Terraform configuration.
 type Removal struct {
 	Slot string
 	// Destroys is set if the device has on_removal = "destroy" in the state.
@@ -63,8 +63,8 @@ func (c *Change) Recreates() bool { return c.RunsReinstall && c.Kind.Kind == gue
 // UpdatesInPlace reports whether the plan keeps an existing guest.
 func (c *Change) UpdatesInPlace() bool { return !c.Creates() && !c.IsGone() && len(c.Replaces) == 0 }
 
-// PlanDeletion plans the deletion of the volume in a slot, if the guest owns the volume. when is the condition for the
-// deletion, in words for the warning, or "".
+// PlanDeletion plans the deletion of the volume in a slot, if the guest owns the volume. The argument when is a phrase
+// for the warning that states the condition for the deletion, or "".
 func (d *Draft) PlanDeletion(slot, when string) {
 	if volid := d.OwnVolume(slot); volid != "" && !d.Decided.Deletes.Has(volid) {
 		deletion := proxmox.DeletionOf(slot, d.Device(slot))
@@ -73,7 +73,7 @@ func (d *Draft) PlanDeletion(slot, when string) {
 	}
 }
 
-// PlanUnusedDeletion plans the deletion of volumes that are not attached to the guest. when is as in
+// PlanUnusedDeletion plans the deletion of volumes that are not attached to the guest. The argument when is as in
 // [Draft.PlanDeletion].
 func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 	for _, volid := range volids {

@@ -92,8 +92,9 @@ func checkTainted(ctx context.Context, r *guests.Resource, d *Draft, vmid int) {
 	}
 }
 
-// The CLI plans a guest that is not tainted right after refreshing it. planGrace is how long a new guest's plan waits
-// for that to happen, before it fails because of a guest that seems tainted.
+// The CLI plans a guest right after refreshing it, unless the guest is tainted. So a guest that was refreshed but not
+// planned seems tainted. planGrace is how long a new guest's plan waits for that guest to be planned after all, before
+// it fails because of that guest.
 const (
 	planGrace     = 2 * time.Second
 	planGraceStep = 20 * time.Millisecond

@@ -66,9 +66,9 @@ func (d *Draft) planInherited() {
 	}
 }
 
-// PlanReported loads an existing guest's actual settings. It then marks the computed attributes as unknown that the
-// update may affect regardless of those settings. [Draft.planPredicted] plans the computed attributes that depend on
-// the settings.
+// PlanReported loads an existing guest's settings from PVE. It then marks computed attributes such as status as
+// unknown, if the update may change them whatever those settings are. [Draft.planPredicted] plans the computed
+// attributes that do depend on the settings.
 func (d *Draft) PlanReported(ctx context.Context) {
 	d.reportsUpdate = true
 	d.LoadActual(ctx)
@@ -99,7 +99,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 }
 
 // planStopToMove decides whether a running guest is stopped and started again, for a move of volumes that Proxmox VE
-// performs only in a stopped guest. moves specifies whether the update has such a move.
+// performs only in a stopped guest. The argument moves specifies whether the update has such a move.
 func (d *Draft) planStopToMove(moves predict.Fact) {
 	restartsAnyway := d.Kind.Kind == guestconfig.KindContainer && d.isCertainToMove()
 	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway

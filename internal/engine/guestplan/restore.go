@@ -12,8 +12,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PlanRestore plans restore_from, which only matters at creation. known specifies whether the state records the guest's
-// source. It is false for an imported guest.
+// PlanRestore plans restore_from, which only matters at creation. The argument known specifies whether the state
+// records what the guest was created from. It is false for an imported guest.
 func (d *Draft) PlanRestore(known bool) {
 	config, here := d.Config.Values[guestschema.RestoreFromName], settings.At(guestschema.RestoreFromName)
 	switch {

@@ -27,18 +27,19 @@ type Reverts struct {
 	// Settings are the settings that return to an inherited value. It lacks the settings of removed devices, and the
 	// settings that Proxmox VE keeps.
 	Settings []Revert
-	// LostDevices are removed although the guest has inherited them. ExtraDevices stay although the guest has not
-	// inherited them. If the guest's source is gone, only its last network devices count as lost.
+	// LostDevices are the devices that the update removes although the guest has inherited them. If its template or
+	// backup is gone, only its last network devices count. ExtraDevices are the devices that stay although they are
+	// neither configured nor inherited.
 	LostDevices, ExtraDevices []Revert
 	// forgotten are the items of a set that are dropped from the state, but stay in the guest.
 	forgotten []string
-	// hasOpenDevices is set if an unknown value decides whether a device stays. isOpen is set if the guest's source may
-	// change before the apply.
+	// hasOpenDevices is set if an unknown value decides whether a device stays. isOpen is set if the guest's template
+	// or backup may change before the apply.
 	hasOpenDevices, isOpen bool
 }
 
-// Revert is a removed setting that returns to its inherited value, or a device whose entry is deleted from the
-// configuration.
+// Revert is a setting or device that was removed from the Terraform configuration. Such a setting returns to its
+// inherited value.
 type Revert struct {
 	settings.Omission
 	// Result is the value that the setting returns to. It may be null or unknown, and is nil for a device.
@@ -58,8 +59,8 @@ func (r Revert) isUnchanged() bool {
 	return !r.Result.IsUnknown() && r.Row.Form.Same(r.Prior, r.Result)
 }
 
-// IsKept reports whether a removed setting keeps its value only because the plan cannot use the template whose value it
-// should return to.
+// IsKept reports whether a setting that was removed from the Terraform configuration keeps its value, although it
+// should return to the template's value, because the plan cannot use that template.
 func (r Revert) IsKept() bool {
 	if r.Origin.isPresent {
 		return true
@@ -72,7 +73,7 @@ func (r Revert) IsKept() bool {
 // modified.
 func (c *Change) Reverts() Reverts { return c.reverts }
 
-// Stays reports whether a slot keeps its device although the device's entry is deleted from the configuration.
+// Stays reports whether a slot keeps its device although the device was removed from the Terraform configuration.
 func (c *Change) Stays(slot string) bool { return slices.Contains(c.Decided.Baseline.Staying, slot) }
 
 // reverter plans what becomes of the settings and devices that one update removes from the configuration.
@@ -117,8 +118,8 @@ func (p reverter) isOfUnmanagedDevice(o settings.Omission) bool {
 	})
 }
 
-// planUnlistedNames finds the names that are removed from a set such as environment. Names that the state only reports,
-// and that no apply has written, stay in the guest.
+// planUnlistedNames finds the items that were removed from a set of NAME=value items, such as environment. The apply
+// deletes them, unless no apply has ever written the set. In that case they are only dropped from the state.
 func (p reverter) planUnlistedNames() {
 	unlisted := map[string][]string{}
 	for i := range p.Kind.Table.Settings {
@@ -137,8 +138,8 @@ func (p reverter) planUnlistedNames() {
 	p.Decided.Baseline.Unlisted = unlisted
 }
 
-// baselineValues returns the settings that a new guest would have if it were created from origin with the current
-// configuration.
+// baselineValues returns the settings that a new guest would have if it inherited the values in origin, and had the
+// current Terraform configuration.
 func (p reverter) baselineValues(origin *Origin) predict.Values {
 	values := predict.ValuesOf(origin.values)
 	p.predictor.WriteBaseline(p.Change, origin, &values, func() {
@@ -183,8 +184,8 @@ func (p reverter) planOmittedSettings(ctx context.Context) {
 	}
 }
 
-// planReturnToBaseline handles a removed setting that Proxmox VE would otherwise keep. If the setting has an inherited
-// value to return to, planReturnToBaseline plans the return and reports true.
+// planReturnToBaseline handles a setting, such as a bridge, that would keep its value in PVE when it is removed from
+// the Terraform configuration. If the setting can return to an inherited value, it plans that and reports true.
 func (p reverter) planReturnToBaseline(r Revert, baseline predict.Value) bool {
 	_, isSet := r.Row.Place.Get(baseline.Text)
 	mayChange := r.Row.Policy == settings.RevertIfKnown && (p.mayReturn || p.Stays(r.Key))
@@ -203,11 +204,12 @@ func (p reverter) planReturnToBaseline(r Revert, baseline predict.Value) bool {
 	return true
 }
 
-// keptDevice is the value that the attribute reverted shows for a device that stays although its entry is deleted.
+// keptDevice is the value that the attribute "reverted" shows for a device that stays in the guest although it was
+// removed from the Terraform configuration.
 const keptDevice = "(the device stays)"
 
-// reverted returns the planned value of the attribute reverted. An entry stays until its setting is configured again,
-// so that no later plan shows the entry as removed.
+// reverted returns the planned value of the map attribute "reverted", which shows the values that removed settings
+// return to. An entry stays in the map until its setting is configured again, so that later plans show no diff for it.
 func (p reverter) reverted() attr.Value {
 	unknown, results := types.MapUnknown(types.StringType), map[string]attr.Value{}
 	configured := map[string]bool{}

@@ -16,8 +16,9 @@ import (
 // A user who deletes a device's entry may want to undo its settings or to remove the device. The edit is the same, so
 // the provider cannot know which is meant. It removes the device, unless the guest would be useless without it.
 
-// planOmittedDevices decides which devices stay although their entries are deleted: the boot disk, the serial port that
-// the display uses, and an inherited network device that is the guest's only one.
+// planOmittedDevices decides which devices stay in the guest although they were removed from the Terraform
+// configuration: the boot disk, the serial port that the display uses, and an inherited network device that is the
+// guest's only one.
 func (p reverter) planOmittedDevices(ctx context.Context) {
 	nics := p.remainingNICs(ctx)
 	for _, device := range p.omitted.Devices {
@@ -53,8 +54,8 @@ func (p reverter) planOmittedDevices(ctx context.Context) {
 	}
 }
 
-// isPlainlyImported reports whether a deleted entry only repeated the settings of an imported device. Deleting such an
-// entry undoes no edit.
+// isPlainlyImported reports whether the Terraform configuration of a removed device only repeated the settings that the
+// device had at the import. Removing it then cannot be meant to undo a setting.
 func (all *origins) isPlainlyImported(device settings.Omission, omitted settings.Omissions) bool {
 	if all.record == nil || all.record.Start != settings.AtImport {
 		return false
@@ -64,8 +65,8 @@ func (all *origins) isPlainlyImported(device settings.Omission, omitted settings
 	})
 }
 
-// remainingNICs returns the slots of the guest's network devices. It omits a device whose entry is deleted, unless the
-// guest has inherited the device.
+// remainingNICs returns the slots of the guest's network devices. It omits a device that was removed from the Terraform
+// configuration, unless the guest has inherited the device.
 func (p reverter) remainingNICs(ctx context.Context) []string {
 	slots := slices.Collect(maps.Keys(p.State.Devices()))
 	if record := p.origins.record; p.hasOnlyPlannedState() && record != nil {
@@ -111,9 +112,10 @@ func (p reverter) bootsFrom(ctx context.Context, disk settings.Omission) bool {
 	})
 }
 
-// releasesOnlyDisk reports whether the configuration removes a VM's only disk, which the boot order omits. Such a VM
-// may still reach the disk through a boot loader from the network. So the removal requires a configured boot_order, and
-// never deletes the disk's volume. If boot_order is unknown, the plan warns of the worse outcome.
+// releasesOnlyDisk reports whether a VM's only disk may be detached when it is removed from the Terraform
+// configuration. The VM may boot from the disk through a network boot loader even if the boot order omits it. So this
+// requires a configured boot_order without the disk, and an on_removal that keeps the volume. If boot_order is unknown,
+// the plan warns of the worse outcome.
 func (p reverter) releasesOnlyDisk(disk settings.Omission) bool {
 	order := p.Config.Values["boot_order"]
 	if settings.IsNull(order) || guestschema.DestroysOnRemoval(disk.Prior) {
@@ -125,8 +127,9 @@ func (p reverter) releasesOnlyDisk(disk settings.Omission) bool {
 	return !slices.Contains(settings.ItemsOf(order), disk.Key)
 }
 
-// displaysOn reports whether a serial port has to stay because the VM's display uses it after the update. The port does
-// not stay if the configuration sets that display although a new VM would lack the port.
+// displaysOn reports whether a removed serial port has to stay, because the VM's display (vga) uses it after the
+// update. If vga.type names the port in the Terraform configuration, the port stays only if a new VM would inherit it,
+// or if the VM's template or backup is gone or unknown.
 func (p reverter) displaysOn(ctx context.Context, port settings.Omission) bool {
 	at := settings.At("vga").AtName("type")
 	isOnPort := func(values map[string]string) bool {

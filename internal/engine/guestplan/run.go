@@ -35,8 +35,8 @@ func (d *Draft) reserveFormerTemplateVMID(ctx context.Context) {
 	}
 }
 
-// IsTemplateVMIDFree reports whether the guest's template is gone, so that a new template could get its VMID. Only a
-// note in a temporary file prevents that, and an apply on another machine may lack the note.
+// IsTemplateVMIDFree reports whether the guest's template is gone, so that a new template could get its VMID. The VMID
+// is reserved only in a temporary file, which an apply on another machine may lack.
 func (c *Change) IsTemplateVMIDFree(ctx context.Context) bool {
 	vmid := c.State.Integer(c.Kind.SourceAttribute)
 	if c.Client == nil || !c.Client.Templates().VMIDRange().Contains(vmid) {

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// ServiceChanged reports whether the plan changes g, which is the HA or the replication group.
+// ServiceChanged reports whether the plan changes the attribute ha or replication. g specifies which of the two.
 func (c *Change) ServiceChanged(g *settings.Group) bool {
 	return guests.HasServices(c.Plan) && !settings.IsSame(c.Plan.Values[g.Name], c.State.Values[g.Name])
 }

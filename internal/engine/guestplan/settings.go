@@ -50,7 +50,8 @@ func (c *Change) Current() attr.Value {
 	return c.State.Object()
 }
 
-// EachWritten is like [Change.EachChange], but skips defaults that are already in effect.
+// EachWritten visits the changed settings that the apply writes to PVE. Unlike [Change.EachChange], it skips a setting
+// that was not set before, and is now configured with its default value.
 func (c *Change) EachWritten(visit settings.Visitor) {
 	c.EachChange(func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
 		if !settings.IsNull(prior) || !s.IsAbsent(planned) {
@@ -83,17 +84,18 @@ func (c *Change) EachRemoval(visit settings.Visitor) {
 	})
 }
 
-// KeptRemovals returns the settings that were just removed from the configuration, but keep their values in PVE.
+// KeptRemovals returns the settings that were just removed from the Terraform configuration, but keep their values in
+// PVE.
 func (c *Change) KeptRemovals() []settings.KeptRemoval {
 	removals := c.Kind.Table.KeptRemovals(c.Applied, c.Config, c.Plan, c.State)
-	if !settings.IsNull(c.State.Values[guestschema.HA.Name]) && !c.MayChangePower() { // HA's state follows the power.
+	if !settings.IsNull(c.State.Values[guestschema.HA.Name]) && !c.MayChangePower() { // ha.state changes with power.
 		removals = append(removals, guestschema.Services.KeptRemovals(c.Applied, c.Config, c.Plan, c.State)...)
 	}
 	return removals
 }
 
-// KeepsFormerPool reports whether pool was just removed from the configuration, and the guest stays in a pool other
-// than the provider's default pool.
+// KeepsFormerPool reports whether pool was just removed from the Terraform configuration, and the guest stays in a pool
+// other than the provider's default pool.
 func (c *Change) KeepsFormerPool() bool {
 	isDeleted := c.Applied.Has(settings.At(guests.PoolName)) && settings.IsNull(c.Config.Values[guests.PoolName])
 	return isDeleted && c.Client != nil && c.State.Pool() != c.Defaults.Pool

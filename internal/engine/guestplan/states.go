@@ -104,8 +104,8 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	return steps
 }
 
-// judge returns whether the guest's condition at the last refresh allows the steps. isFresh is set if that refresh is
-// known to belong to this run. Otherwise judge confirms a rejection with the cluster's current lists.
+// judge returns whether the guest's condition at the last refresh, such as a lock, allows the update's steps. The
+// refresh may be outdated unless isFresh is set, so a rejection is then checked again with the cluster's current lists.
 func judge(ctx context.Context, client *proxmox.Client, found gueststate.Found, steps gueststate.Steps, isFresh bool) gueststate.Judgment {
 	judged := found.Judge(steps)
 	if judged.Refusal() == nil || isFresh {

@@ -46,7 +46,7 @@ func (c applySteps) steps() predict.Steps {
 }
 
 // WriteSettings writes the configured settings into predicted values, in the same way as the apply writes them to PVE.
-// running has the values that are in effect for the keys with a pending change.
+// The argument running has the values that are in effect for the keys with a pending change.
 func (c *Change) WriteSettings(values *predict.Values, running map[string]string) {
 	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.IsAsCopied()}
 	w.Storages, w.IsOnARMNode = c.Decided.DiskStorages, c.IsOnARMNode()
@@ -64,7 +64,7 @@ func (c *Change) WriteSettings(values *predict.Values, running map[string]string
 		}
 	}
 	if c.IsAsCopied() && !settings.IsFullyKnown(c.Config.Values[guestschema.DropName]) {
-		values.Open(guestconfig.UnusedSlots) // Any device may still be dropped.
+		values.Open(guestconfig.UnusedSlots) // drop_inherited is unknown, so any device may still be dropped.
 	}
 }
 
@@ -177,7 +177,8 @@ func (c applySteps) addPowerSteps(steps *predict.Steps) {
 	}
 }
 
-// mayReboot reports whether the reboot attribute and the guest's state let the update reboot the guest.
+// mayReboot reports whether the reboot attribute and the guest's current condition in PVE let the update reboot the
+// guest.
 func (c *Change) mayReboot() bool {
 	_, isDeferred := c.deferredReboot()
 	return !isDeferred && c.allowsReboot()

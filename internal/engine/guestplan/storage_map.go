@@ -69,8 +69,8 @@ func storageName(value attr.Value) string {
 	return settings.TextOf(value)
 }
 
-// PlanMoves decides how volumes get to their configured storages. stoppedOnly returns whether a volume still has to be
-// moved after the migration, in a way that Proxmox VE allows only in a stopped guest.
+// PlanMoves decides how volumes get to their configured storages. The function stoppedOnly returns whether a volume
+// still has to be moved after the migration, in a way that Proxmox VE allows only in a stopped guest.
 func (d *Draft) PlanMoves(ctx context.Context, stoppedOnly func(*Change) predict.Fact) {
 	d.planStorageMap(ctx)
 	if d.planStopToMove(stoppedOnly(d.Change)); d.Decided.StopsToMove {
@@ -105,8 +105,8 @@ func (d *Draft) planStorageMap(ctx context.Context) {
 // storageRoutes finds the storages to which a migration can take the guest's volumes.
 type storageRoutes struct{ *Change }
 
-// candidatesFor returns the storages to which the volumes of one storage are configured to move. If there are none, it
-// returns the VM's top-level storage attribute.
+// candidatesFor returns the configured target storages of volumes that are now all on the same storage. If none of the
+// volumes is configured to move, it returns the value of the VM's top-level storage attribute.
 func (r storageRoutes) candidatesFor(volumes []StoredVolume) (candidates []string) {
 	for _, v := range volumes {
 		if v.Leaves() && !slices.Contains(candidates, v.Wanted) {
@@ -120,7 +120,7 @@ func (r storageRoutes) candidatesFor(volumes []StoredVolume) (candidates []strin
 }
 
 // chooseTarget returns the first candidate storage to which Proxmox VE can copy all volumes of one storage. If there is
-// none, and the migration cannot do without a new storage, obstacle explains the problem.
+// none, and the migration cannot do without a new storage, the result obstacle explains the problem.
 func (r storageRoutes) chooseTarget(ctx context.Context, volumes []StoredVolume) (target, obstacle string) {
 	for _, candidate := range r.candidatesFor(volumes) {
 		t, exists := r.transferOf(ctx, volumes, candidate)
@@ -169,8 +169,8 @@ func (r storageRoutes) possibleTargets() []string {
 	return r.Targets
 }
 
-// transferOf returns the transfer of volumes to the storage target. exists is false if they are already there, or if
-// the storages cannot be read. The checks report that error.
+// transferOf returns the transfer of volumes to the storage target. The result exists is false if they are already
+// there, or if the storages cannot be read. The checks report that error.
 func (r storageRoutes) transferOf(ctx context.Context, volumes []StoredVolume, target string) (t transfer, exists bool) {
 	source := volumes[0].Storage()
 	if target == "" || target == source {
@@ -193,7 +193,8 @@ func (t transfer) isShortcut(ctx context.Context, c *Change) bool {
 	return !slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return v.Wanted != t.to.Storage }) && t.keepsResult(ctx, c)
 }
 
-// keepsResult reports whether the guest ends up the same with this transfer as with a migration to the old storage.
+// keepsResult reports whether migrating the volumes straight to their new storage gives the same guest as migrating
+// them to their old storage, and moving them afterwards.
 func (t transfer) keepsResult(ctx context.Context, c *Change) bool {
 	stay := slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return !v.Leaves() })
 	isSettled := !c.RunsReinstall && !c.Unfinished() && len(c.State.RebootRequired()) == 0

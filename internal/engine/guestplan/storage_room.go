@@ -107,9 +107,10 @@ func (r storageRoutes) hasReplicaOn(ctx context.Context, node, storage string) b
 	return slices.ContainsFunc(jobs, func(job proxmox.ReplicationJob) bool { return int(job.Guest) == r.State.VMID() && job.Target == node })
 }
 
-// mapWithRoom returns the decided map of storages if its storages have room for the volumes. Otherwise it searches for
-// another map, and prefers a map with room for the full sizes to a map where the volumes only may fit. If no map fits,
-// it returns the decided map, which the check of the migration rejects.
+// mapWithRoom returns the migration's mapping from old to new storages. It keeps the mapping in [guests.Decision] if
+// the new storages have room for the volumes. Otherwise it tries the other mappings, and prefers one with room for the
+// volumes' full sizes to one where they only may fit. If none fits, it keeps the first mapping, which the check of the
+// migration then rejects.
 func (r storageRoutes) mapWithRoom(ctx context.Context, bySource map[string][]StoredVolume) proxmox.StorageMap {
 	toCopy, _ := r.volumesToCopy(ctx) // The check reports what cannot be read.
 	// The map decides where a volume without a configured storage ends up. The plan that the CLI repeats during the

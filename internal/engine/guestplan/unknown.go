@@ -11,9 +11,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// KeepUndecided plans an attribute of an existing guest if its configured value is unknown, and reports whether it has
-// done so. forces specifies whether a change of the value would force replacement. Even then the plan keeps the guest,
-// because the CLI would destroy the guest even if the value turned out to be the same.
+// KeepUndecided plans an attribute of an existing guest whose configured value is unknown, and reports whether the
+// value is unknown. The argument forces specifies whether a change of the value would force replacement. Even then no
+// replacement is planned, because the CLI would destroy the guest even if the value turned out to be the same.
 func (d *Draft) KeepUndecided(name string, forces bool) bool {
 	if d.Creates() || !d.Config.Values[name].IsUnknown() {
 		return false

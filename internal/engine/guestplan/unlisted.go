@@ -13,8 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// keepNullEntries keeps the devices that earlier releases created for null entries of a device map. Such a device is
-// recorded as applied without any setting, and without the mark that an empty entry gets now.
+// keepNullEntries keeps a device whose entry in a map such as network is null. Null now means that there is no device,
+// but earlier releases created one. The state records such a device as applied, but without any setting, and without
+// the mark that an entry of {} gets now.
 func (d *Draft) keepNullEntries() {
 	d.Config.KeepNullEntries(func(at path.Path) bool {
 		if !d.Applied.IsUnmarkedEmptySlot(at) || !settings.IsKnown(d.State.At(at)) {
@@ -62,9 +63,9 @@ func (d *Draft) allowPriorValues(ctx context.Context, req resource.ModifyPlanReq
 	}
 }
 
-// forgetImported removes the groups of settings from State that were neither configured nor applied, such as imported
-// ones. The plan has to drop them although the apply does not touch them, and no step must mistake that for a change of
-// the guest.
+// forgetImported removes nested attributes from [Change.State] that are not in the Terraform configuration and that no
+// apply has written, such as imported ones. The plan has to drop them from the state, and later steps must not mistake
+// that for a change of the guest.
 func (d *Draft) forgetImported() {
 	d.prior = d.State
 	if d.Creates() {

@@ -157,9 +157,9 @@ func (d *Draft) planVolumes() {
 	d.planRemovals()
 }
 
-// unrecordedVolumes returns the configured slots whose volumes an update has to record as known, even if the state
-// already has their settings. A destroy gets no configuration, so it needs this record for an adopted guest's data
-// disk, and for a volume that is created again. A refresh needs the record to keep a volume with on_removal = "destroy"
+// unrecordedVolumes returns the configured slots that an update has to add to the state's list of known volumes, even
+// if nothing else changes. A destroy gets no Terraform configuration, so it needs the list to delete an adopted guest's
+// data disk, or a volume that was created again. A refresh needs the list to keep a volume with on_removal = "destroy"
 // in the state after the volume was moved or grown.
 func (d *Draft) unrecordedVolumes() (slots []string) {
 	for _, g := range d.Kind.Table.Groups {
@@ -179,8 +179,9 @@ func (d *Draft) unrecordedVolumes() (slots []string) {
 	return slots
 }
 
-// forgetVanishedVolumes plans an update if a volume is gone from both the guest and the configuration. After that
-// update, the state no longer claims the volume's slot, which someone else may fill or may already have filled.
+// forgetVanishedVolumes plans an update if a volume is gone from both the guest and the Terraform configuration. After
+// that update, the state no longer lists the slot as managed, because someone else may attach a volume there, or
+// already has.
 func (d *Draft) forgetVanishedVolumes() {
 	if !d.State.Provisioned() || d.State.Devices() == nil {
 		return
@@ -214,7 +215,7 @@ func (c *Change) Outgoing() map[string]string {
 	return volumes
 }
 
-// PlanOutgoingDeletions plans the deletion of the volumes that [Change.Outgoing] returns. when is as in
+// PlanOutgoingDeletions plans the deletion of the volumes that [Change.Outgoing] returns. The argument when is as in
 // [Draft.PlanDeletion].
 func (d *Draft) PlanOutgoingDeletions(when string) {
 	d.PlanUnusedDeletion(when, slices.Sorted(maps.Values(d.Outgoing()))...)
