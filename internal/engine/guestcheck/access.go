@@ -22,8 +22,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// The checks in this file cover storages, bridges and mappings that the configuration does not name. The guest has them
-// from its template or backup, or from an earlier apply.
+// The checks in this file cover storages, bridges and mappings that the Terraform configuration does not name. The
+// guest has them from its template or backup, or from an earlier apply.
 
 // SourceAccess rejects a new guest if the API token may not use the storages, bridges and devices that the guest's
 // template or backup refers to. PVE checks these privileges even if the configuration replaces those values afterwards.

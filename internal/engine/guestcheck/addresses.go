@@ -36,8 +36,8 @@ func SharedAddresses(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	}
 }
 
-// warnOfRestoredAddresses is [SharedAddresses] for a restored guest. It does not warn of a guest that stays stopped,
-// because users keep such a copy beside the guest that was backed up.
+// warnOfRestoredAddresses warns if a restored guest gets a static IP address that another guest has. It does not warn
+// if the restored guest stays stopped, because it is common to keep a stopped copy beside the original guest.
 func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *diag.Diagnostics) {
 	if c.After().Up == predict.No {
 		return
@@ -57,8 +57,9 @@ func startsStoppedGuest(c *guestplan.Change) bool {
 	return c.Before().Up == predict.No && c.After().Up == predict.Yes
 }
 
-// claimForOriginal records the IP addresses of the guest whose backup is restored, so that a conflict with them is
-// found. It skips a guest that the run destroys, or whose own plan has recorded its addresses.
+// claimForOriginal records the IP addresses of the original guest, whose backup is restored, so that a restored guest
+// with the same addresses causes a warning. It does nothing if the run destroys the original guest, or if that guest's
+// own plan has recorded its addresses.
 func claimForOriginal(ctx context.Context, c *guestplan.Change) {
 	vmid, _ := strconv.Atoi(proxmox.BackupVMID(c.Plan.Text(guestschema.RestoreFromName)))
 	original := c.Data.Run().Guest(vmid)

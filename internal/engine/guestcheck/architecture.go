@@ -17,8 +17,9 @@ import (
 
 // System is the source of a guest's operating system: an image, a template or a backup.
 type System struct {
-	// At is the attribute that names the source. Name is how a message refers to the source.
-	At   path.Path
+	// At is the attribute that names the image, template or backup.
+	At path.Path
+	// Name is how a message refers to the image, template or backup.
 	Name string
 	// Architecture is "" if it is not known.
 	Architecture proxmox.Architecture
@@ -26,7 +27,8 @@ type System struct {
 
 // ForeignSystem warns if the operating system is built for another CPU architecture than that of the guest's node. This
 // is no error, because the architecture may be guessed from a misleading file name, and a node may have an emulator for
-// programs. With placement, the node is ruled out if another allowed node has the right architecture.
+// programs. If the provider chooses among allowed_nodes, the node is ruled out if another allowed node has the right
+// architecture.
 func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, system System) {
 	if system.Architecture == "" || c.Node == "" {
 		return
@@ -56,7 +58,7 @@ func ForeignSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 const foreignSystemSummary = "A guest gets a system for another architecture"
 
 // WarnOfForeignImage is like [ForeignSystem] for a VM whose architecture is set explicitly, and so does not depend on
-// its node. own is the VM's architecture.
+// its node. The argument own is the VM's architecture.
 func WarnOfForeignImage(c *guestplan.Change, f *guestplan.Findings, system System, own proxmox.Architecture) {
 	if system.Architecture != own {
 		f.AddAttributeWarning(system.At, foreignSystemSummary,
@@ -86,8 +88,8 @@ func whyArchitectureBlocksMigration(ctx context.Context, c *guestplan.Change) (r
 		return "", nil
 	}
 
-	// PVE's create_vm gives only x86 VMs a generation ID. So the ID reveals a VM that HA or an operator has moved to a
-	// node of the wrong architecture, and that this migration brings back.
+	// PVE's create_vm sets vmgenid only for x86 VMs, so vmgenid reveals the architecture that a VM was created for. If
+	// HA or an operator has moved the VM to a node of the other architecture, this migration may bring it back.
 	returns := (before.Get("vmgenid").Text != "") == (to == proxmox.X86) && (to == proxmox.X86 || before.Get("bios").Text == "ovmf")
 	isPinned := c.After().Wanted.Get("arch").Text != "" || c.HasUnknown("architecture")
 	staysEmulated := before.Get("arch").Text != "" && before.Get("kvm").Text == "0"

@@ -41,8 +41,8 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !isPoolKnown {
 		planned.Pool = ""
 	}
-	// The plan that the apply repeats does not warn, because the apply may not have reached the new pool's backup job
-	// yet.
+	// The plan that the CLI repeats during the apply does not warn, because the apply may not have created or updated
+	// the new pool's backup job yet.
 	if old.Pool != "" && old.Pool != planned.Pool && !handover.IsRepeated(ctx) {
 		backupjobs.WarnOfPoolChange(ctx, c.Client, old, planned, isPoolKnown, &f.Diagnostics)
 	}

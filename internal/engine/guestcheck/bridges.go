@@ -112,8 +112,8 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 }
 
-// rejectInactiveBridge rejects a bridge that is in the node's configuration but not active, if the guest is certain to
-// run after the apply.
+// rejectInactiveBridge rejects a bridge that is in the node's network configuration but not active, if the guest is
+// certain to run after the apply.
 func rejectInactiveBridge(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, name string, at path.Path) {
 	if c.After().Up != predict.Yes {
 		return
@@ -140,7 +140,7 @@ func startsFromScratch(c *guestplan.Change) bool {
 }
 
 // checkBridgesAtStart checks the bridges of a guest that the apply starts, such as inherited bridges. It skips the
-// bridges in checked.
+// bridges in the argument checked.
 func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, checked map[string]path.Path) {
 	if !startsFromScratch(c) {
 		return
@@ -170,8 +170,8 @@ func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.
 }
 
 // isInUse reports whether the guest, or the old guest that it replaces, already runs on the node with this bridge, and
-// with at least the VLAN features in need. A working bridge counts more than the node's list, which shows only what is
-// in /etc/network/interfaces.
+// with at least the VLAN features that the argument need specifies. That is better evidence than the node's list of
+// bridges, which shows only what is in /etc/network/interfaces.
 func isInUse(ctx context.Context, c *guestplan.Change, bridge string, need guestnet.Need) bool {
 	if guestnet.HasWorked(c.Client.Facts, c.Node, bridge, need) {
 		return true
@@ -208,8 +208,8 @@ func runningDevices(ctx context.Context, c *guestplan.Change) (devices []string)
 }
 
 // runningPredecessor returns the configuration of the running guest that a new guest replaces, or nil. With
-// create_before_destroy, the plan that the apply repeats does not learn the old guest's VMID, so the old guest is then
-// looked up by its name.
+// create_before_destroy, the plan that the CLI repeats during the apply does not learn the old guest's VMID, so the old
+// guest is then looked up by its name.
 func runningPredecessor(ctx context.Context, c *guestplan.Change) *guestconfig.Config {
 	if c.OldVMID() != 0 {
 		if !c.Data.Run().Guest(c.OldVMID()).WasUp {

@@ -19,8 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// valuesForFailover returns the guest's configuration after the apply, for the failover check. It omits a device if
-// unknown values decide what the device needs of a node.
+// valuesForFailover returns the guest's configuration in PVE after the apply, for the failover check. It omits a device
+// if unknown values decide what the device needs of a node.
 func valuesForFailover(c *guestplan.Change) map[string]string {
 	values := map[string]string{}
 	for key, value := range c.After().Wanted.All() {
@@ -57,9 +57,9 @@ func isSetToUnknown(device predict.Value, property string) bool {
 	return !device.Open && !device.Knows(property)
 }
 
-// FailoverProblemsFromRefresh warns of the problems that the refresh has found: a guest that could not start elsewhere if its node
-// failed, and replication jobs that copy nothing. [Failover] checks a guest that has changes instead. Jobs are not
-// reported if the plan changes the guest's replication.
+// FailoverProblemsFromRefresh warns of two problems that the refresh has found. One is that the guest could not start
+// on another node if its node failed; for a guest with changes, [Failover] checks that instead. The other is a
+// replication job that copies nothing; that is not reported if the plan changes the guest's replication.
 func FailoverProblemsFromRefresh(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil {
 		return
@@ -94,8 +94,8 @@ func explainReversal(key, target string) string {
 	return fmt.Sprintf("The job is configured as %s, and Proxmox VE reversed it when the guest moved there. ", key)
 }
 
-// jobSubject, followed by a job's ID, is the key for [guestplan.Findings.IsFirst] that limits the warnings to one for
-// each replication job.
+// jobSubject is the prefix of the key under which [guestplan.Findings.IsFirst] records that a replication job was
+// reported, so that each job gets one warning. The job's ID follows it.
 const jobSubject = "replication job "
 
 // failoverProblemsOf returns the failover risks and failing replication jobs that the refresh has found. It returns

@@ -167,15 +167,15 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// rejectTakenVMID rejects a configured VMID that another guest has. It tolerates a guest with this provider's marker,
-// because the run may replace that guest, and then destroys it before the VMID is needed. Otherwise PVE rejects the
-// VMID during the apply.
+// rejectTakenVMID rejects a configured VMID that another guest has. It tolerates a guest with this provider's ownership
+// marker, because the run may replace that guest, and then destroys it before the VMID is needed. Otherwise PVE rejects
+// the VMID during the apply.
 func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
 	who := "The token lacks the privilege to see which guest it is."
 	guest, listed, err := c.Client.View.Guest(ctx, vmid)
 	if err == nil && listed { // Otherwise the error below is reported without the guest's name.
 		if holdsLeftovers(ctx, c.Client, guest) {
-			return // The apply deletes this holder VM before it needs the VMID.
+			return // This VM only keeps leftover volumes, and the apply deletes it before it needs the VMID.
 		}
 		name, marked := guestplan.Identify(ctx, c.Client, guest)
 		who = fmt.Sprintf("It is %s %q on %s.", guest.Type, name, guest.Node)
@@ -197,8 +197,8 @@ func rejectTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 				"Terraform ignores an import block whose address is already in the state: in that case, rename the resource without a moved block, and import to the new address.", vmid))
 }
 
-// warnOfTakenVMID warns if a replacement is configured with the VMID of another guest that has this provider's marker.
-// It is no error, because the same run may destroy the other guest too.
+// warnOfTakenVMID warns if a replacement is configured with the VMID of another guest that has this provider's
+// ownership marker. It is no error, because the same run may destroy the other guest too.
 func warnOfTakenVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, other string) {
 	if c.OldVMID() != 0 {
 		f.AddAttributeWarning(settings.At("vmid"), "The vmid of a replacement is still in use",
@@ -281,7 +281,7 @@ func nodeLacks(ctx context.Context, c *guestplan.Change, s *settings.Setting) bo
 	return err == nil && !s.SupportedIn(version)
 }
 
-// holdsLeftovers reports whether a listed guest is a holder VM that temporarily owns the volumes which the destroy of
+// holdsLeftovers reports whether a guest is a holder VM: a temporary VM that owns the volumes which the destroy of
 // another guest could not delete.
 func holdsLeftovers(ctx context.Context, client *proxmox.Client, guest proxmox.Resource) bool {
 	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)

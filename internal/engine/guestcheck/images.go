@@ -16,9 +16,10 @@ import (
 )
 
 // BlockedImages rejects a new guest if the proxmox_image that it uses cannot be created, because a file of that name
-// exists. The CLI destroys old guests before it tries to create the image, so they would be lost. These include guests
-// with other for_each keys, and the clones of an earlier template. If the run destroys no guest so far, it only warns:
-// the file may belong to the image's old address, in a module that the CLI loads later.
+// exists. The CLI destroys old guests before it tries to create the image, so they would be gone without a replacement.
+// That includes guests with other for_each keys, and the clones of an earlier template. If no destroy has been planned
+// so far, it only warns: the image resource may have moved to a new address, and the file may belong to the old
+// address, in a module that the CLI loads later.
 func BlockedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.Creates() || c.FollowsDestroy {
 		return

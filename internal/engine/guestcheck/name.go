@@ -56,9 +56,9 @@ func Namesake(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// blocksCreation reports whether an unfinished guest of the same name makes the creation fail, because no resource that
-// has been planned so far has it in its state. A template's unfinished customization does not: the apply resumes it, or
-// builds another template beside it. Neither does a holder VM.
+// blocksCreation reports whether an unfinished guest makes the creation of a guest with the same name fail. It does if
+// it is not in the state of any resource planned so far. There are two exceptions: a template that is still being
+// customized, which the apply resumes or builds anew, and a holder VM, which only keeps leftover volumes.
 func blocksCreation(ctx context.Context, other *guestconfig.Config) bool {
 	_, isCustomization := lifecycle.CustomizationOf(other)
 	return !isCustomization && !lifecycle.HoldsLeftovers(other) && !handover.PlanOf(ctx).InState(claim.Named("guest", strconv.Itoa(other.VMID)))

@@ -16,15 +16,16 @@ import (
 // The checks in this file cover the setting enforce of the cluster option next-id, with which PVE forbids some VMIDs
 // for new guests.
 
-// reportNextID reports a finding, except in the plan before a destroy, which creates no guest.
+// reportNextID reports that the cluster option next-id forbids a VMID. It reports nothing during `terraform destroy`,
+// which creates no guest.
 func reportNextID(c *guestplan.Change, f *guestplan.Findings, finding forecast.Finding) {
 	if !c.Data.Command.Destroys {
 		f.Forecast(finding)
 	}
 }
 
-// AllowedVMIDIsLeft rejects the plan if next-id allows no free VMID for a guest that the apply creates. whom is how the
-// error names that guest.
+// AllowedVMIDIsLeft rejects the plan if next-id allows no free VMID for a guest that the apply creates. The argument
+// whom is how the error names that guest.
 func AllowedVMIDIsLeft(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, whom string) {
 	if err := c.Client.IDs.CheckAllowed(proxmox.IgnoringNewGuests(ctx)); err != nil {
 		reportNextID(c, f, forecast.Cluster.CannotRead(path.Empty(), "allocate a VMID for "+whom, err))
@@ -43,7 +44,8 @@ func EnoughAllowedVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	}
 }
 
-// checkUnknownVMID rejects a replacement that would fail if its unknown vmid turns out to be that of the old guest.
+// checkUnknownVMID checks a replacement whose vmid is unknown. It assumes that the VMID stays the same, and rejects the
+// plan if the cluster option next-id forbids using that VMID again.
 func checkUnknownVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if old := c.OldVMID(); old != 0 {
 		VMIDIsReusable(ctx, c, f, settings.At("vmid"), old, explain.NextIDRemedy+

@@ -121,7 +121,7 @@ func checkMigration(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	f.Halt()
 }
 
-// isOnOfflineNode reports whether the cluster is known to have lost the node in the state.
+// isOnOfflineNode reports whether the node that the guest's state names is known to be offline.
 func isOnOfflineNode(ctx context.Context, c *guestplan.Change) bool {
 	inventory, err := c.Client.View.Inventory(ctx)
 	return err == nil && slices.Contains(inventory.OfflineNodes, c.State.Node())

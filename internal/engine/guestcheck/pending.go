@@ -118,8 +118,8 @@ func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestpl
 	}
 }
 
-// SnapshottedOutgoing rejects a reboot for a pending deletion that a snapshot blocks. PVE would
-// start the VM with the deletion still pending, so every apply would reboot it again.
+// SnapshottedOutgoing rejects an update that reboots a VM to finish the pending deletion of a disk, if a snapshot
+// refers to that disk. PVE would start the VM with the deletion still pending, so every apply would reboot it again.
 func SnapshottedOutgoing(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	outgoing := c.Outgoing()
 	if !c.Decided.Restarts || len(outgoing) == 0 {

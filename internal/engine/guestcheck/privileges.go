@@ -18,8 +18,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Privileges returns the check that rejects a plan for which the API token lacks a privilege. uses returns the
-// operations of a VM or container that need privileges, apart from changes of its settings.
+// Privileges returns the check that rejects a plan for which the API token lacks a privilege. The function uses returns
+// the operations of a VM or container that need privileges, apart from changes of its settings.
 func Privileges(uses func(context.Context, *guestplan.Change) []tfbase.Use) guestplan.Check {
 	return func(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		checkPrivileges(ctx, c, f, uses(ctx, c))
@@ -27,8 +27,8 @@ func Privileges(uses func(context.Context, *guestplan.Change) []tfbase.Use) gues
 	}
 }
 
-// settingUses returns the capabilities that the changed settings require. A setting that PVE does not store, such as
-// wait_for, requires its capabilities only until the guest is provisioned.
+// settingUses returns the operations for which the changed settings need privileges. A setting that PVE does not store,
+// such as wait_for, needs its privileges only until the guest is provisioned.
 func settingUses(c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	visit := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
@@ -53,15 +53,16 @@ func settingUses(c *guestplan.Change) []tfbase.Use {
 	return uses
 }
 
-// addUse adds the capability that a device requires to uses. Entries with the same capability are merged.
+// addUse adds an operation for which a device needs privileges to the list uses. If the list already has that
+// operation, it only adds the object that the device names, such as an image.
 func addUse(uses []tfbase.Use, use settings.Use, device map[string]attr.Value) []tfbase.Use {
 	i := slices.IndexFunc(uses, func(known tfbase.Use) bool { return known.Capability == use.Capability })
 	if i < 0 {
 		i = len(uses)
 		scope := privileges.Scope{}
 		uses = append(uses, tfbase.Use{Capability: use.Capability, Action: use.Action, Scope: scope, Skip: func(need privileges.Need) bool {
-			// If no object is named, its privilege is not checked: an empty drive needs no image, and an unknown value
-			// could be anything.
+			// The privilege is not checked if no device names an object for it: an empty drive needs no image, and an
+			// unknown value could name any object.
 			return use.Object != "" && need.Object() == use.Object && len(scope[use.Object]) == 0
 		}})
 	}
@@ -80,14 +81,15 @@ func CanCreate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	return Can(ctx, c, f, tfbase.Use{Capability: kind.Capability("create"), Action: "create the " + kind.String()})
 }
 
-// Can rejects the plan if the API token definitely lacks a privilege for use, and reports whether the check has passed.
-// It checks the objects that use names, in addition to the guest's VMID, pool and storages.
+// Can rejects the plan if the API token definitely lacks a privilege for an operation, and reports whether the check
+// has passed. It checks the privileges on the objects that the operation names, and on the guest's VMID, pool and
+// storages.
 func Can(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) bool {
 	return withGuestScope(ctx, c, f, use).Check(ctx, c.Client, &f.Diagnostics)
 }
 
-// withGuestScope returns use with the guest's VMID, pool and storages added to its scope. The result skips the
-// privileges that were already checked.
+// withGuestScope adds the guest's VMID, pool and storages to the objects on which an operation needs privileges. The
+// returned operation skips the privileges that were already checked.
 func withGuestScope(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, use tfbase.Use) tfbase.Use {
 	scope, spare := scopeOf(ctx, c), use.Skip
 	maps.Copy(scope, use.Scope)
@@ -121,8 +123,8 @@ func skipsNeed(c *guestplan.Change, need privileges.Need) bool {
 	return isForUnsetAttribute || need.Privilege == "SDN.Use"
 }
 
-// firstCheck reports whether need is checked for the first time for any of the objects in scope, so that a
-// privilege which several uses share is reported once.
+// firstCheck reports whether a privilege has not been checked yet on at least one of the objects in scope, so that a
+// privilege which several operations need is reported once.
 func firstCheck(f *guestplan.Findings, need privileges.Need, scope privileges.Scope) bool {
 	objects := scope[need.Object()]
 	if len(objects) == 0 {
@@ -162,7 +164,8 @@ func seesStorage(ctx context.Context, c *guestplan.Change, name string) bool {
 	return err != nil || listed
 }
 
-// checkPrivileges checks the privileges that the plan requires. uses lists operations other than setting changes.
+// checkPrivileges checks the privileges that the plan requires. The argument uses lists the operations other than
+// setting changes.
 func checkPrivileges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, uses []tfbase.Use) {
 	for _, use := range slices.Concat(uses, settingUses(c), serviceUses(c), rollingUses(c)) {
 		Can(ctx, c, f, use)

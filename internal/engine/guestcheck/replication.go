@@ -38,7 +38,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	entering := map[string]predict.Value{}
 	for slot, device := range drivesOf(c) {
 		had := before.Wanted.Get(slot)
-		// A reinstall counts too: PVE would reject swapping in a volume that cannot be replicated.
+		// A reinstall gives the slot another volume too, and PVE would reject one that cannot be replicated.
 		getsOtherVolume := c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage()
 		enters := addsJob || getsOtherVolume || isExcluded(had) != predict.No
 		mayBeReplicated := isExcluded(device) != predict.Yes && !device.IsCDROM()

@@ -185,7 +185,7 @@ func warnOfEmptyVolumes(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// useOfBackup returns the capability that restoring the backup requires.
+// useOfBackup returns the operation of restoring the backup, for the check of the token's privileges.
 func useOfBackup(c *guestplan.Change, volid string) tfbase.Use {
 	kind := c.Kind
 	storage, _, _ := codec.SplitVolID(volid)

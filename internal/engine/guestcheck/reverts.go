@@ -15,9 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// Reverts warns of the surprising results of removing lines from the configuration, where the updated guest differs
-// from a new guest with the same configuration. It also warns of tags that the update deletes although the diff does
-// not show them.
+// Reverts warns of the surprising results of removing settings from the Terraform configuration, where the updated
+// guest differs from a new guest with the same configuration. It also warns of tags that the update deletes although
+// the diff does not show them.
 func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return
@@ -76,16 +76,16 @@ func warnOfKeptValues(c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// warnOfRevertedValues names, in one warning, the new values of some settings that were removed from the configuration.
-// These are the values that do not come from the record in the guest's private state, and the values that may keep the
-// guest from booting or move it to another network.
+// warnOfRevertedValues names, in one warning, the values that settings return to when they are removed from the
+// Terraform configuration. It names a value only if it had to be read from today's template or backup, or if it may
+// keep the guest from booting or move it to another network.
 func warnOfRevertedValues(c *guestplan.Change, f *guestplan.Findings) {
 	var results, remedies []string
 	var origin *guestplan.Origin
 	hasRecorded := false
 	for _, r := range c.Reverts().Changed() {
 		switch {
-		// For a row with ByName, the diff already shows which items are removed.
+		// For a set of NAME=value items (ByName), the diff already shows which items are removed.
 		case r.Result.IsUnknown(), r.IsKept(), r.Row.ByName, r.Row.BootHardware && isInEffect(c, r):
 			continue
 		case r.Origin.Source != "":
@@ -113,8 +113,8 @@ func warnOfRevertedValues(c *guestplan.Change, f *guestplan.Findings) {
 }
 
 // mayCutOff reports whether a removed setting changes the guest's boot hardware or network. Two cases do not count: a
-// network device that stays although its entry is deleted, which has its own warning, and a new guest that has not
-// started yet.
+// network device that stays in the guest although it was removed from the Terraform configuration, which has its own
+// warning, and a new guest that has not started yet.
 func mayCutOff(c *guestplan.Change, r guestplan.Revert) bool {
 	isStillBeingCreated := c.Unfinished() && (c.IsAsCopied() || c.Kind.OnlyTemplates)
 	if isStillBeingCreated && !guests.WasSeenUp(c.State) {
@@ -133,8 +133,8 @@ func isInEffect(c *guestplan.Change, r guestplan.Revert) bool {
 	return isDefault || r.Result.Equal(r.Row.Predicted(current.Get(r.Key)))
 }
 
-// warnOfOtherNetworks warns of a network device that stays although its entry is deleted, and names the network that
-// the device joins. The diff shows the device as removed.
+// warnOfOtherNetworks warns of a network device that stays in the guest although it was removed from the Terraform
+// configuration, and names the network that the device joins. The diff shows the device as removed.
 func warnOfOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
 	lost := map[string][]string{}
 	for _, r := range c.Reverts().Changed() {

@@ -27,7 +27,8 @@ type plannedGroups struct {
 }
 
 type plannedGroup struct {
-	// shared contains the first known value of each setting that all members must agree on.
+	// shared has the settings that all members of the group must agree on, such as max_unavailable, each with the first
+	// known value that a member has configured.
 	shared map[string]sharedSetting
 	// replaced is the set of running members that the run replaces.
 	replaced map[int]bool
@@ -182,8 +183,8 @@ func checkReplaced(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	rejectReplacementBesideUpdate(f, group, planned)
 }
 
-// rejectReplacementBesideUpdate rejects a plan that replaces one running member of a group and takes another member
-// down for an update. The update would not know that the replaced member is missing.
+// rejectReplacementBesideUpdate rejects a plan that replaces one running member of a rolling update group and takes
+// another member down for an update. The update would not know that the replaced member is missing.
 func rejectReplacementBesideUpdate(f *guestplan.Findings, group string, planned *plannedGroup) {
 	for replaced := range planned.replaced {
 		for _, restarted := range planned.restarted {

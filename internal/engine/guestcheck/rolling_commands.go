@@ -80,7 +80,7 @@ func warnOfTLSFailure(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	}
 }
 
-// rollingUses returns the capabilities that are needed to run the commands of rolling_update in the guest itself.
+// rollingUses returns the operations that need privileges if the commands of rolling_update run in the guest itself.
 func rollingUses(c *guestplan.Change) (uses []tfbase.Use) {
 	if c.Kind.Kind != guestconfig.KindVM {
 		return nil
@@ -114,7 +114,7 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		switch _, err := agent.FindVM(ctx, c.Client, hooks.VMID, ""); {
 		case err == nil:
 			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}
-		// The run's change of the hook VM may adopt it.
+		// If this run changes the VM that hook_vmid names, it may adopt that VM, so the provider would then own it.
 		case proxmox.HasOwnership(err, proxmox.Gone) && !mayGoDown(c), c.Data.Run().IsChanging(hooks.VMID):
 		case proxmox.HasOwnership(err, proxmox.Unreachable) && !mayGoDown(c):
 		default: // The apply checks the VM's ownership again before each command.

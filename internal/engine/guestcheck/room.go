@@ -47,8 +47,8 @@ func Shortage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, n
 	return ""
 }
 
-// lastingShortage returns a lack of space on a node's storages. For a new guest, it allows for the space that the run
-// frees by itself, by destroying the old guest or by finishing other clones.
+// lastingShortage returns which of a node's storages lacks room for the arriving volumes. For a new guest, it counts
+// space as free that the run itself will free, by destroying the old guest or by migrating other clones away.
 func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.NodeStorages, node string, arrivals []proxmox.Arrival) proxmox.Shortage {
 	gauge := c.Client.View.Written(ctx)
 	shortage := storages.Shortage(node, arrivals, gauge)
@@ -57,7 +57,8 @@ func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.
 	}
 	storages, _ = c.Client.View.FreshStorages(ctx, node) // The apply may just have destroyed the old guest.
 	if c.Client.HasPassingClones() {
-		return proxmox.Shortage{} // The apply waits until those clones have left, and checks the space then.
+		// Other clones take space only until they migrate. The apply waits for that, and checks the space then.
+		return proxmox.Shortage{}
 	}
 	shortage = storages.Shortage(node, arrivals, gauge)
 	shortage.IsCertain = shortage.IsCertain && storagesAfterOldGuestIsDestroyed(ctx, c, storages, node).Shortage(node, arrivals, gauge).IsCertain
@@ -104,7 +105,7 @@ func checkRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 }
 
 // transitSizes records how much data the run's migrations place temporarily on each storage, by VMID. It keeps only the
-// largest guests, as many as the CLI applies at a time.
+// largest guests, as many as the CLI's default -parallelism.
 type transitSizes struct {
 	mu    sync.Mutex
 	sizes map[nodeStorage]map[int]codec.Size
@@ -163,8 +164,8 @@ func warnOfSharedRoom(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 // migrated to the node that is being checked.
 type CloneRoute struct {
 	Source *guestconfig.Config
-	// Beside is the clone's storage on the source's node. Landing is its storage after the migration. With "", each
-	// volume keeps its storage.
+	// Beside is the storage on which the clone is created, on the node of the guest that it is cloned from. Landing is
+	// the clone's storage after the migration. The value "" means that each volume keeps its storage.
 	Beside, Landing string
 	// Stays reports whether a slot's volume remains on the storage to which the migration brings it.
 	Stays func(slot, storage string) bool
@@ -190,15 +191,15 @@ func (w CloneRoute) Shortage(ctx context.Context, c *guestplan.Change, f *guestp
 	return cmp.Or(Shortage(ctx, c, f, w.Source.Node, beside), Shortage(ctx, c, f, c.Node, landed))
 }
 
-// RoomBesideSource keeps placement from choosing the source's node for a full clone that is certain to overfill a
-// storage there. A clone for any other node is created on the source's node first, so the same lack of space rules out
-// those nodes too.
+// RoomBesideSource rules out the template's own node as a candidate for a full clone, if the clone is certain to
+// overfill a storage there. A clone for any other node is first created on the template's node, so the same lack of
+// space rules out the other candidates too. A container that is cloned is treated like a template.
 func RoomBesideSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage, attribute string) {
 	isOnSourceNode := c.Source != nil && c.Node == c.Source.Node
 	if !isOnSourceNode || !c.IsForCandidate() || len(c.Config.AllowedNodes()) < 2 {
 		return
 	}
-	storages, _ := c.Client.View.Storages(ctx, c.Node) // The checks of the other nodes report it.
+	storages, _ := c.Client.View.Storages(ctx, c.Node) // The checks of the other nodes report any error.
 	local := slices.DeleteFunc(proxmox.ClonedVolumes(c.Source, storage), func(each proxmox.Arrival) bool { return bool(storages.Named(each.Storage).Shared) })
 	if shortage := lastingShortage(ctx, c, storages, c.Node, local); shortage.IsCertain {
 		f.AddAttributeError(settings.At("node"), fmt.Sprintf("Cannot clone %s %d to %s: its storage has no room", c.Kind, c.Source.VMID, c.Node),

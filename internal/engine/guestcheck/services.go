@@ -64,7 +64,7 @@ func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// serviceUses returns the capabilities that the HA and replication changes require.
+// serviceUses returns the operations for which the changes of HA and replication need privileges.
 func serviceUses(c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	if c.ServiceChanged(guestschema.HA) {

@@ -26,10 +26,10 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// SwappedSlots warns if new, empty volumes are added while other volumes are removed, because moving an entry to
-// another slot does not move its volume. It is an error if a destroyed volume has the same settings as a new volume.
-// name is the map attribute, and fresh has the slots of the new volumes. again is an example for the warning that shows
-// how to configure an existing volume.
+// SwappedSlots warns if new, empty volumes are added while other volumes are removed, because changing a volume's slot
+// in the Terraform configuration does not move the volume. It is an error if a destroyed volume has the same settings
+// as a new volume. The argument name is the map attribute, fresh has the slots of the new volumes, and the argument
+// again is an example for the warning that shows how to configure an existing volume.
 func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
 	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
 	reinstalls := c.RunsReinstall || c.ResumesReinstall
@@ -63,7 +63,7 @@ func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh
 				strings.Join(goes, ", "), again))
 }
 
-// looksLike reports whether every configured attribute of a device equals that of prior.
+// looksLike reports whether every configured attribute of a device has the same value as in another device, prior.
 func looksLike(configured, prior attr.Value) bool {
 	has := settings.Fields(prior)
 	for name, value := range settings.Fields(configured) {
@@ -74,8 +74,8 @@ func looksLike(configured, prior attr.Value) bool {
 	return true
 }
 
-// Description rejects a description that is too long to fit into the guest's notes together with the provider's marker.
-// progress is the text that the marker also contains while the guest is created.
+// Description rejects a description that is too long to fit into the guest's notes together with the provider's
+// ownership marker. The argument progress is the text that the marker also contains while the guest is created.
 func Description(c *guestplan.Change, f *guestplan.Findings, progress string) {
 	description := c.Config.Values["description"]
 	if !settings.IsKnown(description) {
@@ -160,7 +160,7 @@ func DroppedBootDisk(_ context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 }
 
-// KeptSettings warns of settings that were removed from the configuration, but whose values the guest keeps.
+// KeptSettings warns of settings that were removed from the Terraform configuration, but whose values the guest keeps.
 func KeptSettings(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return

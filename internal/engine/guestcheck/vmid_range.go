@@ -19,9 +19,10 @@ import (
 // vmidDemand counts the run's new guests without vmid.
 type vmidDemand struct {
 	mu sync.Mutex
-	// added has the new guests that replace no guest. replaced has the old VMIDs of the replacements, so that a
-	// replacement counts once although it is planned more than once.
-	added    []handover.Resource
+	// added has the new guests that replace no guest.
+	added []handover.Resource
+	// replaced has the VMIDs of the guests that are replaced, so that a replacement counts once although it is planned
+	// more than once.
 	replaced map[int]bool
 	// freed counts the old VMIDs that can be allocated again.
 	freed int
@@ -40,7 +41,8 @@ func (d *vmidDemand) count(c *guestplan.Change, resource handover.Resource, free
 	case c.OldVMID() == 0:
 		d.added = append(d.added, resource)
 	case !d.replaced[c.OldVMID()]:
-		// A plan before the refresh has counted a tainted guest as an added guest.
+		// An earlier plan of this resource, before the refresh, has counted this replacement of a tainted guest as an
+		// added guest. It must not count twice.
 		if i := slices.IndexFunc(d.added, resource.Is); i >= 0 && c.Tainted != 0 {
 			d.added = slices.Delete(d.added, i, i+1)
 		}

@@ -39,8 +39,9 @@ func RejectForeign(c *guestplan.Change, f *guestplan.Findings, at path.Path, slo
 	return true
 }
 
-// RejectSnapshotted rejects moves of volumes that a snapshot refers to, because Proxmox VE cannot
-// delete the source. moves maps each slot to the attribute that requests the move. A migration has its own check.
+// RejectSnapshotted rejects moves of volumes that a snapshot refers to, because Proxmox VE cannot delete the old volume
+// after the move. The argument moves maps each slot to the attribute that requests the move. A migration has its own
+// check.
 func RejectSnapshotted(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, moves map[string]path.Path) {
 	if len(moves) == 0 {
 		return
@@ -103,7 +104,8 @@ func recordChangedVolumes(c *guestplan.Change) {
 	}
 }
 
-// diskVolume is like plannedVolume, for the devices that a snapshot includes.
+// diskVolume is like [plannedVolume], but reports false for a CD-ROM drive, and for any other device that a snapshot
+// does not include.
 func diskVolume(c *guestplan.Change, slot string, device predict.Value) (run.PlannedVolume, bool) {
 	if !guestconfig.IsDrive(slot) || device.IsCDROM() {
 		return run.PlannedVolume{}, false
@@ -141,8 +143,8 @@ func ReplicationTargets(ctx context.Context, c *guestplan.Change) ([]string, err
 	return targets, err
 }
 
-// RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has attached. slots has the
-// volumes that the update replaces or moves. The volumes that on_removal destroys are checked too.
+// RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has attached. The argument
+// slots has the volumes that the update replaces or moves. The volumes that on_removal destroys are checked too.
 func RejectUsedElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slots []string) {
 	var volids []string
 	for _, slot := range slices.Concat(slots, c.Decided.DeletedSlots) {
