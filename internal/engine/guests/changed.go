@@ -31,8 +31,8 @@ func (e *ChangedError) Report(action string, diags *diag.Diagnostics) {
 			"If you need that flag, run `terraform apply -refresh-only` first.")
 }
 
-// ReportOthers reports the other errors that are joined with e in all, such as the error of a restart that followed the
-// rejected change.
+// ReportOthers adds the errors other than e that the joined error in the argument all contains. An example is the error
+// of a restart that followed the rejected change.
 func (e *ChangedError) ReportOthers(action string, all error, diags *diag.Diagnostics) {
 	if others := e.othersIn(all); others != nil {
 		diags.AddError("Cannot "+action+": another step failed too", others.Error())
@@ -63,8 +63,8 @@ func NewChangedError(changes []string) error {
 	return &ChangedError{changes}
 }
 
-// Comparing returns a function for [proxmox.Journal.Compare]. That function fails with a [ChangedError] if find returns
-// any changes for the guest's current configuration.
+// Comparing returns a function for [proxmox.Journal.Compare]. That function fails with a [ChangedError] if the function
+// find returns any changes for the guest's current configuration in PVE.
 func (e *Expected) Comparing(find func(*guestconfig.Config, proxmox.Writes) []string) func(*guestconfig.Config, proxmox.Writes) error {
 	return func(config *guestconfig.Config, writes proxmox.Writes) error {
 		if config.VMID != e.vmid || config.Kind != e.kind.Kind || lifecycle.HoldsLeftovers(config) {

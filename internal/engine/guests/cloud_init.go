@@ -39,7 +39,7 @@ func (k *Kind) IsCloudInitKey(key string) bool {
 	return k.Kind == guestconfig.KindVM && isInput
 }
 
-// Medium returns the volume ID in a slot of a document's cdrom, or "".
+// Medium returns the volume ID of the medium that a plan or state has in the CD-ROM drive of a slot, or "".
 func Medium(d settings.Document, slot string) string {
 	return settings.TextOf(settings.Fields(d.CDROMs()[slot])["volume_id"])
 }
@@ -99,8 +99,8 @@ func (p *PendingCloudInit) Add(changes CloudInitChanges) {
 	p.Keys, p.Addresses = withChanges(p.Keys, changes.Keys), withChanges(p.Addresses, changes.Addresses)
 }
 
-// withChanges applies changes to booted, which has the hashes of the values that the VM booted with. The result has
-// only the keys whose values still differ from those.
+// withChanges returns the cloud-init keys that are still pending after more changes. The argument booted and the result
+// map each key to a hash of the value that the VM booted with. A key that is changed back to that value is left out.
 func withChanges(booted map[string]string, changes map[string]CloudInitChange) map[string]string {
 	pending := map[string]string{}
 	maps.Copy(pending, booted)
@@ -117,7 +117,7 @@ func withChanges(booted map[string]string, changes map[string]CloudInitChange) m
 
 func hashOfInput(key, value string) string {
 	if key == "ciupgrade" && value == "1" {
-		value = "" // That is the default.
+		value = "" // ciupgrade=1 is PVE's default, and so equals an unset key.
 	}
 	const enough = 8
 	sum := sha256.Sum256([]byte(value))
@@ -156,8 +156,8 @@ func (p *PendingCloudInit) observeAddresses(found guestnet.FoundAddresses, last 
 	}
 }
 
-// Withhold removes from found the configured addresses that are still pending, so that the state keeps the VM's last
-// known addresses and marks them as stale.
+// Withhold removes the configured addresses that the VM gets only at its next boot from the argument found. The state
+// then keeps the VM's last known addresses, and marks them as stale.
 func (p *PendingCloudInit) Withhold(found guestnet.FoundAddresses) guestnet.FoundAddresses {
 	if found.FromAgent {
 		return found

@@ -6,13 +6,14 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// CreationSlots lists the slots in which an unfinished guest gets volumes from its source or its configuration. Days
-// may pass until an apply finishes the guest, so a disk in any other slot was added by an operator. The list is nil if
-// no create has recorded it, as after an import. All volumes are then treated as coming from the creation.
+// CreationSlots lists the slots in which an unfinished guest gets volumes from the template, container or backup that
+// it is copied from, or from its Terraform configuration. Days may pass until an apply finishes the guest, so a disk in
+// any other slot was added by an operator. The list is nil if no create has recorded it, as after an import. All
+// volumes are then treated as coming from the creation.
 type CreationSlots []string
 
-// OrKnown returns c, unless c is nil and an earlier apply has configured the guest, as in an unfinished reinstall. It
-// then returns the slots that the state records as known.
+// OrKnown returns c, or a substitute if c is nil although an earlier apply has configured the guest, as in an
+// unfinished reinstall. The substitute is the list of slots whose volumes the state records as the guest's.
 func (c CreationSlots) OrKnown(b settings.Bookkeeping) CreationSlots {
 	if c == nil && b.WasConfigured {
 		return append(CreationSlots{}, b.Known.Slots...)
@@ -20,7 +21,7 @@ func (c CreationSlots) OrKnown(b settings.Bookkeeping) CreationSlots {
 	return c
 }
 
-// With returns the list with more slots, unless it is nil.
+// With returns a copy of the list with more slots. A nil list stays nil.
 func (c CreationSlots) With(slots []string) CreationSlots {
 	if c == nil {
 		return nil

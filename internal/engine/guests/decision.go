@@ -13,20 +13,23 @@ import (
 // The apply carries it out, and decides nothing again, because the apply gets the configuration without ignore_changes
 // applied.
 type Decision struct {
-	// Configured records which of the planned values are set in the configuration.
+	// Configured records which of the planned values are set in the Terraform configuration.
 	Configured settings.Shape
-	// Applied is the set of paths that the apply records as applied.
+	// Applied has the attribute paths that the apply records in the state as written by the provider.
 	Applied settings.Applied
-	// Removed is the set of devices that the apply removes, and of settings that it reverts. Baseline has the values
-	// that those settings return to, and the devices that stay although their entries are deleted.
-	Removed  settings.Applied
+	// Removed has the attribute paths that are no longer in the Terraform configuration: the devices that the apply
+	// removes, and the settings that it reverts.
+	Removed settings.Applied
+	// Baseline has the inherited values that the removed settings return to, and the devices that stay in the guest
+	// although they were removed from the Terraform configuration.
 	Baseline settings.Baseline `json:",omitzero"`
-	// Touches lists the slots that the apply adds, changes or removes, and so first compares with the prior state.
-	// NeedsUnprotected lists the drives whose change PVE rejects while the guest is protected.
+	// Touches lists the slots that the apply adds, changes or removes. The apply first checks that they still have the
+	// devices of the prior state. NeedsUnprotected lists the drives whose change PVE rejects while the guest is
+	// protected.
 	Touches, NeedsUnprotected []string
 	// Deletes lists all volumes that the apply may delete, apart from volumes that the apply itself creates. The plan's
 	// warning shows this list. It is derived only from the prior state and the private state, so that the plan that the
-	// apply repeats gets the same list.
+	// CLI repeats during the apply gets the same list.
 	Deletes proxmox.Deletions
 	// DeletedSlots are the removed devices whose volumes are in Deletes because of on_removal.
 	DeletedSlots []string
@@ -42,8 +45,9 @@ type Decision struct {
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
 	// reinstall.
 	UndoesReinstall bool
-	// ChecksNewDisks is set if a running VM has to become ready before its current disks are deleted, and the plan has
-	// no change of power that would start the VM if somebody stopped it after the plan.
+	// ChecksNewDisks is set if a running VM's reinstall has to see the VM ready on its new disks before it deletes the
+	// old disks, and the plan does not change power. The apply then fails if somebody has stopped the VM since the
+	// plan.
 	ChecksNewDisks bool `json:",omitempty"`
 	// CopiesEFIDisk is set if a reinstall turns a VM's linked EFI disk into a full copy.
 	CopiesEFIDisk bool
@@ -52,9 +56,10 @@ type Decision struct {
 	Steps gueststate.Steps `json:",omitzero"`
 	// Resumes is set if the VM is hibernated, and is resumed before any other change.
 	Resumes bool `json:",omitempty"`
-	// Restarts is set if the apply may reboot the guest to apply pending changes. RestartsFor has the keys of these
-	// changes, so that a change which somebody else makes after the plan causes no reboot.
-	Restarts    bool
+	// Restarts is set if the apply may reboot the guest to apply pending changes.
+	Restarts bool
+	// RestartsFor has the PVE keys whose pending changes may cause that reboot, so that a change which somebody else
+	// makes after the plan causes none.
 	RestartsFor []string
 	// StandardBridges are those of a container's bridges that are known to have the MTU 1500.
 	StandardBridges []string `json:",omitempty"`
@@ -64,7 +69,7 @@ type Decision struct {
 	ARMNodes []string `json:",omitempty"`
 	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not warn again.
 	WarnsOfPending bool
-	// NeedsRestart is set if Restarts is set, and a change is certain to be pending.
+	// NeedsRestart is set if the apply is certain to reboot a member of a rolling update group for pending changes.
 	NeedsRestart bool
 	// Disconnects is set if the guest is in a rolling update group, and the update removes or reconnects a network
 	// device.
@@ -83,8 +88,9 @@ type Decision struct {
 	StopsToMove bool
 	// StorageMap maps source storages to target storages, for the volumes that the migration itself moves.
 	StorageMap proxmox.StorageMap `json:",omitempty"`
-	// Ejects are the drives whose local images are ejected before a VM's migration. Unplugs are the devices of the
-	// current node that are removed before it. The update would change or remove both afterwards anyway.
+	// Ejects lists the CD-ROM drives whose local images are ejected before a VM migrates. Unplugs lists the devices
+	// that exist only on the current node, and are removed before the VM migrates. The update would change or remove
+	// both after the migration anyway.
 	Ejects, Unplugs []string
 	// KeepsPassword is set if the configured password is treated as the one that an imported VM
 	// already has.
@@ -93,8 +99,9 @@ type Decision struct {
 	DeletedTags []string `json:",omitempty"`
 	// FollowsDestroy is set if this apply has already destroyed the guest that the new one replaces.
 	FollowsDestroy bool `json:",omitempty"`
-	// Nodes are the nodes among which placement chooses for a new guest. Memory is the guest's memory in bytes.
-	Nodes  []string
+	// Nodes are the nodes among which the apply chooses one for a new guest.
+	Nodes []string
+	// Memory is the guest's memory in bytes, for choosing among the nodes.
 	Memory int64
 }
 

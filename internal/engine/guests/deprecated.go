@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// MacsIn returns the value of mac_addresses for the elements of "addresses".
+// MacsIn builds the value of the attribute mac_addresses from the elements of the attribute addresses.
 func MacsIn(addresses map[string]attr.Value) attr.Value {
 	macs := map[string]attr.Value{}
 	for slot, device := range addresses {
@@ -23,8 +23,8 @@ func MacsIn(addresses map[string]attr.Value) attr.Value {
 	return types.MapValueMust(types.StringType, macs)
 }
 
-// ReportDeprecated copies "addresses" into a state's deprecated attributes. After an apply, planned is the planned
-// value of "network", whose known values are kept. A refresh passes nil for planned.
+// ReportDeprecated copies the attribute addresses into the deprecated attributes of a state. After an apply, the
+// argument planned is the planned value of the attribute network, whose known values are kept. A refresh passes nil.
 func (k *Kind) ReportDeprecated(state settings.Document, planned attr.Value) {
 	settle := planned != nil
 	addresses := state.Addresses()
@@ -41,7 +41,8 @@ func (k *Kind) ReportDeprecated(state settings.Document, planned attr.Value) {
 	})
 }
 
-// MapNetwork applies change to the address lists of a document's network devices.
+// MapNetwork replaces ipv4_addresses and ipv6_addresses of each network device in a plan or state with the result of
+// the function change.
 func (k *Kind) MapNetwork(d settings.Document, config attr.Value, change func(slot, family string, list attr.Value) attr.Value) {
 	d.Values["network"] = k.Network.MapSlots(config, d.Values["network"], func(slot string, device attr.Value) attr.Value {
 		fields := settings.Fields(device)

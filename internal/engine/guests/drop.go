@@ -14,7 +14,7 @@ import (
 // DropCloudInit is the item of drop_inherited that names the cloud-init drive, whatever its slot is.
 const DropCloudInit = "cloud_init"
 
-// ConfiguresSlot reports whether a document configures a device in a slot.
+// ConfiguresSlot reports whether a Terraform configuration, plan or state has a device in a slot.
 func (k *Kind) ConfiguresSlot(d settings.Document, slot string) bool {
 	return slices.ContainsFunc(k.Table.Groups, func(g *settings.Group) bool {
 		isOwnAttribute := g.Device == slot && settings.IsKnown(d.Values[g.Name])

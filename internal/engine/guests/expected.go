@@ -19,16 +19,17 @@ import (
 type Expected struct {
 	kind *Kind
 	vmid int
-	// Devices is nil if nothing is expected: the state has no devices, or the guest was created again.
+	// Devices has the expected device of each slot. It is nil if there is nothing to compare with, because the state
+	// lists no devices or the guest was created again.
 	Devices map[string]string
-	// Deletes are the volumes that the apply deletes. Destroys is set if the apply destroys the guest with all its
-	// volumes.
-	Deletes  proxmox.Deletions
+	// Deletes are the volumes that the apply deletes.
+	Deletes proxmox.Deletions
+	// Destroys is set if the apply destroys the guest with all its volumes.
 	Destroys bool
 
-	// due has the writes whose results have not been seen in the configuration yet, by slot. Taken is the number of the
-	// apply's writes that have been processed so far.
-	due   map[string]proxmox.Writes
+	// due has the apply's writes whose results have not yet appeared in the guest's configuration in PVE, by slot.
+	due map[string]proxmox.Writes
+	// Taken is the number of the apply's writes that have been processed so far.
 	Taken int
 }
 
@@ -113,8 +114,9 @@ func (e *Expected) SlotsOf(config *guestconfig.Config) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slots)))
 }
 
-// advance updates the expected devices with the results of the apply's own writes, as config shows them. A write stays
-// in due until its slot changes, because its task may still be running after a lost response.
+// advance updates the expected devices with the results of the apply's own writes, as the guest's configuration in PVE
+// shows them. A write stays in the field due until its slot changes, because its task may still be running after a lost
+// response.
 func (e *Expected) advance(config *guestconfig.Config, writes proxmox.Writes) {
 	if writes.Has(proxmox.OpCreate) {
 		e.Devices = nil

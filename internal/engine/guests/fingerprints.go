@@ -61,10 +61,10 @@ func matchesRecordedFingerprint(ctx context.Context, client *proxmox.Client, con
 	return slices.Contains(known.Fingerprints, record), err
 }
 
-// WithProvenVolumes returns guest with Proven set to the unused disks that its destroy may delete. These are the
-// leftovers, the copies from a backup and the old disks of a reinstall whose fingerprints still match their records. A
-// volume that cannot be read is not included. If client is nil, only the names are compared, and the apply compares the
-// fingerprints later.
+// WithProvenVolumes returns a copy of guest whose field Proven lists the unused disks that its destroy may delete.
+// These are the leftover volumes, the copies from a backup and the old disks of a reinstall, if they still have the
+// fingerprints that were recorded for them. A volume that cannot be read is not included. If client is nil, only the
+// names are compared, and the apply compares the fingerprints later.
 func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, config *guestconfig.Config) run.ManagedGuest {
 	if guest.AnyDisks {
 		return guest
@@ -93,7 +93,7 @@ func WithProvenVolumes(ctx context.Context, client *proxmox.Client, guest run.Ma
 }
 
 // forgetUsedCopies removes from a refreshed state the fingerprints of volumes that are neither unused disks nor
-// leftovers any more.
+// leftover volumes any more.
 func (f *Refresh) forgetUsedCopies(state settings.Document, b settings.Bookkeeping) {
 	count, idle := len(b.Known.Fingerprints), slices.Clone(b.Known.Leftovers)
 	if count == 0 {

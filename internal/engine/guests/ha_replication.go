@@ -14,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// HasServices reports whether a document has HA and replication attributes. A template has none.
+// HasServices reports whether a resource has the attributes ha and replication. The template resource has neither.
 func HasServices(d settings.Document) bool { return d.Types[guestschema.HA.Name] != nil }
 
-// ConfiguredPaths returns the paths that are set in a configuration.
+// ConfiguredPaths returns the attribute paths that are set in a Terraform configuration.
 func (k *Kind) ConfiguredPaths(config settings.Document) settings.Applied {
 	given := k.Table.ConfiguredPaths(config)
 	if HasServices(config) {
@@ -29,13 +29,13 @@ func (k *Kind) ConfiguredPaths(config settings.Document) settings.Applied {
 	return given
 }
 
-// ReplicaTargets returns a document's replication target nodes.
+// ReplicaTargets returns the target nodes in the replication attribute of a Terraform configuration, plan or state.
 func ReplicaTargets(d settings.Document) []string {
 	return slices.Sorted(maps.Keys(settings.Entries(d.Values[guestschema.Replication.Name])))
 }
 
-// ReadServices reads a guest's HA and replication settings into its state. Unless all is set, it
-// reads only those that the state already has.
+// ReadServices reads a guest's HA and replication settings into its state. Unless the argument all is set, it reads
+// only those that the state already has.
 func ReadServices(ctx context.Context, client *proxmox.Client, state settings.Document, guest proxmox.Guest, all bool) error {
 	r := &settings.Reader{Purpose: settings.Refreshing}
 	if all {
@@ -108,9 +108,9 @@ func isStuck(ctx context.Context, client *proxmox.Client, job proxmox.Replicatio
 	return err == nil && proxmox.AbsenceOf(nodes, job.Target) != ""
 }
 
-// RenamedJobs maps each new key of the replication attribute to a removed key that refers to the same job. That happens
-// when a guest's node and its replication target are swapped. Such a job and its replicas are kept. prior has the jobs
-// by their keys before the change.
+// RenamedJobs finds the replication jobs whose key in the replication attribute changes, and maps each new key to the
+// old one. That happens when a guest's node and its replication target are swapped. Such a job and its replicas are
+// kept. The argument prior has the jobs by their old keys.
 func RenamedJobs(jobs []proxmox.ReplicationJob, prior map[string]proxmox.ReplicationJob, guest proxmox.Guest, wanted []string) map[string]string {
 	renamed := map[string]string{}
 	for key, job := range proxmox.ReplicationsTo(jobs, guest, wanted) {

@@ -9,9 +9,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// WrittenPaths returns the paths that the user has configured, except where ignore_changes has made the plan keep the
-// state's value. Only the configuration that an apply gets reveals those paths, because the CLI does not apply
-// ignore_changes to it.
+// WrittenPaths returns the configured attribute paths, except those for which ignore_changes has made the plan keep the
+// state's value. Only the apply can recognize those, because only the apply gets the Terraform configuration without
+// ignore_changes applied.
 func (k *Kind) WrittenPaths(ctx context.Context, from tfsdk.Config, plan, state settings.Document, diags *diag.Diagnostics) settings.Applied {
 	config := settings.Load(ctx, from, diags)
 	paths := k.ConfiguredPaths(config)

@@ -31,9 +31,8 @@ var (
 	vmidForm = lazyregexp.New(`^(?:([A-Za-z0-9-]+)/)?(\d{1,9})$`)
 )
 
-// Import imports a guest that has this provider's marker by uid, vmid or node/vmid, or an unmarked
-// guest by adopt:vmid. It only finds the guest and its uid; the read that follows fills in the
-// rest.
+// Import imports a guest that has this provider's ownership marker by uid, vmid or node/vmid, or an unmarked guest by
+// adopt:vmid. It only finds the guest and its uid; the read that follows fills in the rest.
 func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	client := r.Client(&resp.Diagnostics)
 	if client == nil || !r.Data.RequireVMIDRange(&resp.Diagnostics) {
@@ -92,7 +91,8 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 	}
 }
 
-// AwaitsMarker reports whether a guest lacks its marker only because the apply that adopts it has not run yet.
+// AwaitsMarker reports whether a guest lacks its ownership marker only because the apply that adopts it has not run
+// yet.
 func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {
 	return inspection.Ownership == proxmox.Damaged && IsAdopting(state)
 }
@@ -104,7 +104,7 @@ func (k *Kind) ReadImported(state settings.Document, config *guestconfig.Config)
 	state.Values[settings.AppliedName] = b.Value()
 }
 
-// IsAdopting reports whether a state belongs to an adopted guest whose marker has not been written yet.
+// IsAdopting reports whether a state belongs to an adopted guest whose ownership marker has not been written yet.
 func IsAdopting(state settings.Document) bool {
 	return settings.IsNull(state.Values["uid"]) && settings.BookkeepingIn(state).AdoptedUID != ""
 }
@@ -120,7 +120,7 @@ func (k *Kind) importedVolumes(state settings.Document, config *guestconfig.Conf
 	return slices.DeleteFunc(slots, func(slot string) bool { return data[slot] != "" })
 }
 
-// saveAdoption saves the identity by which a guest is recognized until its marker is written.
+// saveAdoption saves the identity by which a guest is recognized until its ownership marker is written.
 func saveAdoption(ctx context.Context, private tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	PrivateAdopting.Set(ctx, private, guest.UID, diags)
 	SaveFallbackIdentity(ctx, private, guest, diags)
@@ -131,7 +131,7 @@ type search struct {
 	kind   *Kind
 	client *proxmox.Client
 	bounds proxmox.VMIDRange
-	// adopts is set for an adopt: ID, whose guest must not have a marker.
+	// adopts is set if the import ID starts with "adopt:". The guest must then have no ownership marker.
 	adopts bool
 }
 
@@ -203,13 +203,13 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	return s.claim(config)
 }
 
-// isCreating reports whether a guest's marker shows its creation as unfinished.
+// isCreating reports whether a guest's ownership marker shows its creation as unfinished.
 func isCreating(config *guestconfig.Config) bool {
 	marker, marked := config.Marker()
 	return marked && marker.Creating
 }
 
-// claim checks the guest's marker to decide whether it can be imported or adopted as requested.
+// claim checks the guest's ownership marker, to decide whether the guest can be imported or adopted as requested.
 func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 	guest := proxmox.Guest{
 		Kind: s.kind.Kind, VMID: config.VMID, Node: config.Node,
@@ -254,8 +254,8 @@ func (s *search) absent(ctx context.Context, vmid int) error {
 	return fmt.Errorf("guest %d exists, but the token cannot see it: the privilege VM.Audit on /vms/%d is missing", vmid, vmid)
 }
 
-// OmitDefaults removes defaults from a configuration that is generated from a state. Most of a
-// guest's settings are at their defaults, and omitted ones are inherited.
+// OmitDefaults removes defaults from a Terraform configuration that is generated from a state. Most of a guest's
+// settings are at their defaults, and omitted ones are inherited.
 func (r *Resource) OmitDefaults(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics) {
 	d := settings.Load(ctx, *config, diags)
 	if diags.HasError() || !d.Exists() {

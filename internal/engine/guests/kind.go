@@ -18,8 +18,9 @@ import (
 type Kind struct {
 	guestconfig.Kind
 	// OnlyTemplates is set if every guest of this kind is a template, which has no status, groups or addresses.
-	// Otherwise TemplateAttribute is the boolean attribute that makes a guest a template, or "" if there is none.
-	OnlyTemplates     bool
+	OnlyTemplates bool
+	// TemplateAttribute is the boolean attribute that turns a guest of this kind into a template, or "" if there is
+	// none.
 	TemplateAttribute string
 	// RenewClones is a text for messages that explains how the clones of a template get the template's new disks.
 	RenewClones string
@@ -27,23 +28,24 @@ type Kind struct {
 	NameAttribute string
 	// SourceAttribute is the attribute that contains the VMID of a clone's source, or "".
 	SourceAttribute string
-	// FallbackIdentity describes, for messages, what identifies a guest that has no marker.
+	// FallbackIdentity describes, for messages, what identifies a guest that has no ownership marker.
 	FallbackIdentity string
 	// Table declares the settings of this kind of guest.
 	Table *settings.Group
-	// Network is the group of network devices. MAC extracts a device's MAC address.
+	// Network declares the attribute network, which has the network devices.
 	Network *settings.Group
-	MAC     func(value string) (mac string, ok bool)
-	// Clones reports whether a new guest inherits devices from its source.
+	// MAC extracts the MAC address from a network device's property string.
+	MAC func(value string) (mac string, ok bool)
+	// Clones reports whether a new guest inherits devices from the template or container that it is cloned from.
 	Clones func(config settings.Document) bool
 	// Content is the content type that a storage must allow for the guest's volumes.
 	Content string
-	// Addresses returns the IP addresses of a guest's network devices. If asks is set, it queries the guest once,
-	// without waiting. d is the guest's plan or state.
+	// Addresses returns the IP addresses of a guest's network devices. If the argument asks is set, it queries the
+	// guest once, without waiting. d is the guest's plan or state.
 	Addresses func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guestnet.FoundAddresses
-	// Awaited checks once whether the condition what, a value of wait_for, is met. d is the guest's plan, or empty if
-	// the plan is not known. unmet describes what the guest still lacks. The condition is met if unmet is "" and there
-	// is no error.
+	// Awaited checks once whether a guest meets a condition of wait_for, which the argument what names. d is the
+	// guest's plan, or empty if the plan is not known. The result unmet describes what the guest still lacks. The
+	// condition is met if unmet is "" and there is no error.
 	Awaited func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (unmet string, err error)
 	// AddressInputs returns the values that a network device's addresses depend on, apart from
 	// cloud-init's.
@@ -58,7 +60,7 @@ func (k *Kind) Title() string {
 	return k.String()
 }
 
-// IsTemplate reports whether a configuration or a state is that of a template.
+// IsTemplate reports whether a Terraform configuration or a state is that of a template.
 func (k *Kind) IsTemplate(d settings.Document) bool {
 	if k.OnlyTemplates {
 		return d.Exists()
@@ -69,19 +71,20 @@ func (k *Kind) IsTemplate(d settings.Document) bool {
 // Capability returns the name under which package privileges lists an action for this kind, such as "vm.create".
 func (k *Kind) Capability(action string) string { return strings.ToLower(k.String()) + "." + action }
 
-// IsDevice reports whether a configuration key appears in "devices".
+// IsDevice reports whether a key of a guest's configuration in PVE appears in the attribute devices.
 func (k *Kind) IsDevice(key string) bool {
 	hasDevice := func(g *settings.Group) bool { return g.InDevices && g.Has(key) }
 	return IsDetached(key) || slices.ContainsFunc(k.Table.Groups, hasDevice)
 }
 
-// IsVolume reports whether a configuration key contains a volume that is destroyed with the guest.
+// IsVolume reports whether a key of a guest's configuration in PVE contains a volume that is destroyed with the guest.
 func (k *Kind) IsVolume(key, value string) bool {
 	hasVolume := func(g *settings.Group) bool { return g.Volume != nil && g.Has(key) && g.Volume(value) }
 	return IsDetached(key) || slices.ContainsFunc(k.Table.Groups, hasVolume)
 }
 
-// AllSettings reads all settings in a configuration's values into an object of the table's type.
+// AllSettings converts the values of a guest's configuration in PVE to a Terraform object with all settings of this
+// kind of guest.
 func (k *Kind) AllSettings(values map[string]string) attr.Value {
 	return k.AllSettingsOn(values, false)
 }
@@ -103,7 +106,7 @@ func (k *Kind) Describe(state settings.Document) string {
 // ProtectionName is the attribute, and PVE's key, that protects a guest and its volumes from removal.
 const ProtectionName = "protection"
 
-// DeviceIn returns the value that a configuration, plan or state has for the device in a slot, or nil.
+// DeviceIn returns the value that a Terraform configuration, plan or state has for the device in a slot, or nil.
 func (k *Kind) DeviceIn(d settings.Document, slot string) attr.Value {
 	for _, g := range k.Table.Groups {
 		value := d.Values[g.Name]

@@ -20,12 +20,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// A leftover is a volume that an apply could not delete. The next apply deletes it. If its guest is gone, the leftover
-// is recorded in PVE, and the refresh keeps the guest in the state. Otherwise its ID is recorded in the state, where
-// the plan and a destroy find it even without a refresh or private state. A leftover is deleted only if it still has
-// its recorded fingerprint.
+// A leftover volume is one that an apply should have deleted, but could not. The next apply deletes it. If its guest is
+// gone, the volume is recorded in PVE, and the refresh keeps the guest in the state. Otherwise its ID is recorded in
+// the state, where the plan and a destroy find it even without a refresh or private state. A leftover volume is deleted
+// only if it still has its recorded fingerprint.
 
-// LeftoversOf returns the volumes that a state records as leftovers, which an earlier apply could not delete.
+// LeftoversOf returns the leftover volumes in a state: the volumes that an earlier apply could not delete.
 func LeftoversOf(state settings.Document) []string {
 	return settings.BookkeepingIn(state).Known.Leftovers
 }
@@ -38,7 +38,7 @@ func (f *Refresh) AddLeftover(ctx context.Context, state settings.Document, voli
 	}
 }
 
-// refreshLeftovers drops from a refreshed state the leftovers that the next apply must not delete.
+// refreshLeftovers updates the state's list of leftover volumes, and drops those that the next apply must not delete.
 func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document, b *settings.Bookkeeping) {
 	if len(b.Known.Leftovers) == 0 {
 		return
@@ -69,8 +69,8 @@ func (f *Refresh) HasLeftovers(ctx context.Context) bool {
 	return err != nil || len(left) > 0
 }
 
-// leftoversUnderTakenVMID returns the state's leftovers that still exist, for a guest whose VMID another guest has
-// taken. It omits the volumes that the other guest refers to.
+// leftoversUnderTakenVMID returns the state's leftover volumes that still exist, for a guest whose VMID another guest
+// has taken. It omits the volumes that the other guest refers to.
 func (f *Refresh) leftoversUnderTakenVMID(ctx context.Context) []string {
 	left := slices.DeleteFunc(LeftoversOf(f.State), f.Inspection.Config.RefersTo)
 	listed := lifecycle.Orphans(ctx, f.Client, f.Guest, f.kind.StoragesIn(f.State, f.resource.Data.Defaults))
@@ -112,7 +112,7 @@ func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
 }
 
 // SaveOwnership records in private state, for the plan, what the ownership check has found. It records nothing in the
-// usual case that the guest is ours, because the CLI rewrites the whole state after each change. See
+// usual case that the provider owns the guest, because the CLI rewrites the whole state after each change. See
 // [guestplan.Draft.IsLost].
 func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxmox.Ownership, diags *diag.Diagnostics) {
 	if ownership == proxmox.Ours {

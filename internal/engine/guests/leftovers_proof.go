@@ -19,7 +19,7 @@ import (
 // formerNodeTimeout limits the reads on a node that the guest has left, and that may be down.
 const formerNodeTimeout = 10 * time.Second
 
-// DeletableLeftovers returns the leftovers that an apply deletes if they pass the [LeftoverCheck]: those with a
+// DeletableLeftovers returns the leftover volumes that an apply deletes if they pass the [LeftoverCheck]: those with a
 // fingerprint, and cloud-init volumes. The other leftovers only cause a warning. A cloud-init volume needs no
 // fingerprint, because no other volume can get its name, and PVE generates its contents.
 func DeletableLeftovers(known proxmox.KnownVolumes) []string {
@@ -44,18 +44,20 @@ func SlotWith(config *guestconfig.Config, volid string) string {
 	return ""
 }
 
-// LeftoverCheck checks whether the volumes that a state records as leftovers still exist, and may be deleted.
+// LeftoverCheck checks whether the leftover volumes in a state, which an earlier apply could not delete, still exist,
+// and may be deleted.
 type LeftoverCheck struct {
 	Client *proxmox.Client
 	Kind   *Kind
-	// State is the prior state, and Config is the guest as it is now.
-	State  settings.Document
+	// State is the prior state.
+	State settings.Document
+	// Config is the guest's current configuration in PVE.
 	Config *guestconfig.Config
 	Diags  *diag.Diagnostics
 }
 
-// Prune returns known without the leftovers that are gone, are in use, or do not match their recorded fingerprints. It
-// warns of the removed leftovers that may still take space on a storage.
+// Prune returns the state's known volumes without the leftover volumes that are gone, are in use, or do not match their
+// recorded fingerprints. It warns of the removed leftovers that may still take space on a storage.
 func (c LeftoverCheck) Prune(ctx context.Context, known proxmox.KnownVolumes) (proxmox.KnownVolumes, error) {
 	for _, volid := range known.Leftovers {
 		c.warnIfOnFormerNode(ctx, volid)
@@ -75,7 +77,7 @@ func (c LeftoverCheck) isStillLeftover(ctx context.Context, known proxmox.KnownV
 	switch {
 	case slot != "" && isDeletable: // Somebody has attached the volume again.
 		return false, nil
-	case slot != "" && (slices.Contains(known.Slots, slot) || slot == RootSlot): // The move of this volume may still be running.
+	case slot != "" && (slices.Contains(known.Slots, slot) || slot == RootSlot): // A task may still be moving this volume.
 		return true, nil
 	}
 	listed, err := c.lookUp(ctx, c.Config.Node, volid)
@@ -98,8 +100,8 @@ func (c LeftoverCheck) isStillLeftover(ctx context.Context, known proxmox.KnownV
 	return false, nil
 }
 
-// warnOfUnproven warns of a volume that has the name of a leftover, but cannot be proven to be the same volume. slot is
-// "" if the guest does not refer to the volume.
+// warnOfUnproven warns of a volume that has the name of a leftover volume, but cannot be proven to be the same volume.
+// slot is "" if the guest does not refer to the volume.
 func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 	remedy := "delete it on " + c.Config.Node + ":\n  pvesm free " + volid
 	if slot != "" {
@@ -115,8 +117,8 @@ func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 			"If nothing needs its data, %s", volid, c.Kind.Describe(c.State), remedy))
 }
 
-// warnIfOnFormerNode warns of a leftover that stays on the node from which its guest has migrated, unless the volume is
-// proven to be gone. A migration moves only the volumes that the guest refers to.
+// warnIfOnFormerNode warns of a leftover volume that stays on the node from which its guest has migrated, unless the
+// volume is proven to be gone. A migration moves only the volumes that the guest refers to.
 func (c LeftoverCheck) warnIfOnFormerNode(ctx context.Context, volid string) {
 	former, mayBeReplica := c.State.Node(), c.Config.RefersTo(volid) && len(ReplicaTargets(c.State)) > 0
 	hasMigrated := former != "" && former != c.Config.Node

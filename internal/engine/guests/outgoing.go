@@ -34,8 +34,9 @@ type PendingVolumes struct {
 }
 
 // PrivateHotplugInputs contains the guest's current values of the [HotplugInputs], and of all keys with pending changes
-// that are not confidential. The plan that an apply repeats has no refresh. These values let it reach the same decision
-// about a restart as the first plan, even if the values are inherited, or the update cancels a pending change.
+// that are not confidential. The plan that the CLI repeats during the apply has no refresh. These values let it reach
+// the same decision about a restart as the first plan, even if the values are inherited, or the update cancels a
+// pending change.
 const PrivateHotplugInputs tfbase.PrivateKey[map[string]string] = "hotplug_inputs"
 
 // HotplugInputs are the PVE keys whose current values most often decide whether a change is hotplugged or stays

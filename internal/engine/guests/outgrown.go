@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// SizePaths returns the paths of size_gib for the volumes in a document.
+// SizePaths returns the paths of size_gib for the volumes in a Terraform configuration, plan or state.
 func (k *Kind) SizePaths(d settings.Document) (paths path.Paths) {
 	for _, g := range k.Table.Groups {
 		switch {

@@ -28,8 +28,8 @@ func MemoryOf(values map[string]attr.Value) int64 {
 }
 
 // saveOfflineNodes records the offline nodes in private state. A saved plan contains this record, so the plan that the
-// apply repeats chooses the same node, even if other nodes are offline by then. For an HA guest, the nodes in
-// maintenance mode and the [nodesBlockedByAffinity] are also treated as offline.
+// CLI repeats during the apply chooses the same node, even if other nodes are offline by then. For an HA guest, the
+// nodes in maintenance mode and the [nodesBlockedByAffinity] are also treated as offline.
 func saveOfflineNodes(ctx context.Context, client *proxmox.Client, state settings.Document, to PrivateState, diags *diag.Diagnostics) {
 	inventory, _ := client.View.Inventory(ctx) // The migration check reports any error.
 	offline := inventory.OfflineNodes

@@ -60,11 +60,11 @@ func (k *Kind) RebootsFor(plan settings.Document, pending []string) []string {
 // BootKey is the key of a VM's boot order, which Proxmox VE adapts to the devices by itself.
 const BootKey = "boot"
 
-// PendingChanges returns the warning about changes that are pending until the guest's next start. power is the guest's
-// power state after the apply. waiting names the changes, by attribute or by PVE's key.
+// PendingChanges returns the warning about changes that are pending until the guest's next start. The argument power is
+// the guest's power state after the apply. The argument waiting names the changes, by attribute or by PVE's key.
 func (k *Kind) PendingChanges(state settings.Document, power string, waiting []string) consequences.Statement {
-	// A configured boot order appears in waiting as its attribute. The key boot is a change that Proxmox VE has made by
-	// itself, which needs no reboot.
+	// A configured change of the boot order is listed as boot_order. PVE's key boot stands for a change that PVE has
+	// made by itself, which needs no reboot.
 	waiting = slices.DeleteFunc(slices.Clone(waiting), func(name string) bool { return name == BootKey })
 	mode := guestschema.RebootAuto
 	if slices.Contains(waiting, "cloud_init") || slices.ContainsFunc(waiting, k.IsCloudInitKey) {
@@ -83,7 +83,7 @@ func (k *Kind) PendingChanges(state settings.Document, power string, waiting []s
 	}
 }
 
-// Power states of a guest.
+// These are the power states of a guest.
 const (
 	PowerRunning = string(lifecycle.PowerRunning)
 	PowerStopped = string(lifecycle.PowerStopped)
@@ -94,8 +94,8 @@ const (
 // its resource must clean up.
 const StatusGone = "gone"
 
-// Waits reports whether a document sets wait_for. Without a wait, a guest that was just started has
-// no addresses yet.
+// Waits reports whether a plan or state sets wait_for. Without a wait, a guest that was just started has no addresses
+// yet.
 func Waits(d settings.Document) bool {
 	what := d.WaitFor()
 	return what != "" && what != guestschema.WaitNone

@@ -10,8 +10,9 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// NewGuest identifies a new guest by its configuration, because the CLI passes nothing else to the plan that an apply
-// repeats. AnyName and AnyVMID are set for a value that is unknown in the first plan, and so matches any value.
+// NewGuest identifies a new guest by its configured name and VMID, because the plan that the CLI repeats during the
+// apply gets nothing but the Terraform configuration. AnyName and AnyVMID are set if the name or the VMID is unknown in
+// the first plan. Any name or VMID then matches.
 type NewGuest struct {
 	Kind             guestconfig.Kind
 	IsTemplate       bool

@@ -14,7 +14,7 @@ import (
 // PrivateState is the private state of a response.
 type PrivateState = tfbase.PrivateWriter
 
-// Keys of private state.
+// These are the keys of a guest's private state.
 const (
 	// PrivateTask contains the UPID of the creation task while it may still be running. The apply writes it
 	// for the steps that follow an unfinished creation.
@@ -22,13 +22,13 @@ const (
 	// PrivateImported marks, for the plan, a guest that was imported and not changed since. The import sets
 	// it, and the first apply drops it.
 	PrivateImported tfbase.PrivateKey[bool] = "imported"
-	// PrivateAdopting contains the uid assigned to an unmarked guest, from its import until the marker is
+	// PrivateAdopting contains the uid assigned to an unmarked guest, from its import until the ownership marker is
 	// written. The plan and [Kind.GuestOf] read it.
 	PrivateAdopting tfbase.PrivateKey[string] = "adopting"
-	// PrivateOwnership passes the result of the last ownership check to the plan. It is absent if the guest was ours.
-	// See [SaveOwnership].
+	// PrivateOwnership passes the result of the last ownership check to the plan. It is absent if the provider owned
+	// the guest. See [SaveOwnership].
 	PrivateOwnership tfbase.PrivateKey[string] = "standing"
-	// privateFallbackIdentity identifies the guest if its marker is lost. [SaveFallbackIdentity] writes it,
+	// privateFallbackIdentity identifies the guest if its ownership marker is lost. [SaveFallbackIdentity] writes it,
 	// and [Kind.GuestOf] reads it.
 	privateFallbackIdentity tfbase.PrivateKey[fallbackIdentity] = "birth"
 	// PrivateOfflineNodes passes the nodes that were offline at the last refresh, if any, to the plan.
@@ -39,13 +39,13 @@ const (
 	// PrivateVolumesKnown marks an unfinished guest whose state already lists the volumes from its creation.
 	// The apply writes it, and [KnowsVolumes] reads it.
 	PrivateVolumesKnown tfbase.PrivateKey[bool] = "volumes_known"
-	// PrivateCreationSlots contains the slots in which an unfinished guest's source has volumes, until
-	// PrivateVolumesKnown is set. Earlier releases also included the configured slots. The apply writes it for the
-	// steps that follow an unfinished creation.
+	// PrivateCreationSlots lists the slots that have a volume in the template, container or backup that an unfinished
+	// guest is copied from. Earlier releases also included the configured slots. The apply writes it for later runs,
+	// which use it until [PrivateVolumesKnown] is set.
 	PrivateCreationSlots tfbase.PrivateKey[CreationSlots] = "creation_slots"
-	// PrivateReturns is set if the last apply's configuration had settings, such as a bridge, that return to their
-	// inherited value when they are removed. Early releases planned nothing for the removal of such a setting, so their
-	// states may list a bridge as applied that has not been configured for a long time.
+	// PrivateReturns is set if the last apply has configured a setting, such as a bridge, that returns to its inherited
+	// value when it is removed from the Terraform configuration. Without this flag the state is not trusted on that:
+	// early releases ignored such a removal, so their states may list a bridge as applied that was removed long ago.
 	PrivateReturns tfbase.PrivateKey[bool] = "returns"
 	// PrivateDiskStorages contains [Decision.DiskStorages] of the last apply. From it, the refresh and the plan know
 	// without an API call which configured disk options the apply did not write because they are the defaults.
@@ -79,8 +79,8 @@ func KnowsVolumes(ctx context.Context, state settings.Document, from tfbase.Priv
 	return known || state.Provisioned()
 }
 
-// fallbackIdentity identifies a guest that has no marker. For a VM, it has values that PVE assigns at creation and
-// never changes. For a container, it has the MAC addresses.
+// fallbackIdentity identifies a guest that has no ownership marker. For a VM, it has values that PVE assigns at
+// creation and never changes. For a container, it has the MAC addresses.
 type fallbackIdentity struct {
 	SMBIOSUUID string `json:"smbios_uuid,omitempty"`
 	CTime      int64  `json:"ctime,omitempty"`
@@ -92,7 +92,7 @@ func saveIdentityOf(ctx context.Context, to tfbase.PrivateWriter, config *guestc
 	SaveFallbackIdentity(ctx, to, proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}, diags)
 }
 
-// SaveFallbackIdentity writes what identifies a guest that loses its marker.
+// SaveFallbackIdentity writes what identifies a guest that loses its ownership marker.
 func SaveFallbackIdentity(ctx context.Context, to tfbase.PrivateWriter, guest proxmox.Guest, diags *diag.Diagnostics) {
 	known := fallbackIdentity{SMBIOSUUID: guest.SMBIOSUUID, CTime: guest.CTime, MACs: guest.MACs}
 	if known.SMBIOSUUID != "" || known.MACs != "" {

@@ -26,14 +26,16 @@ import (
 type Refresh struct {
 	Client *proxmox.Client
 	Diags  *diag.Diagnostics
-	// State is the prior state, and Guest identifies the guest in it. Inspection is what was just read from PVE.
-	State      settings.Document
-	Guest      proxmox.Guest
+	// State is the prior state.
+	State settings.Document
+	// Guest identifies the guest that the prior state describes.
+	Guest proxmox.Guest
+	// Inspection is what was just read from PVE about the guest.
 	Inspection proxmox.Inspection
 	Private    PrivateState
 	// Importing is set for the first read of an imported guest.
 	Importing bool
-	// Inherited is set if settings that are not configured are reported too.
+	// Inherited is set if the state also gets the settings that are not in the Terraform configuration.
 	Inherited bool
 
 	kind     *Kind
@@ -46,7 +48,7 @@ type Refresh struct {
 }
 
 // BeginRead is like [Resource.BeginInspection], but also returns a nil Refresh if the prior state is to be kept. That
-// is so if the guest is still being created, has lost its marker, or is unreachable, which adds a warning.
+// is so if the guest is still being created, has lost its ownership marker, or is unreachable, which adds a warning.
 func (r *Resource) BeginRead(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) (context.Context, *Refresh, context.CancelFunc) {
 	ctx, f, cancel := r.BeginInspection(ctx, req, resp)
 	if f == nil || !f.canContinue(ctx) {
@@ -74,7 +76,8 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
-	// This is read before the inspection, because the task may end right after the inspection.
+	// The running tasks are read before the guest. In the other order, the task could end between the two reads, and
+	// incomplete settings would pass for complete.
 	isConfiguring := r.Kind.isBeingConfigured(ctx, client, state)
 	guest, inspection, err := r.Kind.Inspect(ctx, client, state, resp.Private, diags)
 	if err == nil && returnToEarlierUID(state, inspection) {
@@ -115,7 +118,7 @@ func (k *Kind) isBeingConfigured(ctx context.Context, client *proxmox.Client, st
 }
 
 // canContinue reports whether the refresh can continue, because the guest can be read or is gone. Otherwise it adds any
-// warning or error, or records the lost marker in the state.
+// warning or error, or records the lost ownership marker in the state.
 func (f *Refresh) canContinue(ctx context.Context) bool {
 	state, inspection, diags := f.State, f.Inspection, f.Diags
 	who, problem := f.kind.Describe(state), inspection.Err(f.Guest)
@@ -188,8 +191,8 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.refreshLeftovers(ctx, state, &recorded)
 	f.warnOfUndeleted()
 	f.forgetUsedCopies(state, recorded)
-	// Imported devices that a configured map does not list are dropped from the state here, because a plan would show
-	// them as removed.
+	// Imported devices that a device map in the Terraform configuration does not list are dropped from the state here,
+	// because a plan would show them as removed.
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(recorded.Applied, f.State).Object()))
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
@@ -260,7 +263,7 @@ func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	marked := f.Inspection.Ownership != proxmox.Damaged
 	state.Values["marked"] = types.BoolValue(marked)
 	if marked && settings.IsNull(state.Values["uid"]) {
-		// The adopting run was killed right after writing the marker.
+		// The apply that adopted the guest was killed right after it wrote the ownership marker.
 		state.Values["uid"] = types.StringValue(f.Guest.UID)
 		PrivateAdopting.Drop(ctx, f.Private, f.Diags)
 		SaveIdentity(ctx, f.resp.Identity, state, f.Diags)

@@ -22,12 +22,13 @@ type Refusal struct{ Cause, Remedy string }
 
 func (r Refusal) Error() string { return r.Cause + ". " + r.Remedy }
 
-// Report adds the refusal to the diagnostics as an error. who names the guest, and more is appended to the remedy.
+// Report adds the refusal to the diagnostics as an error. The argument who names the guest, and the argument more is
+// appended to the remedy.
 func (r Refusal) Report(who, more string, diags *diag.Diagnostics) {
 	diags.AddError("Cannot destroy "+who+": "+r.Cause, r.Remedy+more)
 }
 
-// Unmarked returns why a guest without a marker cannot be destroyed. The ownership check never permits that.
+// Unmarked returns why a guest without an ownership marker cannot be destroyed. The ownership check never permits that.
 func (k *Kind) Unmarked(guest run.ManagedGuest) Refusal {
 	if guest.Adopting {
 		return Refusal{"it is not adopted yet", fmt.Sprintf("Nothing was stopped or destroyed. The provider destroys only guests that have its marker, which the first apply after a move or "+
@@ -80,14 +81,15 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.Ma
 // for each guest of the cluster, once for each run.
 
 const (
-	// PlannedUsesChecked passes to a destroy the time at which its plan checked for such guests, in Unix seconds.
+	// PlannedUsesChecked passes to a destroy the time, in Unix seconds, at which its plan checked that no other guest
+	// has the guest's volumes attached.
 	PlannedUsesChecked tfbase.PlanField[int64] = "uses_checked"
-	// UsesCheckedFor is how long the apply relies on the plan's check.
+	// UsesCheckedFor is how long a destroy relies on its plan's check that no other guest has the volumes attached.
 	UsesCheckedFor = 2 * time.Minute
 )
 
-// UsersOf describes each use of a guest's volumes by another guest, except by guests that this run destroys. selected
-// limits the search to some volumes, and is nil for all of them.
+// UsersOf describes each use of a guest's volumes by another guest, except by guests that this run destroys. The
+// argument selected limits the search to some volumes, and is nil for all of them.
 func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected []string, diags *diag.Diagnostics) []string {
 	uses, err := data.Client.View.ForeignUses(ctx, vmid)
 	explain.AddWarning(diags, "check whether other guests use the volumes that are deleted", err)

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// The values of private state that pass from one step of a replacement to the next.
+// These values pass in private state from one step of a replacement to the next.
 const (
 	// PlannedPredecessor passes the guest's VMID from the first plan of a replacement, which has the
 	// state, to the second, which has only the first one's private state.
@@ -22,8 +22,9 @@ const (
 	// PlannedNeeds passes the nodes, source and storages that the new guest needs to the destroy of the old guest, in
 	// the same way as PlannedSuccessor.
 	PlannedNeeds tfbase.PlanField[Needs] = "needs"
-	// PlannedRemoval passes from the plan of a destroy that is not part of a replacement to its apply. It has the names
-	// of the recorded replacement guests that the same apply creates.
+	// PlannedRemoval is written by the plan that destroys a guest which was removed from the Terraform configuration,
+	// and is read by the apply. It has the names of the new guests that an earlier run has recorded as this guest's
+	// replacements, and that the same apply creates.
 	PlannedRemoval tfbase.PlanField[[]string] = "removed"
 	// PrivateInDestroy is set by the refresh of a `terraform destroy`, and dropped by any other refresh. The destroy of
 	// a deposed guest reads it: the CLI plans that destroy again during the apply, and nothing else in a saved plan
@@ -63,7 +64,7 @@ func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfb
 	}
 }
 
-// RestoresMarker reports whether a state allows an update or a destroy to write a lost marker again.
+// RestoresMarker reports whether a state allows an update or a destroy to write a lost ownership marker again.
 func RestoresMarker(state settings.Document) bool {
 	return settings.IsTrue(state.Values["restore_marker"]) && !IsAdopting(state)
 }

@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// ReportAddresses writes the addresses to state; last is their previous value. With settle, it
-// fills in only the values that were unknown in the plan.
+// ReportAddresses writes the guest's IP addresses to the state. The argument last is the previous value of the
+// attribute addresses. If settle is set, as after an apply, it fills in only the values that were unknown in the plan.
 func (k *Kind) ReportAddresses(state settings.Document, config *guestconfig.Config, found guestnet.FoundAddresses, last attr.Value, settle bool) {
 	devices := map[string]attr.Value{}
 	for key, value := range EffectiveValues(config) {
@@ -65,8 +65,8 @@ func SettleDevices(planned, actual map[string]attr.Value) map[string]attr.Value 
 	return planned
 }
 
-// Report sets the computed attributes that reflect the guest's configuration. cloudInit lists the
-// pending cloud-init keys. With settle, it fills in only those that were unknown in the plan.
+// Report sets the computed attributes that reflect the guest's configuration in PVE. cloudInit lists the pending
+// cloud-init keys. If settle is set, as after an apply, it sets only the attributes that were unknown in the plan.
 func (k *Kind) Report(state settings.Document, config *guestconfig.Config, cloudInit []string, settle bool) {
 	set := func(name string, value attr.Value) {
 		if !settle || state.Values[name].IsUnknown() {
@@ -92,8 +92,8 @@ func (k *Kind) Report(state settings.Document, config *guestconfig.Config, cloud
 	set("reboot_required", types.SetValueMust(types.StringType, settings.Texts(pending)))
 }
 
-// EffectiveValues returns a configuration's values with pending changes merged in, and without the
-// marker and the group tags.
+// EffectiveValues returns the values of a guest's configuration in PVE, with pending changes merged in, and without the
+// ownership marker and the group tags.
 func EffectiveValues(config *guestconfig.Config) map[string]string {
 	values := config.WantedValues()
 	values["description"] = records.SplitDescription(values["description"])
@@ -106,7 +106,8 @@ func EffectiveValues(config *guestconfig.Config) map[string]string {
 	return values
 }
 
-// Inherit fills the state with the guest's actual values, for each setting whose current value isOpen accepts.
+// Inherit copies the guest's settings from PVE into the state. It overwrites only those values of the state for which
+// the function isOpen returns true.
 func (k *Kind) Inherit(state settings.Document, config *guestconfig.Config, isOnARMNode bool, isOpen func(attr.Value) bool) {
 	state.Put(k.Table.Inherit(k.Table.Own(state), k.AllSettingsOn(EffectiveValues(config), isOnARMNode), isOpen))
 }

@@ -17,9 +17,10 @@ type Resource struct {
 	Kind *Kind
 }
 
-// NewResource returns the named resource, for guests that can be adopted.
+// NewResource returns the shared part of the resource with the given name. Its resource identity may change, because a
+// guest can be adopted.
 func NewResource(name string, k *Kind) Resource {
-	// An adopted guest has no uid until the apply that writes its marker.
+	// An adopted guest has no uid until the apply that writes its ownership marker.
 	return Resource{tfbase.ResourceBase{Name: name, MutableIdentity: true}, k}
 }
 

@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// RollingFields returns the attributes of a document's rolling_update, or nil.
+// RollingFields returns the attributes of rolling_update in a Terraform configuration, plan or state, or nil.
 func RollingFields(d settings.Document) map[string]attr.Value {
 	return settings.Fields(d.Values[guestschema.RollingName])
 }
@@ -28,7 +28,7 @@ func PolicyOf(d settings.Document) rolling.Policy {
 		return rolling.Policy{}
 	}
 	limit, _ := fields["max_unavailable"].(types.Int64)
-	// These values are validated.
+	// The schema has validated these values, so parsing them cannot fail.
 	pause, _ := time.ParseDuration(settings.TextOf(fields["pause"]))
 	readyTimeout, _ := time.ParseDuration(settings.TextOf(fields["ready_timeout"]))
 	ca, _ := textfile.Certificates(settings.TextOf(fields["ready_ca_pem"]))
@@ -56,8 +56,8 @@ func wordsOf(command attr.Value) (words []string) {
 	return words
 }
 
-// ClientKeyOf returns the private key for the requests to ready_url, or "". d must be a configuration, because plans
-// and states lack write-only values.
+// ClientKeyOf returns the private key for the requests to ready_url, or "". d must be a Terraform configuration,
+// because plans and states lack write-only values.
 func ClientKeyOf(d settings.Document) string {
 	key, _ := textfile.PrivateKey(settings.TextOf(RollingFields(d)[guestschema.ClientKeyName]))
 	return key
@@ -69,7 +69,7 @@ func ShouldRun(d settings.Document) bool {
 	return power != PowerStopped && power != PowerPaused && HAPower(d) != PowerStopped
 }
 
-// SetRolling sets one attribute of a document's rolling_update, if it has one.
+// SetRolling sets one attribute of rolling_update in a plan or state, unless rolling_update is null.
 func SetRolling(d settings.Document, name string, value attr.Value) {
 	if fields := RollingFields(d); fields != nil {
 		fields[name] = value
@@ -89,7 +89,8 @@ func (f *Refresh) readGroups(state settings.Document) {
 	case policy.Group == "":
 	case policy.Group != tags.Group:
 		SetRolling(state, "group", types.StringValue(tags.Group))
-	// Without the right tag for its ready checks, the other members would not check this guest.
+	// The guest's tag does not match its readiness checks, so the other members would not check this guest. Setting
+	// ready to null shows that as drift.
 	case !tags.NotReady && tags.Checks != policy.Checks.Digest(f.Inspection.Config.Kind):
 		SetRolling(state, "ready", types.BoolNull())
 	}

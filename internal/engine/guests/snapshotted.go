@@ -13,8 +13,8 @@ import (
 )
 
 // PrivateSnapshotted maps volumes with on_removal = "destroy" to the name of the container's current snapshot, if that
-// snapshot refers to them. The refresh records it, so that the plan that the apply repeats reaches the same decision as
-// the approved plan.
+// snapshot refers to them. The refresh records it, so that the plan that the CLI repeats during the apply reaches the
+// same decision as the approved plan.
 const PrivateSnapshotted tfbase.PrivateKey[map[string]string] = "snapshotted"
 
 // RecordSnapshotted writes [PrivateSnapshotted]. It reads only the current snapshot, because a container may have

@@ -25,7 +25,8 @@ type Source struct {
 	IsRebuilt bool
 }
 
-// SourceName returns the attribute that names the source of a guest with this configuration and plan.
+// SourceName returns the attribute that names what a guest was copied from: restore_from for a backup, or else
+// [Kind.SourceAttribute].
 func (k *Kind) SourceName(config, plan settings.Document) string {
 	hasOnlyBackup := settings.IsNull(plan.Values[k.SourceAttribute]) && IsRestored(plan)
 	if IsRestored(config) || hasOnlyBackup {
@@ -34,9 +35,9 @@ func (k *Kind) SourceName(config, plan settings.Document) string {
 	return k.SourceAttribute
 }
 
-// ReadSource reads the source that the attribute name of a plan or state refers to. All clones of a template share one
-// API call. An error means that the source may still exist. guest is compared with the source to detect a reused VMID
-// or a rebuilt template. It is nil to skip that comparison.
+// ReadSource reads the template, container or backup that a guest was copied from. The argument name is the attribute
+// of d that refers to it. All clones of a template share one API call. An error means that the source may still exist.
+// The argument guest is compared with the source to detect a reused VMID or a rebuilt template, unless it is nil.
 func (k *Kind) ReadSource(ctx context.Context, client *proxmox.Client, d settings.Document, name, node string, guest *guestconfig.Config) (Source, error) {
 	switch {
 	case settings.IsNull(d.Values[name]):
@@ -114,14 +115,16 @@ func isAnotherGuest(found *guestconfig.Config, listed proxmox.Resource, clone *g
 	})
 }
 
-// ValuesOfCopy returns the values that a clone or restore gets of a source. Pending changes are not copied.
+// ValuesOfCopy returns the values that a new guest gets from the template, container or backup that it is copied from.
+// Pending changes are not copied.
 func ValuesOfCopy(source *guestconfig.Config) map[string]string {
 	return EffectiveValues(&guestconfig.Config{Kind: source.Kind, Current: source.Current})
 }
 
-// ValuesSharedWithSource returns the guest's configuration without its configured settings, which leaves the values that it should
-// share with its source. [Kind.ReadSource] uses them to distinguish the source from another guest with the same VMID.
-// The result is nil for a reinstalled guest, which keeps the creation time of its first template.
+// ValuesSharedWithSource returns the guest's configuration in PVE without the keys that Terraform has written. The rest
+// should equal the template or container that the guest was cloned from, so [Kind.ReadSource] uses it to recognize that
+// another guest has taken that VMID. The result is nil for a reinstalled guest, which keeps the creation time of its
+// first template.
 func (k *Kind) ValuesSharedWithSource(guest *guestconfig.Config, state settings.Document, applied settings.Applied) *guestconfig.Config {
 	if guest == nil || !settings.IsNull(state.Values["reinstallation"]) {
 		return nil

@@ -16,8 +16,8 @@ import (
 )
 
 // PrivateStates passes from the refresh to the plan the guest's states that do not end by themselves, such as
-// hibernation. Most guests have none. A saved plan contains this record, so the plan that the apply repeats reaches the
-// same decisions.
+// hibernation. Most guests have none. A saved plan contains this record, so the plan that the CLI repeats during the
+// apply reaches the same decisions.
 const PrivateStates tfbase.PrivateKey[gueststate.States] = "states"
 
 // ListedStates returns a guest's lock, QEMU status and HA state according to the cluster's lists. The lock and the QEMU
@@ -70,8 +70,8 @@ func (f *Refresh) recordStates(ctx context.Context) {
 	}
 }
 
-// Found describes the guest of a Terraform state for package gueststate. states has the guest's lock, QEMU status and
-// HA state.
+// Found converts the guest of a Terraform state to the form that package gueststate checks. The argument states has the
+// guest's lock, QEMU status and HA state.
 func (k *Kind) Found(state settings.Document, states gueststate.States) gueststate.Found {
 	return gueststate.Found{States: states, Kind: k.Kind, VMID: state.VMID(), Node: state.Node(), IsUp: WasSeenUp(state)}
 }

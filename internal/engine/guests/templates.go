@@ -12,7 +12,7 @@ import (
 )
 
 // IsUnfinishedTemplate reports whether a clone's source is still being created, and is not a template yet. The source
-// has no marker until the task that creates it has ended, so its lock counts too.
+// has no ownership marker until the task that creates it has ended, so its lock counts too.
 func IsUnfinishedTemplate(source *guestconfig.Config) bool {
 	isCopying := source.Lock() == "create" || source.Lock() == "clone"
 	return !source.Template() && (isCreating(source) || isCopying)

@@ -26,9 +26,10 @@ func DestroysUnknownDisks(d settings.Document) bool {
 	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == guestschema.UnknownDestroy
 }
 
-// CheckVolumes returns an error if destroying the guest would delete volumes that come from neither its source nor its
-// configuration. For an unfinished guest, the volumes in its [CreationSlots] are accepted. A VM's unused disks are not,
-// because a restore also adds all older volumes that have the VM's VMID.
+// CheckVolumes returns an error if destroying the guest would delete volumes that come from neither the template,
+// container or backup that it was copied from, nor its Terraform configuration. For an unfinished guest, the volumes in
+// its [CreationSlots] are accepted. A VM's unused disks are not, because a restore also adds all older volumes that
+// have the VM's VMID.
 func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) error {
 	if guest.AnyDisks {
 		return nil
@@ -45,7 +46,7 @@ func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) 
 }
 
 // CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy allows destroying
-// such volumes. kept has the slots whose volumes are kept, whatever changes are pending for them.
+// such volumes. The argument kept has the slots whose volumes are kept, whatever changes are pending for them.
 func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known proxmox.KnownVolumes, kept []string) error {
 	if DestroysUnknownDisks(d) {
 		return nil
@@ -63,7 +64,7 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, volids, kept []stri
 	for _, slot := range k.DetachedByAStop(config) {
 		volid := codec.VolumeIn(config.Get(slot))
 		if config.Wanted(slot) == "" {
-			known = append(known, slot) // Its volume is reported as a detached one.
+			known = append(known, slot) // Its volume is reported below, as one that a stop detaches.
 		}
 		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(volids, volid) {
 			detaching = append(detaching, slot+UntilReboot+"="+volid)
@@ -75,9 +76,9 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, volids, kept []stri
 	return nil
 }
 
-// unknownDisks returns the volumes that come from neither the template nor the configuration, in
-// PVE's syntax. Detached volumes count as unknown unless their IDs are known. Other guests' volumes and host devices
-// are omitted, because they survive the guest.
+// unknownDisks returns the volumes that come from neither the template nor the Terraform configuration, in PVE's
+// syntax. Detached volumes count as unknown unless their IDs are known. Other guests' volumes and host devices are
+// omitted, because they survive the guest.
 func (k *Kind) unknownDisks(vmid int, values map[string]string, known, volids []string) []string {
 	var unknown []string
 	for _, slot := range k.VolumeSlots(values) {
@@ -147,8 +148,7 @@ func (e *UnknownDisksError) Error() string {
 		"To keep one, reassign it to another %[1]s in Proxmox VE (Reassign Owner); detaching it is not enough", e.Kind)
 }
 
-// AllValues returns all values of a configuration, current or pending. Current values take
-// precedence.
+// AllValues returns all values of a guest's configuration in PVE, current or pending. Current values take precedence.
 func AllValues(config *guestconfig.Config) map[string]string {
 	values := maps.Clone(config.Pending)
 	if values == nil {
