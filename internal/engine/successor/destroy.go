@@ -16,7 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// oldGuest is a guest that is to be destroyed, and that a new guest, its successor, may replace.
+// oldGuest is a guest that is to be destroyed, and that a new guest may replace.
 type oldGuest struct {
 	kind   *guests.Kind
 	client *proxmox.Client
@@ -26,11 +26,11 @@ type oldGuest struct {
 	// member.
 	policy rolling.Policy
 	// isDeposed is set if create_before_destroy has replaced the guest. It is false for a guest that is removed from
-	// the configuration.
+	// the Terraform configuration.
 	isDeposed bool
-	// recorded are the successors that earlier runs have recorded. toCreate has the names of the recorded successors
-	// that this run creates.
+	// recorded has the replacement guests that earlier runs have recorded in the old guest's private state.
 	recorded []Guest
+	// toCreate has the names of those recorded replacement guests that this run creates.
 	toCreate []string
 }
 
@@ -38,7 +38,7 @@ type oldGuest struct {
 func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, state settings.Document, private guests.PrivateState, diags *diag.Diagnostics) {
 	vmid, who := strconv.Itoa(state.VMID()), r.Kind.Describe(state)
 	isDeposed := r.Data.Run().Guest(state.VMID()).IsDestroyed
-	// A destroy command keeps no successor either.
+	// `terraform destroy` destroys the replacement guest too.
 	isInDestroy := r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, private, diags)
 	toCreate, isRemoved := guests.PlannedRemoval.Lookup(ctx, private, diags)
 	mayHaveSuccessorElsewhere := isRemoved && !isInDestroy && state.Provisioned()
@@ -55,7 +55,8 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 	}
 	remedy := removedRemedy
 	if isDeposed {
-		// A recorded successor without a VMID belongs to a new for_each key that the user has reverted since.
+		// A recorded replacement guest without a VMID was never created: it was planned under a new for_each key, and
+		// the user has since gone back to the old key.
 		o.recorded, remedy = slices.DeleteFunc(o.recorded, func(guest Guest) bool { return guest.VMID == 0 }), DeposedRemedy(vmid)
 		o.groups.Depose(o.policy.Group, state.VMID())
 	}
@@ -75,7 +76,7 @@ func Check(ctx context.Context, r *guests.Resource, client *proxmox.Client, stat
 			doubt += " If it is none of these, apply this resource alone, with -target."
 		}
 	case isDeposed && !isInDestroy:
-		// The successor may be a member of a rolling update group that an earlier run has finished.
+		// The replacement guest may come from an earlier run, and be a member of a rolling update group.
 		var err error
 		unready, err = o.unreadyMembers(ctx, created, hasClaimed)
 		explain.AddError(diags, "check the successor of "+who, err)

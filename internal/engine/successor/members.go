@@ -15,14 +15,15 @@ import (
 // memberLimit is the number of group members whose readiness is checked at the same time.
 const memberLimit = 16
 
-// unreadyMembers returns the group members that may have replaced a deposed guest in an earlier run, and are not ready.
-// ready are the deposed guest's successors from this run. If they are in its group, each of them counts as the
-// replacement of one deposed member. A deposed member with such a replacement waits only for members that are tagged as
-// not ready, because the other members may be broken guests that this run has yet to replace.
+// unreadyMembers returns the members of rolling update groups that may have replaced a deposed guest in an earlier run,
+// and are not ready. The argument ready has the possible replacement guests from this run. If they are in the deposed
+// guest's group, each counts as the replacement of one deposed member. A deposed member with such a replacement waits
+// only for members that are tagged as not ready, because the other members may be broken guests that this run has yet
+// to replace.
 func (o *oldGuest) unreadyMembers(ctx context.Context, ready []*Candidate, hasClaimed bool) ([]rolling.Obstacle, error) {
 	if len(ready) > 0 && ready[0].Group == o.policy.Group {
 		if hasFailed := !o.state.Provisioned() || settings.IsFalse(guests.RollingFields(o.state)["ready"]); hasFailed {
-			return nil, nil // The old guest does not serve, so the group loses nothing if it is destroyed.
+			return nil, nil // The old guest is unfinished or not ready, so the group loses nothing if it is destroyed.
 		}
 		hasClaimed = claimOne(ready)
 	}
@@ -46,16 +47,16 @@ func (o *oldGuest) unreadyMembers(ctx context.Context, ready []*Candidate, hasCl
 	return unready, err
 }
 
-// search is a rolling update group that may contain the successor. If the group was found by the old guest's name,
-// namesakes are the VMIDs of the members that have that name, or may have it.
+// search names a rolling update group in which to look for the replacement guest. If the group was found by the old
+// guest's name, namesakes has the VMIDs of the members that have that name, or may have it.
 type search struct {
 	group     string
 	namesakes []int
 }
 
-// successorsAmong returns the old guest's successors among the group members that are of the same kind and are not
-// leaving. It matches only by name if the group was found by the old guest's name, or if the run removes the member
-// with that name.
+// successorsAmong returns the members of a rolling update group that count as the old guest's replacement. It considers
+// only members of the same kind that this run is not destroying or stopping. A member must also have the old guest's
+// name if the group was found by that name, or if the run removes the member with that name.
 func (o *oldGuest) successorsAmong(peers []rolling.Peer, s search) []*Candidate {
 	if s.group == o.policy.Group && !slices.ContainsFunc(peers, func(p rolling.Peer) bool { return p.Guest.VMID == o.state.VMID() }) {
 		return nil // The old guest is gone.

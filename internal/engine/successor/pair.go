@@ -13,17 +13,18 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// Candidate is a guest that may be an old guest's successor. The exported fields describe a guest that this run has
-// provisioned or tried to provision, or a group member that this run has seen ready after an earlier run did not.
+// Candidate is a guest that may be the replacement of an old guest. The exported fields describe a guest that this run
+// has provisioned or tried to provision, or a member of a rolling update group that was not ready in an earlier run,
+// and is ready now.
 type Candidate struct {
 	Guest
 
 	Kind  *guests.Kind
 	Group string
-	// Unfinished is the reason why the guest is not fully provisioned, or "". HasFailed is set if the guest's apply
-	// ends with an error.
+	// Unfinished is the reason why the guest is not fully provisioned, or "".
 	Unfinished string
-	HasFailed  bool
+	// HasFailed is set if the guest's apply ends with an error.
+	HasFailed bool
 	// IsStopped is set if the guest is fully provisioned without having run. WasToRun is set if an earlier apply tried
 	// to start the guest.
 	IsStopped, WasToRun bool
@@ -33,7 +34,7 @@ type Candidate struct {
 	// group member whose checks have not run yet.
 	Check func(context.Context) string
 
-	// isClaimed is set once a deposed guest counts this candidate as its successor.
+	// isClaimed is set once a deposed guest counts this candidate as its replacement guest.
 	isClaimed atomic.Bool
 	// isRecorded is set if the candidate comes from the old guest's private state.
 	isRecorded bool
@@ -75,11 +76,11 @@ func (all *createdGuests) candidatesFor(o *oldGuest) (found []*Candidate) {
 	return found
 }
 
-// pair returns the candidates that count as the old guest's successors. These are the candidates with the name of the
-// old guest or of a recorded successor, or else the candidates in the group. If there are none, a deposed guest waits
-// for all candidates that may not be ready. There is one exception: a deposed guest without a group may claim a
-// finished guest without a group. It then does not wait for unchecked group members, whose service may be installed
-// later.
+// pair returns the candidates that count as the old guest's replacement. These are the candidates with the name of the
+// old guest or of a recorded replacement guest, or else the candidates in the rolling update group. If there are none,
+// a deposed guest waits for all candidates that may not be ready. There is one exception: a deposed guest without a
+// group may take a fully provisioned guest without a group as its replacement, which hasClaimed reports. It then does
+// not wait for unchecked group members, whose service may be installed later.
 func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Candidate, hasClaimed bool) {
 	var byName, byGroup, unfinished, unchecked, ungrouped []*Candidate
 	for _, c := range candidates {
@@ -88,11 +89,12 @@ func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Ca
 		case !o.isDeposed && slices.ContainsFunc(o.recorded, func(recorded Guest) bool { return recorded.Name == c.Name }):
 			byName = append(byName, c)
 		case c.HasFailed:
-			// The CLI skips a deposed guest's destroy if its successor fails, so this candidate is not its successor. A
-			// removed guest may be the cause of the failure, by being in the candidate's way.
+			// A failed candidate is not a deposed guest's replacement, or the CLI would have skipped this destroy. And
+			// a guest that was removed from the Terraform configuration may itself have caused the failure, by being in
+			// the candidate's way.
 		case c.isNamesake, c.member == nil && c.Name == o.policy.Name:
 			byName = append(byName, c)
-		case isInGroup && (o.isDeposed || c.Namesakes == 0): // A candidate that has a namesake replaces that namesake.
+		case isInGroup && (o.isDeposed || c.Namesakes == 0): // A candidate named like another guest replaces that one.
 			byGroup = append(byGroup, c)
 		case !o.isDeposed:
 		case c.Unfinished != "", o.evadesChecks(c):
@@ -114,8 +116,8 @@ func (o *oldGuest) pair(candidates []*Candidate, group string) (successors []*Ca
 	return slices.Concat(unfinished, unchecked), false
 }
 
-// claimOne claims a candidate that no other deposed guest counts as its successor, and reports whether it has found
-// one.
+// claimOne claims a candidate that no other deposed guest counts as its replacement guest, and reports whether it has
+// found one.
 func claimOne(ready []*Candidate) bool {
 	return slices.ContainsFunc(ready, func(c *Candidate) bool { return !c.isClaimed.Swap(true) })
 }

@@ -15,16 +15,18 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// deletedSuccessors maps the name of a deleted successor to the description of the old guest that was kept for it. It
-// has an entry only if the old guest's destroy was planned before any plan that creates the successor again.
+// deletedSuccessors has the replacement guests that somebody has deleted while an old guest was waiting for them. It
+// maps each name to a description of the old guest. An entry exists only if the old guest's destroy was planned before
+// any plan that creates the replacement guest again.
 var deletedSuccessors runfacts.Map[run.Name, string]
 
 func nameOf(k *guests.Kind, name string) run.Name {
 	return run.Name{Kind: k.Kind, OnlyTemplates: k.OnlyTemplates, Name: name}
 }
 
-// RecordPlan records what the run does with a guest, for [PlanRemoval]. It fails the plan of a deleted successor that
-// is created again, if the old guest's destroy was already planned without waiting for it.
+// RecordPlan records what the run does with a guest, for [PlanRemoval]. It fails the plan if the guest is a replacement
+// guest that was deleted and is now created again, and the old guest's destroy was already planned without waiting for
+// it.
 func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.Document, isReplaced bool, diags *diag.Diagnostics) {
 	guest := nameOf(kind, plan.Text(kind.NameAttribute))
 	// Record the guest before reading deletedSuccessors, so that one of two simultaneous plans notices the other.
@@ -36,8 +38,8 @@ func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.D
 	}
 }
 
-// asPlanned updates a recorded successor from this run's plan for a guest of the same name. isPlanned reports whether
-// there is such a plan.
+// asPlanned completes a replacement guest that an earlier run has recorded, with the VMID, uid and wait_for from this
+// run's plan for the guest of that name. isPlanned reports whether there is such a plan.
 func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest, isPlanned bool) {
 	var planned run.Named
 	r.Data.Run().Await(ctx, func() bool {
@@ -51,7 +53,7 @@ func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest
 	return recorded, isPlanned
 }
 
-// isDeleted reports whether a successor was created once, and is now certainly gone.
+// isDeleted reports whether a replacement guest was created once, and is now certainly gone.
 func isDeleted(ctx context.Context, r *guests.Resource, successor Guest) bool {
 	if successor.VMID == 0 {
 		return false
@@ -60,9 +62,9 @@ func isDeleted(ctx context.Context, r *guests.Resource, successor Guest) bool {
 	return err == nil && found.Ownership.Lost()
 }
 
-// PlanRemoval plans the destroy of a guest that was removed from the configuration. It passes to the destroy what this
-// run does with the successors that an earlier apply has recorded. For each successor that exists or will be created,
-// it warns that the destroy depends on it.
+// PlanRemoval plans the destroy of a guest that was removed from the Terraform configuration. It passes to the destroy
+// what this run does with the replacement guests that an earlier apply has recorded. For each replacement guest that
+// exists or will be created, it warns that the destroy depends on it.
 func PlanRemoval(ctx context.Context, r *guests.Resource, state settings.Document, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	diags := &resp.Diagnostics
 	if r.Data.Command.Destroys || guests.PrivateInDestroy.Get(ctx, req.Private, diags) {

@@ -25,9 +25,9 @@ const (
 	reasonOwnChecks    = "only its own update can run its checks. Give it the tag tf-rolling-not-ready in Proxmox VE, and the next apply runs them"
 )
 
-// unready checks the successors, up to limit at the same time, and returns those that are not ready. toRecord are the
-// unready successors that a later run would not find by itself. For example, a later run updates an unfinished
-// successor before a deposed guest's destroy, but has no reason to update a stopped successor.
+// unready checks the replacement guests, at most limit at a time, and returns those that are not ready. toRecord has
+// those of them that a later run would not find unless they are recorded. For example, a later run updates an
+// unfinished guest before it destroys the deposed guest, but has no reason to update a stopped guest.
 func (o *oldGuest) unready(ctx context.Context, successors []*Candidate, limit int) (unready []rolling.Obstacle, toRecord []Guest) {
 	reasons := make([]string, len(successors))
 	var tests errgroup.Group
@@ -55,8 +55,9 @@ func (o *oldGuest) unready(ctx context.Context, successors []*Candidate, limit i
 	return unready, toRecord
 }
 
-// whyNotReady returns why a successor is not ready to replace the old guest, or "" if it is ready. For a successor from
-// this run, the result of its apply and its remaining readiness checks decide. Any other successor is read from PVE.
+// whyNotReady returns why a replacement guest is not ready to replace the old guest, or "" if it is ready. For a
+// replacement guest from this run, the result of its apply and its remaining readiness checks decide. Any other
+// replacement guest is read from PVE.
 func (o *oldGuest) whyNotReady(ctx context.Context, c *Candidate) string {
 	switch {
 	case c.member != nil:
@@ -71,8 +72,9 @@ func (o *oldGuest) whyNotReady(ctx context.Context, c *Candidate) string {
 	return c.Unfinished
 }
 
-// evadesChecks reports whether a candidate avoids its readiness checks by being stopped, after an earlier attempt to
-// replace a working guest has failed. If the first attempt is configured as stopped, it needs no checks.
+// evadesChecks reports whether a new guest skips its readiness checks because it is configured as stopped, after an
+// earlier attempt to replace a working guest has failed. A new guest that is configured as stopped from the first
+// attempt needs no checks.
 func (o *oldGuest) evadesChecks(c *Candidate) bool {
 	attempts := c.Namesakes
 	if c.Name == o.policy.Name {
@@ -97,9 +99,9 @@ func (o *oldGuest) whyMemberIsNotReady(ctx context.Context, c *Candidate) string
 	return ""
 }
 
-// whyStillNotReady checks a recorded successor once, and returns why it is not ready. It returns "" if the successor is
-// ready, or is gone and no other guest has replaced it. For a deposed guest, a successor that is gone is always
-// accepted, because the CLI itself orders the destroy after the next replacement.
+// whyStillNotReady checks a recorded replacement guest once, and returns why it is not ready. It returns "" if the
+// replacement guest is ready, or is gone and no other guest has replaced it. For a deposed guest, a replacement guest
+// that is gone is always accepted, because the CLI itself orders the destroy after the next replacement.
 func (o *oldGuest) whyStillNotReady(ctx context.Context, guest Guest) string {
 	if guest.VMID == 0 {
 		reason, isAbsent := o.whyNamesakesAreNotReady(ctx, guest)
@@ -125,9 +127,9 @@ func (o *oldGuest) whyStillNotReady(ctx context.Context, guest Guest) string {
 	return o.whyNotServing(ctx, found.Config, guest)
 }
 
-// whyNamesakesAreNotReady checks a successor whose current VMID is neither recorded nor known from the plan. Any
-// managed guest with the successor's name may be the successor, so all of them have to be ready. isAbsent reports that
-// no managed guest has the name.
+// whyNamesakesAreNotReady checks a replacement guest whose current VMID is neither recorded nor known from the plan.
+// Any managed guest with its name may be that guest, so all of them have to be ready. isAbsent reports that no managed
+// guest has the name.
 func (o *oldGuest) whyNamesakesAreNotReady(ctx context.Context, guest Guest) (reason string, isAbsent bool) {
 	if guest.Name == "" {
 		return "Its name was not known in the plan, so check it yourself", false
@@ -173,8 +175,8 @@ func (o *oldGuest) managedGuestsNamed(ctx context.Context, name string) (found [
 	return found, nil
 }
 
-// whyNotServing returns why a successor does not serve. It returns "" if the successor runs, and passes wait_for and
-// the readiness checks of its rolling update group.
+// whyNotServing returns why a replacement guest is not ready for use. It returns "" if the guest runs, and passes
+// wait_for and the readiness checks of its rolling update group.
 func (o *oldGuest) whyNotServing(ctx context.Context, config *guestconfig.Config, guest Guest) string {
 	status, err := o.client.Status(ctx, o.kind.Kind, config.Node, config.VMID)
 	if err != nil {

@@ -19,8 +19,8 @@ type Guest struct {
 	UID     string `json:"uid"`
 	Name    string `json:"name"`
 	WaitFor string `json:"wait_for,omitempty"`
-	// IsUnchecked is set if the guest was recorded before its creation, so that no destroy has run the readiness checks
-	// of its group.
+	// IsUnchecked is set if the guest was recorded before it was created, so the readiness checks of its rolling update
+	// group have not been run on it yet.
 	IsUnchecked bool `json:"unchecked,omitempty"`
 }
 
@@ -32,18 +32,19 @@ func (s Guest) describe(k *guests.Kind) string {
 	return proxmox.NameGuest(k.Kind, s.VMID, s.Name, "")
 }
 
-// privateSuccessors has the successors that were not ready when a guest was to be destroyed. The rejected destroy
-// records them for the next destroy, whose plan removes the successors that are destroyed too. States of released
-// versions contain this key.
+// privateSuccessors is the key of the old guest's private state that lists the replacement guests which were not ready
+// at its destroy. The failed destroy writes the list for the next destroy, whose plan removes the guests that are
+// destroyed too. States of released versions contain this key.
 const privateSuccessors tfbase.PrivateKey[[]Guest] = "kept_for"
 
-// Forget removes the successors that a rejected destroy has recorded from a guest's private state, because the guest
-// stays after all.
+// Forget removes the replacement guests that a rejected destroy has recorded from a guest's private state, because the
+// guest stays after all.
 func Forget(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
 	privateSuccessors.Drop(ctx, private, diags)
 }
 
-// recordedBesides returns the successors that earlier runs have recorded, except those that this run has created.
+// recordedBesides returns the replacement guests that earlier runs have recorded, except those that this run has
+// created.
 func (o *oldGuest) recordedBesides(created []*Candidate) (others []*Candidate) {
 	for _, guest := range o.recorded {
 		isToBeCreated := slices.Contains(o.toCreate, guest.Name)
