@@ -17,7 +17,7 @@ import (
 
 // FoundAddresses contains the IP addresses of a guest's network devices, by slot.
 type FoundAddresses struct {
-	// Stale is set if the guest was not queried or did not respond. Slots then contains at most the
+	// Stale is set if the guest was not queried or did not respond. [FoundAddresses.Slots] then contains at most the
 	// configured addresses.
 	Stale bool
 	// FromAgent is set if Slots contains only what a VM's agent reported.
@@ -25,16 +25,16 @@ type FoundAddresses struct {
 	Slots     map[string][]netip.Prefix
 	// Interfaces are the names of the devices inside the guest.
 	Interfaces map[string]string
-	// Given is the configured addressing of each device.
+	// Given has how each network device is configured to get its addresses, by slot.
 	Given map[string]Addressing
-	// Booted is set if the guest has booted with the addressing in Given since its addresses were last read. Former has
-	// the static addresses that were configured before that boot, as far as they are known.
+	// Booted is set if the guest has booted with its configured addressing since its addresses were last read.
 	Booted bool
+	// Former has the static addresses that were configured before the guest last booted, as far as they are known.
 	Former map[string][]netip.Addr
 }
 
-// OrReported calls query if asks is set, and returns the addresses that the guest reports. If asks is not set or the
-// query fails, it returns the configured addresses in f, marked as stale.
+// OrReported returns the addresses that the guest itself reports, which it gets from the function query. If the
+// argument asks is false or the query fails, it returns the configured addresses in f, marked as stale.
 func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, error)) FoundAddresses {
 	if asks {
 		if reported, err := query(); err == nil {
@@ -105,8 +105,8 @@ func (f FoundAddresses) reachable(slot string) (ipv4, ipv6 []netip.Addr) {
 	return ipv4, slices.DeleteFunc(all, netip.Addr.Is4)
 }
 
-// Element returns the entry of the addresses attribute for a slot. last is the previous entry. If f is stale, the
-// previous addresses are kept, unless the guest has since booted with other addresses.
+// Element returns the entry of the addresses attribute for a slot. The argument last is the previous entry. If f is
+// stale, the previous addresses are kept, unless the guest has since booted with other addresses.
 func (f FoundAddresses) Element(slot, mac string, last attr.Value) attr.Value {
 	list := func(family string, addresses []netip.Addr) attr.Value {
 		var texts []string

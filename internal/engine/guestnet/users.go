@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Users records, for each static IP address, the first guest that this run has planned with it.
+// Users records, for each static IP address, the first guest that is planned to use that address in this run.
 type Users struct {
 	mu    sync.Mutex
 	users map[NetworkAddress]User
@@ -36,7 +36,7 @@ type NetworkAddress struct {
 	Address      netip.Addr
 }
 
-// User is a planned guest that has a static IP address. VMID is 0 while it is unknown.
+// User is a guest that is planned to use a static IP address. Its VMID is 0 while it is unknown.
 type User struct {
 	Kind guestconfig.Kind
 	Name string
@@ -56,7 +56,7 @@ func (u User) String() string {
 	return fmt.Sprintf("%s %d %q", u.Kind, u.VMID, u.Name)
 }
 
-// mayBe reports whether two users may be the same guest, or a guest and its replacement.
+// mayBe reports whether u and other may be the same guest, or a guest and its replacement.
 func (u User) mayBe(other User) bool {
 	if other.OldVMID != 0 && (other.OldVMID == u.VMID || other.OldVMID == u.OldVMID) {
 		return true

@@ -7,15 +7,16 @@ import (
 // Need is what a network device needs of its bridge or VNet.
 type Need int
 
-// The needs are ordered: a device needs a bridge that exists, that can also carry a VLAN tag, or that can also carry
-// trunks.
+// The values of [Need] are in ascending order: a network device needs a bridge that exists, a bridge that can also
+// carry a VLAN tag, or a bridge that can also carry trunks.
 const (
 	NeedsBridge Need = iota
 	NeedsVLAN
 	NeedsTrunks
 )
 
-// Need returns the highest need of a port. A bridge that meets this need also meets all lower needs.
+// Need returns the most demanding requirement that the port has of its bridge. A bridge that meets it also meets all
+// lesser requirements.
 func (p Port) Need() Need {
 	switch {
 	case p.Trunks != "":
@@ -31,8 +32,8 @@ type provided struct {
 	need         Need
 }
 
-// worked has the needs that each bridge is proven to meet, because a running guest used the bridge until this apply
-// destroyed that guest.
+// worked records which VLAN features each bridge is proven to support, because a running guest used them until this
+// apply destroyed that guest.
 var worked runfacts.Set[provided]
 
 // RecordWorked records that a port has worked, because a guest was running with it until the apply destroyed the guest.
@@ -42,7 +43,8 @@ func RecordWorked(facts *runfacts.Store, node string, p Port) {
 	}
 }
 
-// HasWorked reports whether a bridge has met a need for a running guest that this apply has destroyed.
+// HasWorked reports whether a bridge is proven to support the VLAN features in need, because a running guest used them
+// until this apply destroyed that guest.
 func HasWorked(facts *runfacts.Store, node, bridge string, need Need) bool {
 	return worked.Has(facts, provided{node, bridge, need})
 }
