@@ -48,8 +48,8 @@ func ID() schema.Attribute {
 // MACAddressesName is the attribute that maps slots to MAC addresses.
 const MACAddressesName = "mac_addresses"
 
-// Attributes returns the shared attributes that are not in a kind's table: the guest's location, HA
-// and replication, and computed values.
+// Attributes returns the shared attributes that the tables of VM and container settings do not declare: the guest's
+// location, HA and replication, and computed values.
 func Attributes(w Texts) map[string]schema.Attribute {
 	attributes := Services.Attributes()
 	maps.Copy(attributes, map[string]schema.Attribute{
@@ -126,8 +126,8 @@ func placementAttribute(kind string) schema.Attribute {
 // RestoreFromName is the attribute that names the backup to restore a guest from.
 const RestoreFromName = "restore_from"
 
-// RestoreFrom returns the schema of restore_from. instead names, for the description, the attributes that restore_from
-// takes precedence over.
+// RestoreFrom returns the schema of restore_from. The argument instead is a text for the description, and names the
+// attributes that restore_from takes precedence over.
 func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 	return schema.StringAttribute{
 		Optional: true, Computed: true,
@@ -146,11 +146,12 @@ func LinkedCloneChanges(kind string) string {
 	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
 }
 
-// EarlierUIDsName is the attribute that lists the uids in a recovered guest's older backups.
+// EarlierUIDsName is the attribute that lists the uids which a guest had before it was restored from its own backup.
+// Its older backups still contain them.
 const EarlierUIDsName = "earlier_uids"
 
 // RevertedName is the attribute in which a plan shows the values that settings return to when they are removed from the
-// configuration.
+// Terraform configuration.
 const RevertedName = "reverted"
 
 // Reverted returns the schema of the attribute [RevertedName].

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// These sentences in the descriptions of vlan and trunks name the bridges that support them.
+// These sentences are part of the descriptions of vlan and trunks, and name the bridges that support each attribute.
 const (
 	VLANRequirement   = "It needs a bridge that has a port or is VLAN-aware, or a VLAN-aware VNet."
 	TrunksRequirement = "They need a VLAN-aware bridge or VNet, or Open vSwitch."
@@ -26,7 +26,7 @@ type Methods struct {
 }
 
 // AddressGroups returns the nested attributes ipv4 and ipv6 of an interface, which PVE stores in the property string of
-// the interface's slot. live specifies when a change takes effect.
+// the interface's slot. The argument live specifies when a change takes effect.
 func AddressGroups(live settings.Live, ipv4, ipv6 Methods) []*settings.Group {
 	return []*settings.Group{
 		addressGroup(live, "ipv4", "IPv4", "10.0.0.11/24", "", validators.IPv4CIDR(), validators.IPv4(), ipv4),

@@ -23,13 +23,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// The attributes that make a guest a member of a group.
+// These are the names of the attributes that make a guest a member of a rolling update or anti-affinity group.
 const (
 	RollingName      = "rolling_update"
 	AntiAffinityName = "anti_affinity"
 )
 
-// The attributes of rolling_update that authenticate a request of ready_url.
+// These are the names of the attributes in rolling_update that authenticate a request to ready_url.
 const (
 	ClientCertificateName = "ready_client_cert_pem"
 	ClientKeyName         = "ready_client_key_wo"

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Values of the settings that all guests have.
+// These are the values of the settings reboot, on_destroy.unknown_disks and on_removal.
 const (
 	rebootNever     = "never"
 	RebootAuto      = "auto"
@@ -56,7 +56,8 @@ func OnBoot(kind string) settings.Setting {
 	}
 }
 
-// Protection returns the protection setting. what names the protected things in the description.
+// Protection returns the protection setting. The argument what is a text for the description, and names what is
+// protected.
 func Protection(what string) settings.Setting {
 	return settings.Setting{
 		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -117,8 +118,8 @@ func EnforcePower(kind string) settings.Setting {
 	}
 }
 
-// RestoreMarker returns the restore_marker setting. identity explains in the description how a guest without a marker
-// is recognized.
+// RestoreMarker returns the restore_marker setting. The argument identity is a text for the description, and explains
+// how a guest without an ownership marker is recognized.
 func RestoreMarker(kind, identity string) settings.Setting {
 	return settings.Setting{
 		Name: "restore_marker", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
@@ -126,7 +127,8 @@ func RestoreMarker(kind, identity string) settings.Setting {
 	}
 }
 
-// StopGroup returns the settings of the stop attribute. whose names the system that shuts down, for the description.
+// StopGroup returns the settings of the stop attribute. The argument whose is a text for the description, and names the
+// system that shuts down.
 func StopGroup(kind, whose string) *settings.Group {
 	return &settings.Group{
 		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped, also for a reboot.", kind),
@@ -145,8 +147,8 @@ func StopGroup(kind, whose string) *settings.Group {
 	}
 }
 
-// OnDestroyGroup returns the settings of on_destroy. The arguments are texts for the descriptions: when names the
-// occasions on which the settings apply, and unknown defines which disks count as unknown.
+// OnDestroyGroup returns the settings of on_destroy. The arguments are texts for the descriptions. The argument when
+// names the occasions on which the settings apply, and the argument unknown defines which disks count as unknown.
 func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	return &settings.Group{
 		Name: "on_destroy",
@@ -169,8 +171,8 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	}
 }
 
-// StartupGroup returns the settings of the startup attribute. change is the sentence in the description that explains
-// what a change requires. uses lists the capabilities that a change requires.
+// StartupGroup returns the settings of the startup attribute. The argument change is a sentence for the description
+// that explains what a change requires. The argument uses lists the operations for which a change needs privileges.
 func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{
@@ -194,13 +196,15 @@ var CopyLimit = settings.Setting{
 	Doc: "The bandwidth limit in KiB/s for the full clone or the restore that creates the guest. Defaults to the limit of the storage or the cluster.",
 }
 
-// DropName is the attribute that lists the devices that a new guest does not keep from its source.
+// DropName is the attribute that lists the devices that a new guest does not keep from the template, container or
+// backup that it is copied from.
 const DropName = "drop_inherited"
 
 // maxDropped is the limit for the number of items in drop_inherited. It exceeds the number of slots that a guest has.
 const maxDropped = 1024
 
-// DropInherited returns the drop_inherited setting. items describes what it can contain.
+// DropInherited returns the drop_inherited setting. The argument items is a text for the description, and lists what
+// the set can contain.
 func DropInherited(kind, items string) settings.Setting {
 	return settings.Setting{
 		Name: DropName, Source: settings.Local, Absent: types.SetNull(types.StringType),

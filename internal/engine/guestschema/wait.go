@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
-// Values of wait_for that VMs and containers share.
+// These are the values of wait_for that VMs and containers share.
 const (
 	WaitNone      = "none"
 	WaitAddresses = "addresses"
@@ -22,8 +22,9 @@ const onTimeoutWarn = "warn"
 // error.
 const OnTimeoutFail = "fail"
 
-// WaitFor returns the wait_for setting. words are the values that this kind of guest accepts in addition to the shared
-// values, and doc describes them. uses lists the capabilities that waiting requires.
+// WaitFor returns the wait_for setting. The argument words has the values that this kind of guest accepts in addition
+// to the shared values, and doc describes them. The argument uses lists the operations for which waiting needs
+// privileges.
 func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Setting {
 	return settings.Setting{
 		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone),
