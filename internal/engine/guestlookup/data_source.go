@@ -32,7 +32,7 @@ import (
 type DataSource struct {
 	tfbase.DataSourceBase
 	kind *guests.Kind
-	// table returns the kind's settings that PVE stores. It is built on first use.
+	// table returns the declarations of the VM or container settings that PVE stores. They are built on first use.
 	table func() *settings.Group
 }
 
@@ -43,7 +43,7 @@ func NewDataSource(k *guests.Kind) *DataSource {
 	return &DataSource{tfbase.DataSourceBase{Name: strings.ToLower(k.String())}, k, sync.OnceValue(k.Table.Effective)}
 }
 
-// Schema returns the settings of the resource's table, plus the computed attributes.
+// Schema returns the data source's schema: the settings of the VM or container resource, plus the computed attributes.
 func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	attributes := map[string]schema.Attribute{}
 	for _, table := range []*settings.Group{d.table(), guestschema.Services.Effective()} {
@@ -81,7 +81,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 	}
 }
 
-// ConfigValidators requires exactly one lookup attribute.
+// ConfigValidators requires exactly one of the attributes by which a guest can be looked up.
 func (d *DataSource) ConfigValidators(context.Context) []datasource.ConfigValidator {
 	return []datasource.ConfigValidator{
 		datasourcevalidator.ExactlyOneOf(path.MatchRoot("vmid"), path.MatchRoot("uid"), path.MatchRoot(d.kind.NameAttribute)),

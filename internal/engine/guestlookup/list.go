@@ -19,8 +19,8 @@ type ListResource struct {
 	importer listing.Importer
 }
 
-// NewList returns the list resource for VMs or containers. importer is the resource that embeds r, and reads each guest
-// that is found.
+// NewList returns the list resource for VMs or containers. The argument importer is the VM or container resource, which
+// embeds r. It reads each guest that the list finds.
 func NewList(r *guests.Resource, importer listing.Importer) tflist.ListResource {
 	return &ListResource{r, importer}
 }
