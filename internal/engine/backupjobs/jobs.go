@@ -19,11 +19,15 @@ import (
 // Job is an enabled backup job.
 type Job struct {
 	ID, Storage, Mode string
-	// Node and Pool limit the job to the guests of a node or pool. Each is "" if it is not set.
-	Node, Pool     string
+	// Node limits the job to the guests of one node. It is "" if the job has no such limit.
+	Node string
+	// Pool is the pool whose guests the job backs up, or "".
+	Pool           string
 	All, Protected bool
-	// Guests has a 0 for each VMID that is not known yet.
-	Guests, Excluded []int
+	// Guests are the VMIDs that the job lists for backup. A VMID that is not known yet is 0.
+	Guests []int
+	// Excluded are the VMIDs that a job for all guests leaves out.
+	Excluded []int
 	// Retention is "" if the job uses the retention of its storage.
 	Retention proxmox.Retention
 	// isListed is set if the job was read from the cluster rather than planned. The run may still plan a change of it.
@@ -40,7 +44,8 @@ func (j Job) covers(guest proxmox.Resource) bool {
 	return isSelected && mayBeOnNode
 }
 
-// sharesGuests reports whether both jobs back up the same guest, either one of guests or one that is created later.
+// sharesGuests reports whether some guest is backed up by both jobs. It considers the existing guests, which the
+// argument guests lists, and guests that may be created later.
 func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
 	node := cmp.Or(j.Node, other.Node)
 	const laterVMID = -1
@@ -58,8 +63,9 @@ func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
 	return slices.ContainsFunc(slices.Concat(guests, later), func(guest proxmox.Resource) bool { return j.covers(guest) && other.covers(guest) })
 }
 
-// prunes reports whether j deletes backups that the other job is meant to keep. inherited is the retention of their
-// storage. PVE counts the backups for keep-last across jobs, so each job displaces the backups of the other.
+// prunes reports whether the job j deletes backups that the other job is meant to keep. The argument inherited is the
+// retention of the storage that both jobs use. PVE counts the backups of all jobs towards keep-last, so the backups of
+// one job push out those of the other.
 func (j Job) prunes(other Job, inherited proxmox.Retention) bool {
 	own, wanted := cmp.Or(j.Retention, inherited), cmp.Or(other.Retention, inherited)
 	bothInherit := j.Retention == "" && other.Retention == ""
@@ -89,11 +95,11 @@ type plans struct {
 	mu sync.Mutex
 	// jobs has the planned jobs by ID. The entry is nil for a job that is disabled or destroyed.
 	jobs map[string]*Job
-	// started are the guests that HA will keep started.
+	// started lists the planned guests that HA will keep running.
 	started []proxmox.KnownGuest
 }
 
-// recordJob records the plan of a job, and returns the planned guests that HA will keep started.
+// recordJob records a backup job that this run plans. It returns the guests, planned so far, that HA will keep running.
 func recordJob(client *proxmox.Client, id string, job *Job) []proxmox.KnownGuest {
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()

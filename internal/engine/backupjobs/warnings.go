@@ -17,9 +17,9 @@ import (
 // StopMode is the backup mode that shuts a guest down.
 const StopMode = "stop"
 
-// Plan records a job that is created or changed, and warns of its conflicts with other jobs and with HA. prior is the
-// job before the change. Users' pipelines stop at the warning about pruning, so that warning is omitted if the change
-// keeps the retention and adds no guest.
+// Plan records a backup job that is created or changed, and warns of its conflicts with other jobs and with HA. The
+// argument prior is the job before the change. The warning that jobs prune each other's backups is omitted if the
+// change keeps the retention and adds no guest, because CI pipelines stop at that warning.
 func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *diag.Diagnostics) {
 	started := recordJob(client, job.ID, &job)
 	guests, _ := client.View.Guests(ctx)
@@ -64,7 +64,8 @@ func warnOfPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags 
 	diags.AddWarning("A backup job prunes the backups of another job", detail)
 }
 
-// PlanHAGuest records a planned guest that HA will keep started, and warns of the jobs that then fail for it.
+// PlanHAGuest records a planned guest that HA will keep running. It warns of the backup jobs in stop mode that cover
+// the guest, because they fail for such a guest.
 func PlanHAGuest(ctx context.Context, client *proxmox.Client, guest proxmox.KnownGuest, diags *diag.Diagnostics) {
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()
@@ -88,8 +89,8 @@ func IsStartedByHA(ctx context.Context, client *proxmox.Client, guest proxmox.Re
 	return status.Services[proxmox.HASID(guestconfig.Kind(guest.Type), guest.VMID)].WantsUp()
 }
 
-// WarnOfStopMode warns that a backup in stop mode fails for guests that HA keeps started. subject names the job or
-// action at the start of a sentence.
+// WarnOfStopMode warns that a backup in stop mode fails for guests that HA keeps running. The argument subject starts
+// the message, and names the backup job or the backup action.
 func WarnOfStopMode(diags *diag.Diagnostics, subject, guests string) {
 	diags.AddWarning("A backup in stop mode fails for a guest that HA keeps started",
 		subject+` has mode = "stop", which Proxmox VE rejects while a guest's requested HA state is started. It creates no backup of `+guests+`. Back such guests up with mode = "snapshot".`)
