@@ -10,13 +10,13 @@ import (
 // ExistingFile is a file on a storage that already has the name which a new proxmox_image is to get.
 type ExistingFile struct {
 	Exists *proxmox.FileExistsError
-	// MayBeDeleted reports whether the plans so far may delete the file before the image is created, as happens when an
-	// image moves to another resource address.
+	// MayBeDeleted reports whether a resource that this run has already planned may delete the file before the new
+	// image is created. That happens when an image moves to another resource address.
 	MayBeDeleted func() bool
 }
 
-// ExistingFiles has the files that block new images, by volume ID. The node is not part of the key, because an image
-// that fails on one node blocks the guests on all nodes.
+// ExistingFiles lists, by volume ID, the existing files that prevent a new proxmox_image from being created. The key
+// does not include the node, because if the image fails on one node, the guests that need it fail on all nodes.
 var ExistingFiles runfacts.Map[string, ExistingFile]
 
 // ExplainExistingFile returns the error of a new proxmox_image whose file exists.

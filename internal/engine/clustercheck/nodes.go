@@ -20,8 +20,8 @@ var contentNames = map[string]string{
 	"images": "disk images", "iso": "ISO images", "rootdir": "container volumes", "vztmpl": "container templates", "import": "images for import",
 }
 
-// CheckNode rejects a node that does not exist. It reports an offline node as a forecast, which ignore_checks can turn
-// into a warning. It returns whether the plan can continue.
+// CheckNode adds an error if a node does not exist or is offline. The provider's ignore_checks can turn the error about
+// an offline node into a warning. CheckNode returns whether the plan can continue.
 func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path.Path, diags *diag.Diagnostics) bool {
 	nodes, err := client.View.Nodes(ctx)
 	if err != nil {
@@ -43,9 +43,9 @@ func CheckNode(ctx context.Context, client *proxmox.Client, node string, at path
 	return false
 }
 
-// FindStorage returns the named storage if the node can use it for the content type. Otherwise it reports the problem
-// as a forecast, which ignore_checks can turn into a warning. It also returns whether the plan can continue. If the
-// node does not list the storage, the result has only its name.
+// FindStorage returns the named storage if the node can use it for the content type. Otherwise it adds an error, which
+// the provider's ignore_checks can turn into a warning. It also returns whether the plan can continue. If the node does
+// not list the storage, the returned storage has only its name.
 func FindStorage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node, name, content string, at path.Path, diags *diag.Diagnostics) (proxmox.NodeStorage, bool) {
 	storage, found := findUsableStorage(ctx, client, storages, node, name, content, at, diags)
 	if storage.HasOnlyLUNs() {
@@ -102,9 +102,9 @@ func MayBeHidden(ctx context.Context, client *proxmox.Client, storage string) bo
 	return !granted.Holds("/storage/"+storage, "Datastore.Audit") && !granted.Holds("/storage/"+storage, "Datastore.AllocateSpace")
 }
 
-// WhyNotEnabled returns the reason a storage is not enabled on a node, as a phrase to follow "it
-// is". The node's storage list does not include the reason, so it reads the cluster's. If that
-// fails, it names both possible reasons.
+// WhyNotEnabled returns why a storage is not enabled on a node, such as "disabled", to complete the sentence "It is …".
+// The node's storage list does not include the reason, so the function reads the cluster's storage configuration. If
+// that read fails, it names both possible reasons.
 func WhyNotEnabled(ctx context.Context, client *proxmox.Client, storage string) string {
 	switch config, isVisible, _ := client.View.StorageConfig(ctx, storage); {
 	case !isVisible:
@@ -129,13 +129,14 @@ func enabledStorages(storages proxmox.NodeStorages) string {
 	return cmp.Or(strings.Join(all, ", "), "none")
 }
 
-// ifProvidedLater is appended to an error about an object that another resource of the run may provide. A resource's
-// plan sees only the resources that it depends on.
+// ifProvidedLater is advice for an error about a missing or unusable object, such as a storage, that another resource
+// may create or change in the same apply. The plan of a resource sees such a change only if it depends on that
+// resource.
 const ifProvidedLater = " If this apply creates or changes it, refer to its resource, or name that in depends_on."
 
-// ReportMissing reports an object that neither exists in the cluster nor is planned in this run, and returns whether
-// the plan fails. It only warns if another provider block may create the object unnoticed, and a failed apply would
-// lose no guest.
+// ReportMissing adds an error for an object that neither exists in the cluster nor is planned in this run, and returns
+// whether the plan fails. It adds a warning instead if both of these hold: another provider block may create the object
+// without this process knowing, and a failed apply would not lose a guest.
 func ReportMissing(ctx context.Context, client *proxmox.Client, check forecast.Check, at path.Path, summary, detail string, diags *diag.Diagnostics) (fails bool) {
 	switch policy := forecast.In(ctx); {
 	case client.Facts.KnowsAllCreated():

@@ -16,9 +16,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// The CLI plans a guest before the resources that refer to it, so those resources can check a guest that does not exist
-// yet. If the VMID is unknown, a resource cannot know which new guest it refers to, so it reports a problem only if
-// every new guest has that problem. If it may refer to no new guest at all, it only warns.
+// The CLI plans a guest before the resources that refer to it, such as its snapshots, so those resources can check a
+// guest that does not exist yet. If the VMID is unknown, a resource cannot know which of the new guests it refers to.
+// It then reports a problem only if every new guest has that problem. The report is only a warning if the VMID may also
+// turn out to belong to an existing guest.
 
 // CheckPlannedTemplate checks a linked clone of a template that this run creates. It rejects the clone if the
 // template's storage does not support linked clones, or is local to another node than the clone's. source is the
@@ -55,25 +56,28 @@ func CheckPlannedSnapshot(ctx context.Context, client *proxmox.Client, vmid int,
 	}
 }
 
-// LacksSnapshotsAfterUpdate describes a volume that prevents snapshots once this run has changed the guest's volumes,
-// or returns "". isChanged is false if the run changes no volume, and the caller then has to check the current volumes.
+// LacksSnapshotsAfterUpdate checks the volumes that a guest will have after this run's planned update. It returns a
+// description of one volume that does not support snapshots, or "". isChanged is false if the run changes none of the
+// guest's volumes, and the caller then has to check the current volumes.
 func LacksSnapshotsAfterUpdate(ctx context.Context, client *proxmox.Client, vmid int) (volume string, isChanged bool) {
 	guest := run.Of(client.Facts).Guest(vmid).ChangedVolumes
-	if guest == nil || guest.Node == "" { // The plan that the apply repeats knows the node.
+	// If the node is unknown, the check runs when the CLI plans again during the apply.
+	if guest == nil || guest.Node == "" {
 		return "", guest != nil
 	}
 	return lackingVolume(ctx, client, []run.Layout{*guest}, proxmox.NodeStorage.LacksSnapshots), true
 }
 
-// lackingVolume describes a volume whose storage lacks a feature, if every guest has such a volume.
-// Otherwise it returns "".
+// lackingVolume checks whether each of the planned guests has a volume whose storage lacks a feature, such as
+// snapshots. If so, it returns a description of one such volume for a message, and otherwise "".
 func lackingVolume(ctx context.Context, client *proxmox.Client, guests []run.Layout, lacks func(s proxmox.NodeStorage, format string) bool) string {
 	var found []string
 	for i, guest := range guests {
 		if len(guest.Volumes) == 0 {
 			return ""
 		}
-		storages, _ := client.View.Storages(ctx, guest.Node) // Without the list, the apply checks the guest.
+		// If this read fails, the plan reports nothing, and the problem is left for the apply to find.
+		storages, _ := client.View.Storages(ctx, guest.Node)
 		for _, slot := range slices.Sorted(maps.Keys(guest.Volumes)) {
 			volume := guest.Volumes[slot]
 			storage, listed := storages.Lookup(volume.Storage)

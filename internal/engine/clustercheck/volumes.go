@@ -21,7 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// lunClaim records that this run plans to use an iSCSI LUN. user names the disk or storage that will use it.
+// lunClaim records that this run plans to use an iSCSI LUN. The field user names the disk or storage that will use it.
 type lunClaim struct {
 	lun         proxmox.LUN
 	volid, user string
@@ -32,7 +32,8 @@ type lunClaims struct {
 	all []lunClaim
 }
 
-// ClaimLUN records a new user of a LUN, and adds an error if this run has already planned another user for it.
+// ClaimLUN records that a disk or storage is planned to use an iSCSI LUN. It adds an error if this run has already
+// planned another disk or storage on the same LUN.
 func ClaimLUN(ctx context.Context, client *proxmox.Client, volid, user string, at path.Path, diags *diag.Diagnostics) {
 	claim, claims := lunClaim{client.View.LUN(ctx, volid), volid, user}, runfacts.Of[lunClaims](client.Facts)
 	claims.mu.Lock()
@@ -55,8 +56,8 @@ func SameLUN(volume, other string) string {
 	return fmt.Sprintf(" %s and %s are the same disk.", volume, other)
 }
 
-// CheckLUN reports a problem, as a forecast, unless a VM on the node can use the LUN. The token needs
-// Datastore.Allocate to see a LUN.
+// CheckLUN adds an error unless a VM on the node can use the iSCSI LUN. The provider's ignore_checks can turn the error
+// into a warning. The API token needs Datastore.Allocate to see a LUN.
 func CheckLUN(ctx context.Context, client *proxmox.Client, node, volid string, at path.Path, diags *diag.Diagnostics) {
 	name := codec.Disk{Volume: volid}.Storage()
 	if node == "" {
@@ -101,8 +102,8 @@ func LUNUses(ctx context.Context, client *proxmox.Client, volid, risk string, at
 	return uses
 }
 
-// UseOfVolume returns the privileges needed to attach another guest's volume. Datastore.Allocate on
-// the volume's storage replaces all of them except those on the VM itself.
+// UseOfVolume returns the privileges that are needed to attach another guest's volume to a VM. A token with
+// Datastore.Allocate on the volume's storage needs only the privileges on the VM that gets the volume.
 func UseOfVolume(ctx context.Context, client *proxmox.Client, volid string) tfbase.Use {
 	storage, _, _ := codec.SplitVolID(volid)
 	granted, err := client.View.Permissions(ctx)
