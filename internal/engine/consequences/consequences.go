@@ -16,7 +16,7 @@ import (
 // Consequence is something that an apply does to a guest, and that the plan's diff does not show.
 type Consequence int
 
-// The consequences.
+// These are the consequences that a plan can warn of.
 const (
 	Restart Consequence = iota
 	Shutdown
@@ -33,9 +33,10 @@ const (
 	Count
 )
 
-// summaries has two summaries for each consequence: will if it is certain, and may if it is not. None is in the future
-// tense, because the CLI may print the warning after the apply. Users' pipelines match these texts, so they must never
-// change. The manual promises that, and internal/suites/manual tests it.
+// summaries has two warning summaries for each consequence: the field will is used if the consequence is certain, and
+// the field may otherwise. No summary is in the future tense, because the CLI may print the warning after the apply. CI
+// pipelines match these texts, so they must never change. The manual promises that, and internal/suites/manual tests
+// it.
 var summaries = [Count]struct{ will, may string }{
 	Restart:               {"{Guest} is restarted by this apply", "{Guest} may be restarted"},
 	Shutdown:              {"{Guest} is shut down by this apply", "{Guest} may be shut down"},
