@@ -11,9 +11,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// CheckTarget runs checks, the plan's checks that need the cluster. It skips them if the target cannot be reached and
-// the request has an attestation, which is an operator's statement that the target is down. If the checks fail because
-// the target cannot be reached, the error suggests an attestation.
+// CheckTarget calls the function checks, which has the plan-time checks of a fence that need the cluster. It skips the
+// call if the node or VM to fence cannot be reached and the request has an attestation, which is an operator's
+// statement that this target is down. If the checks fail because the target cannot be reached, the error suggests
+// adding an attestation.
 func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics, checks func(*diag.Diagnostics)) {
 	target := fencing.Request{Action: fencing.Action(r.Action.ValueString()), Node: r.Node.ValueString(), VMID: int(r.VMID.ValueInt64())}
 	isKnown := !r.Action.IsUnknown() && !r.Node.IsUnknown() && !r.VMID.IsUnknown()
@@ -42,7 +43,8 @@ func (r Request) CheckTarget(ctx context.Context, client *proxmox.Client, diags 
 	diags.Append(found...)
 }
 
-// WarnOfNeedlessAttestation warns if the fence of a target that can be reached has an attestation.
+// WarnOfNeedlessAttestation warns if a fence has an attestation (an operator's statement that the target is down),
+// which the provider ignores. Call it only for a target that can be reached.
 func (r Request) WarnOfNeedlessAttestation(diags *diag.Diagnostics) {
 	if r.Attestation.ValueString() != "" && !r.Node.IsUnknown() {
 		diags.AddAttributeWarning(path.Root("attestation"), "The fence has an attestation, but its target can be reached",
@@ -50,5 +52,6 @@ func (r Request) WarnOfNeedlessAttestation(diags *diag.Diagnostics) {
 	}
 }
 
-// AttestedSummary is the summary of the warning about a fence that relies on its attestation.
+// AttestedSummary is the summary of the warning that a fence was not verified, and relies on an operator's statement
+// that the target is down.
 const AttestedSummary = "The fence is attested, not verified"

@@ -19,7 +19,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Request is the configured fence target and conditions.
+// Request holds the attributes of a fence in the Terraform configuration: the node or VM to fence, how to fence it, and
+// under which conditions.
 type Request struct {
 	Action         types.String `tfsdk:"action"`
 	Node           types.String `tfsdk:"node"`
@@ -85,7 +86,8 @@ func ActionNames() validator.String {
 		string(fencing.StopGuests), string(fencing.Shutdown))
 }
 
-// Check rejects attributes that do not apply to the action. It sends no request.
+// Check adds an error for each attribute that the chosen fence action requires but lacks, or does not accept. It makes
+// no API call.
 func (r Request) Check(diags *diag.Diagnostics) {
 	if !r.Attestation.IsNull() && !r.Attestation.IsUnknown() && strings.TrimSpace(r.Attestation.ValueString()) == "" {
 		diags.AddAttributeError(path.Root("attestation"), "The attestation is empty", "Say who verified, and how, that the target is down. For no attestation, set it to null.")
@@ -156,7 +158,8 @@ func (r Request) WithTimeout(ctx context.Context) (bounded context.Context, canc
 	return context.WithTimeout(ctx, Duration(r.Timeout, DefaultTimeout))
 }
 
-// Duration parses a validated duration. If value is null, it parses the default in otherwise.
+// Duration parses a duration attribute that has already been validated. If the attribute is null, it parses the
+// argument otherwise instead.
 func Duration(value types.String, otherwise string) time.Duration {
 	text := value.ValueString()
 	if value.IsNull() {
