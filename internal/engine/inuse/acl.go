@@ -30,7 +30,8 @@ func ACLEntries(ctx context.Context, client *proxmox.Client) ([]proxmox.Object, 
 }
 
 // ACLEntriesOf returns the ACL entries that PVE deletes together with an object, and the texts for the warning about
-// them. what names the object, and names reports whether an entry refers to it.
+// them. The argument what is the object's name in that warning. The function names reports whether an ACL entry refers
+// to the object.
 func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names func(line proxmox.Object) bool) ([]objects.User, objects.Effect) {
 	all, err := entriesFor(ctx, c)
 	if err != nil {
@@ -66,7 +67,7 @@ func entriesFor(ctx context.Context, c *objects.Change) ([]proxmox.Object, error
 	return read(ctx)
 }
 
-// UserIDs is the encoding in which PVE stores the IDs of users and tokens.
+// UserIDs is the text encoding in which PVE stores the IDs of its user accounts and API tokens.
 const UserIDs = settings.Latin1
 
 // UserIDBytes rejects the IDs of users and tokens that PVE would store but could not find again.
@@ -75,7 +76,8 @@ var UserIDBytes = settings.Matching(`[^\x{85}\x{a0}]+`, "free of characters that
 // ACLPath is the API path of the ACL entries.
 const ACLPath = "/access/acl"
 
-// NormalizeACLEntry adds the role and principal attributes to an ACL entry, in the form that users write.
+// NormalizeACLEntry adds the keys role and principal to an ACL entry from PVE, spelled as in a Terraform configuration:
+// the name of a group gets the prefix "@".
 func NormalizeACLEntry(line proxmox.Object) {
 	line["role"], line["principal"] = line["roleid"], line["ugid"]
 	if line["type"] == "group" {

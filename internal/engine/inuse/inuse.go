@@ -21,18 +21,19 @@ import (
 // GuestUse describes how guests refer to an object. PVE deletes a bridge, a VNet or a mapping even
 // if guests still use it.
 type GuestUse struct {
-	// Slot is the key prefix of the devices to check. Property is the part of their value that is
-	// compared with Names.
-	Slot     string
+	// Slot is the prefix of the PVE keys of the devices to check, such as "net".
+	Slot string
+	// Property is the property of such a device that refers to the object, such as "bridge".
 	Property settings.Prop
-	Names    []string
+	// Names are the values of Property that count as a use of the object.
+	Names []string
 	// OnNode selects guests by their node. If nil, all guests are checked.
 	OnNode func(node string) bool
 	// OnlyRunning leaves out the guests that are stopped.
 	OnlyRunning bool
 	// OnlyVMs skips containers, which saves reading their configurations.
 	OnlyVMs bool
-	// Matches, if set, selects guests in place of Slot, Property and Names.
+	// Matches optionally reports whether a guest uses the object. If it is set, Slot, Property and Names are ignored.
 	Matches func(*guestconfig.Config) bool
 	// Strands, if set, reports whether a guest's use of the object prevents the object's deletion.
 	Strands func(*guestconfig.Config) bool
@@ -101,7 +102,7 @@ func (u GuestUse) Configs(ctx context.Context, client *proxmox.Client) ([]*guest
 	return slices.DeleteFunc(found, func(config *guestconfig.Config) bool { return config == nil }), err
 }
 
-// UserOf returns a guest as an entry for the list of an object's users.
+// UserOf returns a guest as an [objects.User], that is, as a dependent of an object.
 func UserOf(config *guestconfig.Config) objects.User {
 	return objects.Guest(config.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
 }
@@ -116,15 +117,15 @@ func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User
 	return users, err
 }
 
-// Find returns the guests that use the object, and the texts for a warning about them. summary describes what happens
-// to these guests.
+// Find returns the guests that use the object, and the texts for a warning about them. The argument summary is the
+// warning's summary, and says what happens to these guests.
 func (u GuestUse) Find(ctx context.Context, c *objects.Change, summary, object, remedy string) ([]objects.User, objects.Effect) {
 	guests, err := u.guests(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
 	return guests, objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy}
 }
 
-// Warn warns of the guests of [GuestUse.Find] that the plan does not destroy.
+// Warn adds a warning that lists the guests which use the object, except the guests that this run plans to destroy.
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
 	guests, effect := u.Find(ctx, c, summary, object, remedy)
 	c.WarnOfUsers(guests, effect)
@@ -157,8 +158,8 @@ func RemovedNodes(c *objects.Change) func(node string) bool {
 	}
 }
 
-// NamesWhere reads a list from the API, and returns the sorted values of key in the entries for which holds returns
-// true.
+// NamesWhere reads a list of objects from the API, and keeps the objects that the function holds accepts. It returns
+// their values of the given key, sorted.
 func NamesWhere(ctx context.Context, client *proxmox.Client, list proxmox.ObjectPath, key string, holds func(proxmox.Object) bool) ([]string, error) {
 	all, err := client.View.List(ctx, list, nil, nil)
 	if apierrors.IsPermission(err) {
