@@ -23,12 +23,13 @@ import (
 type dependent struct {
 	// text describes the dependent in a warning.
 	text string
-	// resource is the ID under which the run records it if the resource that manages the dependent is destroyed.
+	// resource identifies the Terraform resource that may manage the dependent. It is used to look up whether this run
+	// plans to destroy that resource.
 	resource run.ResourceID
 }
 
 // warnOfDependents warns of the snapshots, firewall, ACL entries and other objects that are lost with the guest. It
-// omits those whose own destroy has been planned so far.
+// omits an object if this run has already planned to destroy the object's own Terraform resource.
 func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *diag.Diagnostics) {
 	who := l.Who()
 	snapshots, unread := l.snapshots(ctx)
@@ -62,8 +63,9 @@ func (l Loss) warnOfDependents(ctx context.Context, condition string, diags *dia
 
 const mayLose = "A replaced guest may lose "
 
-// lost describes the dependents whose destroy has not been planned so far. A resource that depends on a replaced guest
-// is planned after the guest, or not at all under -target, so it is still included.
+// lost returns the descriptions of the dependents, except those whose Terraform resource this run has already planned
+// to destroy. If the guest is replaced, the resources that depend on it are planned later, or not at all under -target,
+// so their objects are always included.
 func (l Loss) lost(dependents []dependent) (texts []string) {
 	for _, each := range dependents {
 		if !l.Data.Run().IsDestroyed(each.resource) {
@@ -172,8 +174,9 @@ func (l Loss) haRules(ctx context.Context) (found []dependent, _ error) {
 	return found, err
 }
 
-// backupJobs returns the jobs that list the guest's VMID. A purge removes the guest from them,
-// and they do not cover a new guest with another VMID.
+// backupJobs returns the backup jobs that name the guest by its VMID, and are affected by its destroy. PVE removes the
+// VMID from the jobs if the guest is destroyed with purge. The jobs also do not cover a replacement guest that has
+// another VMID.
 func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 	getsNewVMID := l.Replaced && !l.KeepsID
 	if !l.Guest.Purge && !getsNewVMID {
@@ -198,9 +201,9 @@ func (l Loss) backupJobs(ctx context.Context) (found []dependent, err error) {
 	return found, err
 }
 
-// mattersIfRemovedFrom reports whether it matters that the guest leaves an HA rule or backup job with these members. It
-// does if a replacement guest would lack the rule or job, or if the guest is the only member, so that the rule or job
-// is deleted.
+// mattersIfRemovedFrom reports whether a warning is needed when the guest is removed from an HA rule or backup job with
+// the given members. It is needed if the guest is replaced, because the new guest would lack the rule or job. It is
+// also needed if the guest is the only member, because PVE then deletes the rule or job.
 func (l Loss) mattersIfRemovedFrom(members []string) bool { return l.Replaced || len(members) == 1 }
 
 // removalEffect describes what happens to a rule or job with these members when one of them is removed.

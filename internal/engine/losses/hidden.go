@@ -9,9 +9,10 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// plannedHidden passes a warning from the second plan of a replacement to the destroy of the old guest. The warning
-// names what the new guest lacks, such as ACL entries. The CLI hides the warnings of that plan, and under -target no
-// later resource shows them.
+// plannedHidden carries a warning from the plan of a replacement to the destroy of the old guest, which shows it. The
+// warning names what the new guest will lack, such as ACL entries. It has to be carried because it comes from the
+// second of the two plans that the CLI makes for a replacement, and the CLI hides that plan's warnings. Under -target,
+// no other resource would show the warning either.
 const plannedHidden tfbase.PlanField[warning] = "hidden_loss"
 
 type warning struct {

@@ -19,22 +19,28 @@ import (
 // Loss describes a guest that a plan destroys, for the warnings about what is lost with it.
 type Loss struct {
 	Guest run.ManagedGuest
-	// Replaced is set if a new guest takes this guest's place. KeepsID is set if the new guest is configured with the
-	// same VMID.
-	Replaced, KeepsID bool
-	// Tainted is set if the guest is tainted. Guessed is set if the provider infers that only from the guest's name.
-	Tainted, Guessed bool
-	// MayBeForgotten is set if a guest that seems tainted may only be leaving the state. OpenTofu refreshes the guest
-	// of a removed block without planning it, just as it does with a tainted guest.
+	// Replaced is set if a new guest takes this guest's place.
+	Replaced bool
+	// KeepsID is set if the new guest is configured with the same VMID.
+	KeepsID bool
+	// Tainted is set if the guest's resource is tainted, or is presumed to be.
+	Tainted bool
+	// Guessed is set if the provider infers the taint only from the guest's name.
+	Guessed bool
+	// MayBeForgotten is set if a guest that seems tainted may instead be leaving the state through a removed block,
+	// without being destroyed. The two cases look alike, because in both OpenTofu refreshes the guest without planning
+	// it.
 	MayBeForgotten bool
-	// Restores is set if the new guest is restored from a backup. HasHAFailover is set if that backup is known to be a
-	// backup of this guest.
-	Restores, HasHAFailover bool
-	// Restored are the slots that get their data from the backup.
+	// Restores is set if the new guest is restored from a backup.
+	Restores bool
+	// HasHAFailover is set if the new guest is restored from a backup that is known to be a backup of this guest.
+	HasHAFailover bool
+	// Restored lists the disk slots of the new guest that get their data from the backup.
 	Restored []string
 
-	// Data and Config, the guest's configuration, are required by [Loss.Warn].
-	Data   *tfbase.ProviderData
+	// Data is the provider's data. [Loss.Warn] requires it.
+	Data *tfbase.ProviderData
+	// Config is the guest's configuration in PVE. [Loss.Warn] requires it.
 	Config *guestconfig.Config
 }
 
