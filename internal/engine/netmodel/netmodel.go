@@ -22,7 +22,7 @@ import (
 // Network has the interfaces of a node by name. Each interface has the keys that PVE's API lists for it.
 type Network map[string]proxmox.Object
 
-// Of returns the network of a node's configuration.
+// Of converts a node's network configuration from the API to a [Network].
 func Of(config proxmox.NetworkConfig) Network {
 	n := Network{}
 	for _, each := range config.Interfaces {

@@ -11,7 +11,8 @@ import (
 
 // Path describes how traffic gets from an interface of the node to the switch.
 type Path struct {
-	// HasCard is set if the path leads to a network card that the node has, or to an interface of an unknown kind.
+	// HasCard is set if the path ends at a physical network card that exists in the node, or at an interface of an
+	// unknown type.
 	HasCard bool
 	// VLAN is the traffic's VLAN tag on the cable, or 0 if it is untagged.
 	VLAN int
@@ -90,8 +91,8 @@ func (n Network) takes(device, parent string, vlan int) string {
 	return text
 }
 
-// guestsKey marks the second bridge that PVE builds for a guest's VLAN on a bridge that is not VLAN-aware. Its value is
-// the name of the guest's configured bridge.
+// guestsKey is an extra key that this package adds to an interface such as vmbr0v10: the second bridge that PVE builds
+// for a guest's VLAN on a bridge that is not VLAN-aware. The value is the bridge that the guest names, such as vmbr0.
 const guestsKey = "for-guests-of"
 
 func (n Network) describe(name string) string {
@@ -103,8 +104,9 @@ func (n Network) describe(name string) string {
 
 func secondBridge(bridge string, vlan int) string { return bridge + "v" + strconv.Itoa(vlan) }
 
-// isFreeForGuests reports whether PVE can attach a port's VLAN device to the second bridge that it builds for a guest's
-// VLAN. An IP address on the VLAN device does not prevent that.
+// isFreeForGuests reports whether PVE can use the VLAN device of a bridge port, such as eno1.10, for the second bridge
+// that it builds for a guest's VLAN, such as vmbr0v10. It cannot if the device has another name, or is a port of
+// another bridge or bond. An IP address on the device is no obstacle.
 func (n Network) isFreeForGuests(bridge, port string, vlan int) bool {
 	device := n.deviceFor(port, vlan)
 	master := n.masterOf(device)
