@@ -16,7 +16,8 @@ import (
 
 var (
 	turns runfacts.Map[string, chan struct{}]
-	// activated has, by node, the changes that others had left pending, and that a reload of this run has activated.
+	// activated maps a node to the diff of the network changes that somebody else had left pending there, and that this
+	// run has activated by reloading the network.
 	activated runfacts.Map[string, string]
 	// accepted has the nodes for which a plan has announced that it activates all pending changes, whoever made them.
 	accepted runfacts.Set[string]
@@ -44,7 +45,8 @@ func Read(ctx context.Context, client *proxmox.Client, node string) (proxmox.Net
 	return client.Nodes.NetworkConfig(ctx, node)
 }
 
-// Hunks returns the diff of the pending changes without its header, which contains the modification times of the files.
+// Hunks returns the diff of a node's pending network changes without the diff's header, which contains the modification
+// times of the files.
 func Hunks(network proxmox.NetworkConfig) string {
 	if at := strings.Index(network.PendingDiff, "\n@@ "); at >= 0 {
 		return strings.TrimSpace(network.PendingDiff[at:])
@@ -66,7 +68,8 @@ func Activated(client *proxmox.Client, node string) string {
 	return hunks
 }
 
-// Accept records that a plan has announced that it activates the pending changes of a node.
+// Accept records that a plan has told the user that the apply activates all pending network changes of a node, whoever
+// made them.
 func Accept(client *proxmox.Client, node string) { accepted.Add(client.Facts, node) }
 
 // IsAccepted reports whether [Accept] was called for a node.
