@@ -9,16 +9,18 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
 
-// Suppose that one edit removes an object and changes the resources that used it. The CLI plans both at the same
-// time, and deletes the object before it updates those resources. So no provider can make that edit work, or know
-// during the plan that it will fail. The plan shows no warning, and the deletion fails before it changes anything.
+// Suppose that one edit of the Terraform configuration removes an object, and changes the resources that used it so
+// that they no longer do. The CLI plans both at the same time, and deletes the object before it updates those
+// resources. So no provider can make that edit work, or know during the plan that it will fail. The plan shows no
+// warning, and the deletion fails before it changes anything.
 
 // Blocked describes an object or an image that cannot be deleted, because guests or other objects still use it.
 type Blocked struct {
 	// Object names the object in messages, such as "pool web".
 	Object string
 	Users  []User
-	// Advice optionally explains, in whole sentences, how to make the users stop using the object.
+	// Advice optionally explains, in whole sentences, how to make the dependent guests and objects stop using the
+	// object.
 	Advice string
 	// HowToReplace explains how to rename or replace the object although it is in use.
 	HowToReplace string
@@ -33,7 +35,8 @@ func (d deletionCheck) blocked() Blocked {
 	return Blocked{Object: d.kind.describe(d.State), HowToReplace: cmp.Or(d.kind.Deletion.Remedy, remedy)}
 }
 
-// blockedByPVE describes the object and the guests or objects that use it, because of which PVE rejects its deletion.
+// blockedByPVE returns the details for the error after PVE has rejected a deletion: the object, and the guests and
+// objects that still use it.
 func (d deletionCheck) blockedByPVE(ctx context.Context) Blocked {
 	blocked := d.blocked()
 	for _, use := range d.kind.Deletion.Users {
@@ -45,7 +48,7 @@ func (d deletionCheck) blockedByPVE(ctx context.Context) Blocked {
 	return blocked
 }
 
-// addBlockingUsers adds those of the users that prevent the deletion.
+// addBlockingUsers adds to b.Users those of the given dependent guests and objects that prevent the deletion.
 func (b *Blocked) addBlockingUsers(use Use, users []User, effect Effect) {
 	for _, user := range users {
 		if use.IsGuardedByPVE || user.IsStranded {

@@ -12,19 +12,20 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Calls replace the standard requests for a type of object whose API does not have the usual list and item paths. The
-// functions must handle lost responses themselves.
+// Calls has custom functions that read, write and delete a type of object whose API does not have the usual list and
+// item paths. Each function must itself handle a request whose response was lost.
 type Calls struct {
 	// AlwaysExists is set if the object always exists, and only its settings change.
 	AlwaysExists bool
 	// Importable allows importing an object that always exists. Set it if creating the resource runs a command.
 	Importable bool
-	// Read lists objects, each with its identifying keys. If names is nil, it returns all objects, and otherwise at
-	// least the named object. If refresh is set, it may use responses that were cached in this run.
+	// Read lists objects, each with its identifying keys. If the argument names is nil, Read returns all objects, and
+	// otherwise at least the object with those identifying keys. If refresh is set, it may use responses that were
+	// cached in this run.
 	Read func(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error)
-	// Write creates the object if found is nil, and updates it otherwise. params is empty if only attributes that PVE
-	// does not store have changed. If a creation fails, Write must either leave no object behind or return an
-	// [UnfinishedError].
+	// Write creates or updates the object. The argument found is the object as it is in PVE, or nil for a creation.
+	// params is empty if only attributes that PVE does not store have changed. If a creation fails, Write must either
+	// leave no object behind or return an [UnfinishedError].
 	Write func(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) error
 	// Delete deletes the object. If it fails after the object is already gone, it must return an [UnfinishedError].
 	Delete func(ctx context.Context, client *proxmox.Client, state settings.Document) error

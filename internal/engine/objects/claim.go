@@ -19,7 +19,8 @@ func (r *Resource) Claim(state claim.Value) claim.Thing {
 	return thing
 }
 
-// claimFor returns the claim on the object with the given id, without listing individual settings.
+// claimFor returns the value that identifies the PVE object with the given id as managed by a resource. Unlike
+// [Resource.Claim], it does not list the individual settings.
 func (k *Kind) claimFor(id string) claim.Thing {
 	thing := claim.Named(k.Noun, id)
 	thing.Overwritable = k.AlwaysExists()
@@ -34,7 +35,8 @@ func (k *Kind) claimFor(id string) claim.Thing {
 	return thing
 }
 
-// addParts adds to parts the paths of the group's settings that a destroy resets.
+// addParts collects in the map parts the paths of the group's settings that are set in the state, and that a destroy
+// would reset.
 func addParts(parts map[string][]string, g *settings.Group, at []string, state claim.Value) {
 	for i := range g.Settings {
 		s := &g.Settings[i]

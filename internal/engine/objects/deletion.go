@@ -18,19 +18,19 @@ import (
 // find the object in [Change.State].
 type Deletion struct {
 	// Refuse adds an error if the object must not be deleted. It runs in the plan, and again right before the delete
-	// request. In the second run, the change has no Plan.
+	// request, where [Change.Plan] is empty.
 	Refuse func(context.Context, *Change)
 	// AllowedBy optionally names a boolean attribute that turns Refuse off. A replacement uses the attribute's
 	// planned value, and a destroy uses its value in the state.
 	AllowedBy string
-	// AllowedInDestroy turns Refuse off in `terraform destroy`. Set it if Refuse protects things that the same
-	// command destroys too.
+	// AllowedInDestroy skips [Deletion.Refuse] during `terraform destroy`. Set it if that check protects things that
+	// the same command destroys anyway.
 	AllowedInDestroy bool
 	// Warn has the checks that run only in the plan. The apply of a forced replacement, such as with -replace,
 	// repeats their warnings.
 	Warn func(context.Context, *Change)
-	// Users finds the guests and objects that use the object. The plan warns about them. The apply looks for them
-	// again before the deletion, with a change that has no Plan.
+	// Users has the functions that find the guests and objects which depend on the object. The plan warns about these
+	// dependents. The apply looks for them again before the deletion, where [Change.Plan] is empty.
 	Users []Use
 	// Options returns the PVE keys that may have been set outside Terraform, because the provider does not manage
 	// them unless they are configured. The plan of a replacement warns about the values that would be lost.
@@ -39,9 +39,9 @@ type Deletion struct {
 	Remedy string
 }
 
-// plannedAllowed records in the plan that [Deletion.AllowedBy] allows a replacement. Delete needs it because it
-// receives the old state, in which the attribute may still be false. It is also set if [Deletion.AllowedInDestroy]
-// applies.
+// plannedAllowed tells Delete that the plan has allowed the deletion, so that it skips [Deletion.Refuse]. Delete cannot
+// decide that itself in a replacement: it receives the old state, in which the attribute [Deletion.AllowedBy] may still
+// be false. The field is also set if [Deletion.AllowedInDestroy] applies.
 const plannedAllowed tfbase.PlanField[bool] = "deletion_allowed"
 
 // IsInDestroy reports whether the plan belongs to `terraform destroy`. It is always false unless
@@ -108,8 +108,8 @@ func (d deletionCheck) mayDelete(ctx context.Context, private tfbase.PrivateRead
 	return !d.Diags.HasError()
 }
 
-// addDeleteError reports the error of a failed deletion, if any. If PVE rejected the deletion because the object is
-// in use, the message names the users.
+// addDeleteError reports the error of a failed deletion, if any. If PVE rejected the deletion because the object is in
+// use, the message names the guests and objects that use it.
 func (a applier) addDeleteError(ctx context.Context, state settings.Document, refusal error, diags *diag.Diagnostics) {
 	if refusal != nil && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
 		check := deletionCheck{&Change{Client: a.client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: a.Kind}}

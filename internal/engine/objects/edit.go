@@ -10,23 +10,26 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// edit is a change of an object that is being applied.
+// edit holds the inputs for applying one create, update or delete of an object.
 type edit struct {
-	// managed has the planned values that are configured, and the write-only values.
-	managed, plan settings.Document
-	// state is empty for a new object.
+	// managed has the planned values of only those attributes that the Terraform configuration sets, plus the
+	// write-only values.
+	managed settings.Document
+	// plan is the whole planned state.
+	plan settings.Document
+	// state is the prior state, which is empty for a new object.
 	state settings.Document
-	// restores is set if PVE has removed a replaced guest from the object. The update then also writes the settings
-	// that the plan does not change.
+	// restores is set if one of the object's guests was replaced, so that PVE has removed that guest from the object.
+	// The update then also writes the settings that the plan does not change.
 	restores bool
-	// displaced is the value to pass as [Request.Displaced].
+	// displaced is the value of the setting [Kind.Displaced] at the last refresh. It becomes [Request.Displaced].
 	displaced string
-	// sent is passed as [Request.Sent], and collects the keys of the secrets that were already sent.
+	// sent collects the PVE keys of the secrets that the update has already sent. It becomes [Request.Sent].
 	sent map[string]bool
 }
 
-// write applies the edit in memory to the object found in PVE. It returns the writer, which holds the resulting
-// values.
+// write computes the values that the object has after the edit, starting from the values found in PVE. It sends no
+// request. The returned writer holds the result.
 func (k *Kind) write(e edit, found proxmox.Object) (*settings.Writer, error) {
 	w := &settings.Writer{Applied: without(k.owned(e.state), k.leftAlone(e)), Actual: found, Desired: map[string]string{}}
 	maps.Copy(w.Desired, found)
@@ -55,9 +58,9 @@ func (k *Kind) leftAlone(e edit) settings.Applied {
 	return paths
 }
 
-// withoutUnchanged removes the settings that the plan does not change from managed and from applied, so that they are
-// neither written nor reset. Somebody may have changed them since the plan, and the plan did not show that such a
-// change would be reverted.
+// withoutUnchanged removes the settings that the plan does not change from the arguments managed and applied, so that
+// the update neither writes nor resets them. Somebody may have changed such a setting in PVE since the plan, and the
+// plan did not show that this change would be reverted.
 func withoutUnchanged(g *settings.Group, at path.Path, managed, state attr.Value, applied settings.Applied) attr.Value {
 	given, prior := settings.Fields(managed), settings.Fields(state)
 	if given == nil || prior == nil {

@@ -22,7 +22,8 @@ func (k *Kind) ChangeOf(data *tfbase.ProviderData, state, plan settings.Document
 // Data returns the provider's data. It is available in a plan, in a deletion, and in [Calls.Apply].
 func (c *Change) Data() *tfbase.ProviderData { return c.data }
 
-// Refreshed returns the document known, updated with the values found in PVE. Equivalent values keep their spelling.
+// Refreshed returns a copy of an object's state or plan, updated with the values found in PVE. A value that is
+// equivalent to PVE's keeps its spelling.
 func (k *Kind) Refreshed(known settings.Document, found proxmox.Object, diags *diag.Diagnostics) settings.Document {
 	return k.read(known, found, false, diags)
 }
@@ -38,8 +39,8 @@ func (c *Change) AnnounceDeletion(ctx context.Context) []string {
 	return c.users.Names
 }
 
-// RefuseLateUsers adds an error if the object has gained users since the plan. announced is the result of
-// [Change.AnnounceDeletion].
+// RefuseLateUsers adds an error if a guest or object has started to use the object since the plan. The argument
+// announced has the dependents that the plan found, as [Change.AnnounceDeletion] returned them.
 func (c *Change) RefuseLateUsers(ctx context.Context, announced []string) {
 	c.Rechecks = true
 	deletionCheck{c}.compareUsers(ctx, shownUsers{Names: announced})

@@ -13,9 +13,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// find reads an object from PVE. A refresh uses the lists that are cached for the run, while a change sends a new
-// request. The object counts as missing only if PVE reports it as missing, because a list omits what the token may
-// not see.
+// find reads an object from PVE. During a refresh it uses the lists that are cached for the run, and otherwise it sends
+// a new request. An object that is absent from a list does not count as missing for that reason alone, because PVE's
+// lists omit what the API token may not see.
 func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Document, refresh bool) (found proxmox.Object, there bool, err error) {
 	if k.Sections != nil {
 		return k.readSections(ctx, client, k.names(d), k.keysOf(d), refresh)
@@ -85,7 +85,7 @@ func (k *Kind) warnOfNamesake(ctx context.Context, client *proxmox.Client, state
 	if k.IsSame == nil {
 		return
 	}
-	// If this read fails, the plan that recreates the object reports the error.
+	// The error of this read is ignored, because the plan that recreates the object reports it.
 	all, _ := k.Calls.Read(ctx, client, k.names(state), true)
 	if _, taken := k.findIn(all, k.names(state)); taken {
 		diags.AddWarning("The "+k.shortNoun()+" of a resource is gone, and another has its name",
@@ -135,7 +135,8 @@ func (k *Kind) decode(entry proxmox.Object) proxmox.Object {
 	return entry
 }
 
-// reconciled returns the found object as [Kind.Reconcile] completes it. The original is not changed.
+// reconciled returns a copy of the object from PVE's response, in which [Kind.Reconcile] has filled in missing or
+// ambiguous values from the state or plan.
 func (k *Kind) reconciled(known settings.Document, found proxmox.Object) proxmox.Object {
 	if k.Reconcile != nil {
 		found = maps.Clone(found)

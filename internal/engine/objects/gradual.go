@@ -42,8 +42,9 @@ func (k *Kind) saveProgress(ctx context.Context, client *proxmox.Client, private
 	privateProgress.SetOrDrop(ctx, private, step, diags)
 }
 
-// withoutProgress hides the intermediate value of a [Gradual] attribute. If PVE's value lies between the last value
-// seen and the target in the state, it records PVE's value, and returns the object with the target instead.
+// withoutProgress keeps the steps of a [Gradual] attribute from showing as drift. If PVE's value lies between the last
+// value seen and the target in the state, it saves PVE's value in private state, and returns the object with the target
+// in place of that value.
 func (k *Kind) withoutProgress(ctx context.Context, private tfbase.PrivateWriter, state settings.Document, found proxmox.Object, diags *diag.Diagnostics) proxmox.Object {
 	if k.Gradual == nil {
 		return found

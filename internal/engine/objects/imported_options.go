@@ -21,7 +21,9 @@ func keepsImported(s *settings.Setting) bool { return s.Policy.KeepsImported() }
 
 func isRecordedByUpdate(s *settings.Setting) bool { return s.Policy == settings.ResetOnceConfigured }
 
-// recordsImportedOptions reports whether a plan may show an update only to record that an imported value is now configured.
+// recordsImportedOptions reports whether this type of object has a setting with the policy
+// [settings.ResetOnceConfigured]. If the user configures such a setting with its imported value, the plan shows an
+// update that only records that the setting is now managed.
 func (k *Kind) recordsImportedOptions() bool {
 	return len(settingsWhere(&k.Settings, isRecordedByUpdate)) > 0
 }
@@ -37,7 +39,8 @@ func (k *Kind) pathsWhere(d settings.Document, match func(*settings.Setting) boo
 	return paths
 }
 
-// managedPaths returns the paths of the settings in a state that a plan resets unless they are configured.
+// managedPaths returns the paths of the settings in a state that the provider manages, which excludes imported values
+// that it leaves alone. A plan resets a managed setting if the Terraform configuration does not set it.
 func (k *Kind) managedPaths(ctx context.Context, state settings.Document, private tfbase.PrivateReader, diags *diag.Diagnostics) settings.Applied {
 	return without(k.owned(state), privateUnmanaged.Get(ctx, private, diags))
 }

@@ -55,16 +55,17 @@ func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[str
 	return found, there, nil
 }
 
-// entryCache caches the entries of a [PutOnly] type, such as ACL entries, as this run has read and changed them. PVE
-// has no request that reads a single entry. The cache is only trusted to let a change proceed, which is safe because
-// adding and removing an entry are idempotent. Any result that would stop a change is read from PVE again.
+// entryCache caches the objects of a [PutOnly] type, such as ACL entries, including this run's changes to them. It
+// exists because PVE has no request that reads a single one. If the cache says that a change can proceed, the provider
+// trusts it, which is safe because adding and removing an entry are idempotent. If the cache says that a change must
+// stop, the provider first reads the list from PVE again.
 type entryCache struct {
 	mu    sync.Mutex
 	byKey map[string]proxmox.Object
 }
 
-// withCachedEntries locks the cache, and calls use with the cached entries and with the key of the entry that d
-// describes.
+// withCachedEntries locks the [entryCache] and calls the function use. It passes the cached objects, and the map key of
+// the object that the document d describes.
 func (k *Kind) withCachedEntries(ctx context.Context, client *proxmox.Client, d settings.Document, use func(entries map[string]proxmox.Object, key string)) error {
 	names := k.names(d)
 	keys := slices.Sorted(maps.Keys(names))
@@ -98,11 +99,12 @@ func (k *Kind) cachedEntry(ctx context.Context, client *proxmox.Client, d settin
 	return found, err
 }
 
-// isTaken reports whether the object that a document would create already exists. If planning is set, it may use
-// cached lists.
+// isTaken reports whether an object that is to be created already exists in PVE. If the argument planning is true, it
+// may use cached lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
 	if k.Updates == PutOnly && k.Guests != nil && ctreinstall.IsACLRestored(client, k.Guests(d)...) {
-		return false, nil // This run has restored the entry itself, after it reinstalled the container.
+		// The ACL entry exists only because this run has restored it after reinstalling the container.
+		return false, nil
 	}
 	if k.Updates == PutOnly {
 		if known, err := k.cachedEntry(ctx, client, d); known == nil {
@@ -143,9 +145,9 @@ func (k *Kind) confirmGone(ctx context.Context, client *proxmox.Client, state se
 	return err
 }
 
-// mayChange checks that the token has the privileges to change the object. An apply plans each resource again after
-// every change, and PVE's list of permissions grows with the ACL. So for types with many objects, a check that does
-// not depend on the object runs only until it has passed once.
+// mayChange checks that the API token has the privileges to change the object. Reading the privileges is costly for
+// types with many objects: the CLI plans each resource again during the apply, and PVE's response grows with the ACL.
+// So for those types, a check that is the same for every object is skipped once it has passed.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
 	use := k.requiredPrivileges(object)
 	mayBeNumerous := k.Updates == PutOnly || k.Lookup == ItemOnChange
@@ -160,7 +162,8 @@ func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Documen
 		return true
 	}
 	allowed := use.Check(ctx, c.Client, c.Diags)
-	// A missing privilege that the user has chosen to ignore must still warn in each plan.
+	// Remember the result only if the privileges are really granted. A missing privilege that ignore_checks lets pass
+	// must still warn in each plan.
 	if allowed && use.IsGranted(ctx, c.Client) {
 		passed.Store(k.Name, true)
 	}

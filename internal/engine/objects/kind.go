@@ -26,11 +26,13 @@ import (
 type Kind struct {
 	// Name is the resource type without the provider's prefix: "pool".
 	Name string
-	// Noun precedes the id in messages: "pool", "certificate of node".
+	// Noun is the word for the type in messages, where it precedes the object's id: "pool", "certificate of node".
 	Noun string
-	// Plural optionally names a data source that lists all objects, without the prefix: "pools".
+	// Plural, if set, is the name of a data source that lists all objects of the type, without the provider's prefix:
+	// "pools".
 	Plural string
-	// DataSourceDoc, if set, is the description of a data source that has the same Name and reads all Sections.
+	// DataSourceDoc, if set, adds a data source with the same name as the resource, and is its description. The data
+	// source reads all settings in [Kind.Sections].
 	DataSourceDoc string
 	Doc           string
 	// ID is the format of the import id, with attribute names in braces: "{user_id}!{name}".
@@ -42,8 +44,9 @@ type Kind struct {
 	Types []string
 	// Versions is the range of PVE versions that have this type of object.
 	Versions Versions
-	// Scopes maps each key of [privileges.Scope] to the attribute that names the object on which privileges are
-	// needed. The needed privileges are those of the capability that has the same Name as this type.
+	// Scopes names the attributes that decide on which ACL paths the API token needs privileges. It maps a key of
+	// [privileges.Scope] to the attribute that supplies its value. Which privileges are needed is defined by the entry
+	// of [privileges.Capabilities] that has this type's Name.
 	Scopes map[string]string
 	// Guests returns the sorted VMIDs of the guests whose deletion makes PVE delete the object, or a part of it. The
 	// provider restores the object when one of these guests is replaced.
@@ -58,16 +61,18 @@ type Kind struct {
 
 	// The following fields describe the API. Set List and Item, or Sections, or Calls.
 
-	// List is the API path of all objects, and Item is the API path of a single object.
-	List, Item proxmox.ObjectPath
+	// List is the API path that lists all objects of the type.
+	List proxmox.ObjectPath
+	// Item is the API path of a single object.
+	Item proxmox.ObjectPath
 	// CreatePath is the API path at which an object is created. It defaults to List.
 	CreatePath proxmox.ObjectPath
 	// Query holds the URL parameters of the list request, which make PVE return all attributes.
 	Query url.Values
-	// Lookup selects when Item is read instead of List.
+	// Lookup selects whether an object is read from the list of all objects, or from its own API path.
 	Lookup Lookup
-	// IsListedFor optionally reports whether List shows the named object to a token with these permissions. If so, an
-	// object that is not in the list counts as missing, whatever error a read of Item would return.
+	// IsListedFor optionally reports whether PVE's list would show the named object to an API token with the given
+	// privileges. If so, an object that is not in the list counts as missing, and its own API path is not read.
 	IsListedFor func(granted proxmox.Permissions, names map[string]string) bool
 	// Updates selects the style of request with which PVE updates an object.
 	Updates UpdateStyle
@@ -84,8 +89,8 @@ type Kind struct {
 
 	// The following fields affect how an object is read.
 
-	// IsSame reports whether an object that Calls has found by name is the same object as in the state. Set it for
-	// objects to which PVE gives an id that it never reuses.
+	// IsSame reports whether an object that [Calls.Read] has found by name is the object in the state, and not a new
+	// one with the same name. Set it for objects to which PVE gives an id that it never reuses.
 	IsSame func(known settings.Document, found proxmox.Object) bool
 	// IsVacant reports whether a resource may be created although the object already exists, because the object has
 	// no settings that could be lost.
@@ -94,18 +99,19 @@ type Kind struct {
 	Gradual *Gradual
 	// ShownSecrets are the keys of the write-only settings that PVE returns, so that a plan can compare them.
 	ShownSecrets []string
-	// Displaced names a text setting that is unmanaged until it is configured, and that Encode deletes when other
-	// settings take its place. The refresh records the setting's value, so that the plan can show it and the apply
-	// deletes no other value.
+	// Displaced names a string setting that the provider does not manage until it is configured, but that [Kind.Encode]
+	// has to delete from PVE when other settings supersede it. The refresh records the setting's value in PVE. So the
+	// plan can show which value is lost, and the apply deletes only that value.
 	Displaced string
 	// Decode converts an object in PVE's response, in place, to the keys that the Settings use.
 	Decode func(proxmox.Object)
-	// Reconcile completes an incomplete or ambiguous response from the known state or plan.
+	// Reconcile corrects an object that was read from PVE, where the response omits a value or is ambiguous. It takes
+	// the missing information from the state or plan.
 	Reconcile func(known settings.Document, found proxmox.Object)
 	// HideInQuery reports whether `terraform query` omits an object.
 	HideInQuery func(proxmox.Object) bool
-	// Inspect warns about an object that exists but cannot work. It runs after each create, update and refresh, with
-	// a change that has a State and no Plan.
+	// Inspect warns about an object that exists but cannot work. It runs after each create, update and refresh. The
+	// object is in [Change.State], and [Change.Plan] is empty.
 	Inspect func(context.Context, *Change)
 
 	// The following fields are used during the plan, in this order.
@@ -115,8 +121,8 @@ type Kind struct {
 	// Adjust corrects the plan of a new or existing object where the correction needs data from the cluster, or
 	// compares the object with the other objects of the run. Unlike Check, it also runs in a plan without changes.
 	Adjust func(context.Context, *Change)
-	// Planned returns the entry that a new or changed object will have in List, so that the plans of other resources
-	// can see the object. [PlannedKeys] builds such a function. The entry must not contain a secret.
+	// Planned returns a new or changed object as PVE's list will show it after the apply, so that the plans of other
+	// resources can see the object. [PlannedKeys] builds such a function. The result must not contain a secret.
 	Planned func(*Change) proxmox.Object
 	// Check reports during the plan what would fail in the apply.
 	Check func(context.Context, *Change)
@@ -131,7 +137,8 @@ type Kind struct {
 	// Encode adapts the parameters of a request before it is sent. It may send a part of an update itself, and remove
 	// that part from the parameters.
 	Encode func(context.Context, Request) error
-	// After finishes a create, update or delete that the request to PVE only starts.
+	// After runs after the request that creates, updates or deletes the object. Set it if that request only starts the
+	// change, and further steps have to finish it.
 	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
 	// KeepResponse saves a value that PVE returns only at creation, such as a token's secret. If that response is
 	// lost, the provider recreates the object.
@@ -172,8 +179,8 @@ type Request struct {
 	IsUpdate bool
 	// Found is the object in PVE before an update. It is nil for a type of object with [Kind.Sections].
 	Found proxmox.Object
-	// Displaced is the value that the last refresh found for the setting [Kind.Displaced], or "" if the state has the
-	// setting.
+	// Displaced is the value that the last refresh found in PVE for the setting which [Kind.Displaced] names. It is ""
+	// if the state has a value for that setting.
 	Displaced string
 	// Sent is where [Kind.Encode] adds the keys of the top-level secrets that it has sent itself in an update. The
 	// state records the versions of these secrets even if the rest of the update fails.
@@ -184,12 +191,12 @@ type Request struct {
 type Lookup int
 
 const (
-	// InList reads the list, and the item only if the list lacks the object.
+	// InList reads the list of all objects. It reads the object's own API path only if the list lacks the object.
 	InList Lookup = iota
-	// ItemOnChange reads the list in a refresh, but the item for a change, because the list may be long or lack the
-	// digest.
+	// ItemOnChange reads the list of all objects in a refresh. Before a change it reads the object's own API path,
+	// because the list may be long or lack the digest.
 	ItemOnChange
-	// ItemAlways always reads the item, because the list lacks attributes.
+	// ItemAlways always reads the object's own API path, because the list of all objects lacks some attributes.
 	ItemAlways
 )
 
@@ -199,8 +206,8 @@ func (k *Kind) shortNoun() string {
 	return noun
 }
 
-// withArticle returns the noun after "a" or "an". Only the acronyms that start with A, H or S take
-// "an".
+// withArticle returns the type's noun with its indefinite article, such as "a pool" or "an HA rule". It uses "an" only
+// for a noun that starts with a capital A, H or S, which is an acronym.
 func (k *Kind) withArticle() string {
 	if strings.ContainsAny(k.Noun[:1], "AHS") {
 		return "an " + k.shortNoun()
@@ -218,18 +225,19 @@ func (k *Kind) plural() string {
 // Change is the planned change of one object.
 type Change struct {
 	Client *proxmox.Client
-	// State is the prior state, which is empty for a create. Plan is the planned state, which is
-	// empty for a destroy.
-	State, Plan settings.Document
-	// Config is the configuration. Unlike State and Plan, it contains the write-only values.
+	// State is the prior state, which is empty for a create.
+	State settings.Document
+	// Plan is the planned state, which is empty for a destroy.
+	Plan settings.Document
+	// Config is the Terraform configuration. Unlike State and Plan, it contains the write-only values.
 	Config settings.Document
 	Diags  *diag.Diagnostics
 	// Deletes is set if the object in State is destroyed or replaced.
 	Deletes bool
 	// Rechecks is set if the apply is repeating a check of the deletion that already ran in the plan.
 	Rechecks bool
-	// Displaced is the value that the last refresh found for the setting [Kind.Displaced], or "" if the state has the
-	// setting.
+	// Displaced is the value that the last refresh found in PVE for the setting which [Kind.Displaced] names. It is ""
+	// if the state has a value for that setting.
 	Displaced string
 	// RequiresReplace is where [Kind.Adjust] adds the changed attributes that this version of PVE cannot update.
 	RequiresReplace path.Paths
@@ -242,17 +250,18 @@ type Change struct {
 	// isForced is set in a replacement that -replace, replace_triggered_by or a taint has forced. The apply repeats
 	// its warnings, because the CLI may discard those of the plan.
 	isForced bool
-	// users collects the results of [Deletion.Users]. It is nil unless the users are read.
+	// users collects the dependent guests and objects that [Deletion.Users] finds. It is nil unless they are looked up.
 	users *shownUsers
 	// afterwards holds the warnings to show once the object has been deleted.
 	afterwards diag.Diagnostics
 	// found is the object as it was just read, or nil if it was not read.
 	found proxmox.Object
-	// reapplies is set if the only change is to restore the object, because one of its guests is replaced.
+	// reapplies is set if no attribute changes, and the update only restores the object after one of its guests is
+	// replaced.
 	reapplies bool
 }
 
-// placeholder matches an attribute in [Kind.ID].
+// placeholder matches an attribute name in braces, such as {name}, in the format [Kind.ID].
 var placeholder = lazyregexp.New(`\{(\w+)\}`)
 
 // IDNames returns the attributes that identify an object.
@@ -279,7 +288,7 @@ func (k *Kind) idOf(textOf func(attribute string) string) string {
 	return id
 }
 
-// quotedPlaceholder matches a placeholder after [regexp.QuoteMeta].
+// quotedPlaceholder matches an attribute name in braces once [regexp.QuoteMeta] has escaped the braces.
 var quotedPlaceholder = lazyregexp.New(`\\\{\w+\\\}`)
 
 // parseID extracts the identifying attributes from an import id.

@@ -14,9 +14,9 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// checkLateEntries fails if an update would delete an entry that somebody has added since the plan. PVE replaces a
-// list, set or map only as a whole. A retry passes, because the entries that an earlier attempt wrote are in the
-// plan.
+// checkLateEntries returns an error if an update would delete an element that somebody has added to a list, set or map
+// since the plan. That can happen because PVE replaces such a value only as a whole. Retrying an update does not cause
+// the error, because the elements that the earlier attempt wrote are in the plan.
 func (k *Kind) checkLateEntries(e edit, found proxmox.Object) error {
 	if !e.state.Exists() || !e.managed.Exists() {
 		return nil
@@ -31,8 +31,8 @@ func (k *Kind) checkLateEntries(e edit, found proxmox.Object) error {
 		"Plan again, and add to the configuration what should stay", k.shortNoun(), JoinNames(late))
 }
 
-// lateEntries returns the names of the entries that PVE has, but that are in neither state nor plan. It only checks
-// the settings that the update writes.
+// lateEntries returns the names of the list, set and map elements that PVE has, but that are in neither the state nor
+// the plan. It only checks the settings that the update writes.
 func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual attr.Value) []string {
 	var late []string
 	prior, planned, now := settings.Fields(state), settings.Fields(plan), settings.Fields(actual)
@@ -54,8 +54,8 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 	return late
 }
 
-// entriesBeyond returns the names of the entries in a setting's actual value that are not known to be in any of the
-// other values.
+// entriesBeyond returns the names of the elements that a list, set or map setting has in PVE, except those that are
+// known to be in one of the values in others.
 func entriesBeyond(s *settings.Setting, actual attr.Value, others ...attr.Value) (names []string) {
 	var shown []entry
 	for _, other := range others {

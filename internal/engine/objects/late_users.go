@@ -8,7 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// plannedUsers passes the users and the warnings that the plan of a destroy or replacement has found on to Delete.
+// plannedUsers carries data from the plan of a destroy or replacement to Delete: the dependent guests and objects that
+// the plan found, and its warnings.
 const plannedUsers tfbase.PlanField[shownUsers] = "users"
 
 // shownUsers is what a plan has found out about the guests and objects that use an object. See [Deletion.Users].
@@ -19,7 +20,7 @@ type shownUsers struct {
 	Names []string `json:"names,omitempty"`
 	// Recreated is set if the object is replaced under the same name.
 	Recreated bool `json:"recreated,omitempty"`
-	// IsReportDue is set if the apply, instead of the plan, has to list the users whose effect has
+	// IsReportDue is set if the apply has to warn about the dependents that were left when the object was deleted. See
 	// [Effect.Afterwards].
 	IsReportDue bool `json:"report_due,omitempty"`
 	// Warnings holds the warnings from the plan of a forced replacement, which its apply repeats.
@@ -61,17 +62,17 @@ func (d deletionCheck) repeatLosses(ctx context.Context, private tfbase.PrivateR
 // call it.
 func (c *Change) IsRecreated() bool { return c.users.Recreated }
 
-// recordUsers passes the users that the plan has found to the apply. The second plan of a replacement has no state,
-// so it keeps the users from the first plan.
+// recordUsers saves for the apply the dependent guests and objects that the plan has found. If this plan has not looked
+// for them, the saved ones stay. That matters for a replacement, which the CLI plans a second time without its state.
 func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) {
 	if c.users != nil {
 		plannedUsers.Set(ctx, private, *c.users, c.Diags)
 	}
 }
 
-// recheckUsers adds an error if a deletion would leave a managed guest unable to start or move, or would affect a
-// user that the plan did not find. It skips a tainted object, whose deletion is part of a replacement and receives no
-// data from the plan.
+// recheckUsers runs right before a deletion. It adds an error if the deletion would leave a managed guest unable to
+// start or move, or would affect a dependent guest or object that the plan did not find. It skips a tainted object,
+// whose deletion is part of a replacement and receives no data from the plan.
 func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateReader) {
 	shown, checked := plannedUsers.Lookup(ctx, private, d.Diags)
 	if !checked || shown.Of != d.kind.id(d.State) {
@@ -80,8 +81,8 @@ func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateR
 	d.compareUsers(ctx, shown)
 }
 
-// compareUsers reads the object's users again, and adds an error if any of them blocks the deletion or is new since
-// the plan.
+// compareUsers looks up the guests and objects that use the object again. It adds an error if any of them blocks the
+// deletion, or is new since the plan.
 func (d deletionCheck) compareUsers(ctx context.Context, shown shownUsers) {
 	d.users = &shownUsers{Recreated: shown.Recreated}
 	slices.Sort(shown.Names)

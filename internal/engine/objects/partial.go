@@ -51,9 +51,9 @@ func (k *Kind) sendsSecrets(e edit) bool {
 	return len(params) > 0
 }
 
-// withSentSecrets returns the state to save after a failed update. It has the planned versions of the secrets that
-// were already sent ([Request.Sent]). No refresh can read a secret, and reverting the version in the configuration
-// has to send the previous secret again.
+// withSentSecrets returns the state to save after a failed update: the prior state, but with the new version numbers of
+// the secrets that were already sent ([Request.Sent]). No refresh can read a secret. So only these numbers make the
+// next apply send the previous secret again if the user reverts the Terraform configuration.
 func (k *Kind) withSentSecrets(e edit) settings.Document {
 	state := e.state.Clone()
 	for i := range k.Settings.Settings {

@@ -20,19 +20,21 @@ import (
 // plan. The second plan has no state, and recognizes the resource's own object by this id.
 const plannedObjectID tfbase.PlanField[string] = "held"
 
-// decision is what a plan passes to its apply.
+// decision holds the data that the plan of an object passes to its apply.
 type decision struct {
-	// Configured distinguishes the configured values from the values that PVE filled in, which are not sent.
+	// Configured records which attributes the Terraform configuration sets. The apply sends only those, and not the
+	// values that PVE filled in itself.
 	Configured settings.Shape `json:"configured"`
-	// Kept lists the configured settings whose value PVE keeps after a removal. The apply records them as
-	// [privateConfiguredKept].
+	// Kept lists the configured settings whose value would stay in PVE if they were later removed from the Terraform
+	// configuration. The apply saves the list in private state, see [privateConfiguredKept].
 	Kept settings.Applied `json:"kept,omitempty"`
-	// OnlyRecords is set if [tfbase.Reapply] is unknown only to record that imported settings are now configured.
+	// OnlyRecords is set if the plan forces an update, by marking [tfbase.Reapply] unknown, only so that the apply
+	// records that imported settings are now configured.
 	OnlyRecords bool `json:"only_records,omitempty"`
 }
 
-// ModifyPlan plans the configured attributes and no others. A plan without changes sends no request, except the
-// requests of [Kind.Adjust].
+// ModifyPlan computes the plan of an object, and checks it against the cluster. Only the attributes in the Terraform
+// configuration are planned to be written. A plan without changes makes no API call, except those of [Kind.Adjust].
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	change := Change{State: settings.Load(ctx, req.State, &resp.Diagnostics), Diags: &resp.Diagnostics, kind: r.Kind, data: r.Data}
 	config := settings.Load(ctx, req.Config, &resp.Diagnostics)
@@ -73,7 +75,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
 		r.warnOfUnsentSecrets(&change)
-		// A replaced guest needs no warning, because PVE deletes its objects anyway.
+		// Skip the warning if one of the object's guests is replaced, because PVE then deletes the object anyway.
 		if !r.Kind.LosesNothingIfReplaced && !r.hasReplacedGuest(change.State) {
 			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
 		}
@@ -198,17 +200,18 @@ func (c *Change) RequireVersion(ctx context.Context, name, value string, major, 
 var plannedObjects runfacts.Map[string, string]
 
 // reserve records that this resource plans to create the object, and returns false if another resource already plans
-// that. The CLI may plan a replacement twice, which reserve recognizes by the id of the replaced object. For a
-// tainted resource, the refresh between the two plans ends the reservation.
+// that. The CLI may plan the same replacement twice, which is no conflict: reserve recognizes it by the id of the
+// replaced object. A tainted resource has no such id, but the refresh between its two plans clears the first
+// reservation.
 func (r *Resource) reserve(change *Change, replaced string) bool {
 	first, isNew := plannedObjects.Claim(r.Data.Facts, r.Kind.describe(change.Plan), replaced)
 	isSameReplacement := replaced != "" && replaced == first
 	return isNew || isSameReplacement
 }
 
-// checkNew rejects a new object whose name already exists in PVE. It makes an exception if a resource of this run
-// manages that name. That resource may be this one, because the CLI plans a tainted resource as a plain create. The
-// apply then fails if the object still exists.
+// checkNew rejects a new object whose name already exists in PVE, unless a resource of this run manages the existing
+// object. That resource may be this very one, because the CLI plans a tainted resource as a plain create. If the object
+// still exists when the apply creates it, the apply fails.
 func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string) {
 	if r.Kind.AlwaysExists() || !change.canFindPlanned() {
 		return
@@ -219,8 +222,8 @@ func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string
 		r.Kind.addExists(change.Diags, change.Plan)
 		return
 	}
-	// If replaced is set, this resource deletes a different object, and its first plan has already checked that
-	// deletion.
+	// Check the deletion of the existing object only if this resource replaces no other object. Otherwise the first
+	// plan of the replacement has already checked the object that is deleted.
 	if there && replaced == "" && handover.PlanOf(ctx).InState(thing) {
 		r.checkForcedReplacement(ctx, change)
 	}

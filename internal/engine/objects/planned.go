@@ -18,8 +18,8 @@ func (k *Kind) recordPlanned(c *Change) {
 	}
 }
 
-// PlannedKeys returns a function for [Kind.Planned] whose entry has the object's type, and the planned values of the
-// top-level settings with the given PVE keys.
+// PlannedKeys returns a function for [Kind.Planned]. That function describes a planned object by its type, and by the
+// planned values of the top-level settings with the given PVE keys.
 func PlannedKeys(keys ...string) func(*Change) proxmox.Object {
 	return func(c *Change) proxmox.Object {
 		planned := proxmox.Object{}

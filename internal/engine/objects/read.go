@@ -19,13 +19,14 @@ func Read(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, na
 // Parents describes objects that each have a list of child objects, as a VNet has its subnets.
 type Parents struct {
 	List proxmox.ObjectPath
-	// Key is the key of a parent's name in List. ChildKey is the key of the parent's name among a child's identifying
-	// keys.
-	Key, ChildKey string
+	// Key is the key that holds a parent's name in the list of parents.
+	Key string
+	// ChildKey is the key that holds the parent's name among a child's identifying keys.
+	ChildKey string
 }
 
-// Children lists the children of the parent that names identifies or, if names is nil, of all parents. A parent that
-// no longer exists has no children.
+// Children lists the child objects of one parent, whose name is in the argument names, or of all parents if that
+// argument is nil. A parent that no longer exists has no children.
 func (p Parents) Children(ctx context.Context, client *proxmox.Client, names map[string]string, isCached bool, read func(parent string) ([]proxmox.Object, error)) ([]proxmox.Object, error) {
 	parents := []proxmox.Object{{p.Key: names[p.ChildKey]}}
 	if names == nil {

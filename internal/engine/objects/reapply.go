@@ -13,8 +13,9 @@ import (
 // planReapply plans an update that restores an object whose guest is replaced, by marking [tfbase.Reapply] unknown.
 // It reports whether restoring the object is the only change.
 //
-// The second plan, during the apply, must agree with the first plan. The attribute is therefore unknown whenever an
-// unknown value may turn out to equal the state, and never together with a known change.
+// The CLI plans again during the apply, and both plans must agree. So the attribute is also marked unknown whenever the
+// Terraform configuration has an unknown value, which may turn out to equal the state. It is not marked if the
+// configuration is fully known and changes another attribute.
 func (r *Resource) planReapply(ctx context.Context, req resource.ModifyPlanRequest, change *Change) bool {
 	if r.Kind.Guests == nil || !change.State.Exists() {
 		return false

@@ -55,8 +55,8 @@ func (r *Resource) IdentitySchema(_ context.Context, _ resource.IdentitySchemaRe
 	resp.IdentitySchema = identityschema.Schema{Attributes: attributes}
 }
 
-// Create creates the object. It first checks that the object does not exist yet. If the response is lost, an object
-// that exists and matches the plan must therefore come from this request.
+// Create creates the object, after checking that it does not exist yet. So if the response to the request is lost, and
+// an object that matches the plan exists afterwards, this request must have created it.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan := settings.Load(ctx, req.Plan, &resp.Diagnostics)
 	writeOnly := tfbase.WriteOnlyOf(ctx, req.Config, &resp.Diagnostics)
@@ -261,7 +261,8 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if !check.mayDelete(ctx, req.Private) {
 		return
 	}
-	// The deletion checks of the objects that this object refers to then no longer report it as a user.
+	// Record the object as destroyed, so that it no longer counts as a dependent when the objects that it uses are
+	// deleted.
 	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state))
 	if r.Kind.appliesItself() {
 		a.addDeleteError(ctx, state, r.Kind.Calls.Apply(ctx, check.Change), &resp.Diagnostics)

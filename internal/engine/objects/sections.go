@@ -30,7 +30,7 @@ type Section struct {
 
 func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }
 
-// digest returns the key under which readSections stores the section's digest.
+// digest returns the map key under which readSections stores the digest that PVE returned for this section.
 func (s *Section) digest() string { return "digest of " + string(s.Path) }
 
 // readSections reads the sections that contain the given keys.

@@ -27,8 +27,8 @@ import (
 type foreignValue struct {
 	// Hash is stored in place of the value, which may be long or contain a password.
 	Hash string `json:"hash"`
-	// IsShared is set if somebody else seems to manage the setting, and has not just changed it once: the value was
-	// there before this resource, or it has come back after an apply.
+	// IsShared is set if somebody else seems to manage the setting permanently, rather than having changed it once. The
+	// signs are that the value was set before this resource managed it, or has come back after an apply overwrote it.
 	IsShared bool `json:"shared,omitempty"`
 }
 
@@ -53,7 +53,8 @@ func hashOf(s *settings.Setting, value attr.Value) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// eachSet visits the [settings.Configured] settings that have a value in d, and also passes their values in other.
+// eachSet calls visit for each [settings.Configured] setting that has a value in the document d. It passes that value,
+// and the setting's value in the second document.
 func (k *Kind) eachSet(d, other settings.Document, visit settings.Visitor) {
 	k.Settings.EachIn(path.Empty(), d.Object(), d.Object(), other.Object(), func(s *settings.Setting, at path.Path, value, otherValue attr.Value) {
 		if s.Source == settings.Configured {
@@ -62,8 +63,8 @@ func (k *Kind) eachSet(d, other settings.Document, visit settings.Visitor) {
 	})
 }
 
-// managedSettings lists the settings that the refreshes of this run have found in a state. It is needed because the
-// CLI plans a tainted resource without its state.
+// managedSettings lists the settings that some resource of this run manages, as its refresh has found. The plan of a
+// tainted resource needs the list to recognize its own values, because the CLI plans it without its state.
 var managedSettings runfacts.Set[string]
 
 func (k *Kind) settingName(d settings.Document, at path.Path) string {
@@ -83,8 +84,8 @@ func (k *Kind) checkForeignChanges(ctx context.Context, facts *runfacts.Store, b
 			managedSettings.Add(facts, k.settingName(before, at))
 			return
 		}
-		// The CLI may have run and discarded a plan before this refresh. If ignore_changes names the setting, that
-		// plan has recorded the outdated value, so forget it.
+		// The CLI may have run and discarded a plan before this refresh. If ignore_changes lists the setting, that plan
+		// has put the state's outdated value into plannedSettings, so remove it there.
 		if planned, isPlanned := plannedSettings.Get(facts, k.settingName(before, at)); isPlanned && settings.IsSame(planned, known) {
 			plannedSettings.Delete(facts, k.settingName(before, at))
 		}
@@ -103,11 +104,12 @@ func (k *Kind) checkForeignChanges(ctx context.Context, facts *runfacts.Store, b
 	}
 }
 
-// plannedSettings holds the first value that this run plans for each setting of an object with [Kind.Sections].
+// plannedSettings is used to detect two resources that give the same setting different values. For each setting of an
+// object with [Kind.Sections], it holds the first value that this run has planned.
 var plannedSettings runfacts.Map[string, attr.Value]
 
-// forgetPlan removes the settings of a plan that is being applied from plannedSettings, so that later plans do not
-// report a conflict with it.
+// forgetPlan removes a resource's values from [plannedSettings] once its plan is being applied, so that later plans do
+// not report a conflict with them.
 func (k *Kind) forgetPlan(facts *runfacts.Store, plan settings.Document) {
 	k.eachSet(plan, plan, func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
 		plannedSettings.Delete(facts, k.settingName(plan, at))
@@ -219,15 +221,15 @@ func (p sharedPlan) checkTakeovers(ctx context.Context, isReplacement bool) {
 	}
 }
 
-// isUnset reports whether a value is missing, or is only the default that PVE requires together with another
-// property.
+// isUnset reports whether nobody has chosen a value for the setting. The value is then null or empty, or is only the
+// filler that PVE requires when another property of the same string is set ([settings.Prop.Off]).
 func isUnset(s *settings.Setting, value attr.Value) bool {
 	property, _ := s.Place.(settings.Prop)
 	return settings.IsNull(value) || s.Form.Print(value) == "" || s.Form.Print(value) == property.Off
 }
 
-// announceRemovedEntries warns about the existing entries that a list loses when it is first configured, and reports
-// whether there are any.
+// announceRemovedEntries warns about the elements that a list already has in PVE, and loses when the Terraform
+// configuration first sets the list. It reports whether there are any.
 func (p sharedPlan) announceRemovedEntries(s *settings.Setting, at path.Path, planned, actual attr.Value) bool {
 	removed, verb := entriesBeyond(s, actual, planned), "removes"
 	if len(removed) == 0 {

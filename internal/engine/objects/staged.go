@@ -15,12 +15,14 @@ import (
 // stagedKey identifies one PVE key of an object, or the whole object if key is "".
 type stagedKey struct{ object, key string }
 
-// plannedKeys lists the keys that the plans of this provider process change. Unlike the record of writes, it is not
-// shared with other processes. Otherwise the second plan, during the apply, would know more than the first plan did.
+// plannedKeys lists the PVE keys of [Kind.Staged] objects that this provider process has planned to change. Unlike
+// [runfacts.StagedWrites], it is not shared with other provider processes. Otherwise the second plan, during the apply,
+// would know more than the first plan did.
 var plannedKeys runfacts.Set[stagedKey]
 
-// IsOwnChange reports whether this run plans, or has written, a change to a key of a [Kind.Staged] object. The object
-// is named as in messages: "VNet web". The key "" stands for the creation or deletion of the object.
+// IsOwnChange reports whether a pending change of a [Kind.Staged] object belongs to this run, which has either planned
+// or written it. The argument object is the name used in messages, such as "VNet web". The argument key is the changed
+// PVE key, or "" for the creation or deletion of the object.
 func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	if plannedKeys.Has(client.Facts, stagedKey{object, ""}) || plannedKeys.Has(client.Facts, stagedKey{object, key}) {
 		return true
@@ -28,8 +30,8 @@ func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	return runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
-// AwaitOtherPlans waits briefly for the concurrent plans of other resources to make isAllowed true, and reports
-// whether they have. See [run.Run.Await].
+// AwaitOtherPlans waits briefly until the function isAllowed returns true, and reports whether it did. Use it if the
+// result depends on other resources, which the CLI may be planning at the same time. See [run.Run.Await].
 func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) bool {
 	return c.data.Run().Await(ctx, isAllowed)
 }

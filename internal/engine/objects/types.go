@@ -30,8 +30,8 @@ func (k *Kind) typeOf(d settings.Document) string {
 	return ""
 }
 
-// settingsOf returns the settings without the groups of other [Kind.Types] than the object's own. Those groups may
-// treat the same PVE key differently.
+// settingsOf returns the settings that apply to the object's type. For an NFS storage, for example, it omits the groups
+// of all [Kind.Types] but "nfs", because they may treat the same PVE key differently.
 func (k *Kind) settingsOf(d settings.Document) *settings.Group {
 	own := k.Settings
 	own.Groups = slices.DeleteFunc(slices.Clone(own.Groups), func(g *settings.Group) bool {
@@ -67,8 +67,9 @@ func (k *Kind) ValidateObject(config settings.Document, diags *diag.Diagnostics)
 	}
 }
 
-// onlyType sets the attributes of other [Kind.Types] to null, because they may share PVE keys with the object's own
-// type. It sets the attribute of the object's own type even if that attribute contains no values.
+// onlyType leaves exactly one attribute of [Kind.Types] set after a read, such as "nfs" for an NFS storage. It sets the
+// others to null, because they may have read values from PVE keys that the types share. The attribute of the object's
+// own type is set even if it contains no values.
 func (k *Kind) onlyType(d settings.Document, found proxmox.Object) {
 	for _, group := range k.Settings.Groups {
 		if !slices.Contains(k.Types, group.Name) {
@@ -145,15 +146,16 @@ func meansSame(s *settings.Setting, a, b attr.Value) bool {
 	return settings.IsSame(a, b) || (isDefault(a) && isDefault(b))
 }
 
-// isFixed reports whether a PVE key belongs to an optional setting that no update may send. In an update, such a
-// setting can only have changed between null and its default, see [meansSame].
+// isFixed reports whether a PVE key belongs to a setting that has a default and cannot change after creation. An update
+// must not send such a key. It can only differ from the state by switching between null and the default, because any
+// other change forces replacement. See [meansSame].
 func isFixed(g *settings.Group, key string) bool {
 	return len(settingsWhere(g, func(s *settings.Setting) bool { return s.Key == key && s.Fixed && s.Absent != nil })) > 0
 }
 
-// addSecrets adds the write-only settings to the parameters. For a new object (found is nil), it adds all of them,
-// and otherwise those whose version has changed. A map of named secrets is also sent if its names differ from the
-// names in PVE and the plan changes its group, because the group's settings may refer to a new secret.
+// addSecrets adds write-only settings to the request's parameters: all of them for a new object (the argument found is
+// nil), and otherwise those whose version attribute has changed. A map of named secrets is also sent if its names
+// differ from those in PVE and the plan changes another attribute of the same group, which may refer to a new secret.
 func addSecrets(params url.Values, g *settings.Group, managed, planned, prior map[string]attr.Value, found proxmox.Object) {
 	for i := range g.Settings {
 		s := &g.Settings[i]

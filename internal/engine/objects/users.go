@@ -11,15 +11,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// User is a guest or an object that depends on another object, and is affected when that object changes.
+// User is a dependent of an object: a guest or another object that uses it, and is affected when it changes. It is not
+// a PVE user account.
 type User struct {
-	// Resource identifies the Terraform resource that would manage the user.
+	// Resource identifies the Terraform resource of this dependent guest or object, in case Terraform manages it.
 	Resource run.ResourceID
-	// Part optionally identifies a resource that would manage only the affected part of the user.
+	// Part optionally identifies a Terraform resource that may manage just the part of the dependent which uses the
+	// object, such as a guest's volume on a storage. If this run destroys that resource, warnings omit the dependent.
 	Part run.ResourceID
-	// Name identifies the user during the apply and in its error messages: "guest 110".
+	// Name identifies the dependent between plan and apply, and in error messages: "guest 110".
 	Name string
-	// Label is how a warning lists the user: "110 (web)".
+	// Label is the dependent's name in the list of a warning: "110 (web)".
 	Label string
 	// IsStranded is set for a managed guest that the deletion would leave unable to start or move. The provider then
 	// rejects the deletion.
@@ -30,7 +32,7 @@ func (u User) isDestroyed(data *tfbase.ProviderData) bool {
 	return data.Run().IsDestroyed(u.Resource) || data.Run().IsDestroyed(u.Part)
 }
 
-// Users returns a [User] for each object of a resource type with the given import IDs.
+// Users returns a [User] for each dependent object, given their resource type and their import IDs.
 func Users(resourceType, noun string, ids []string) []User {
 	users := make([]User, len(ids))
 	for i, id := range ids {
@@ -39,13 +41,14 @@ func Users(resourceType, noun string, ids []string) []User {
 	return users
 }
 
-// Guest returns the [User] for a guest. name may be "".
+// Guest returns the [User] for a dependent guest. The guest's name may be "".
 func Guest(vmid int, name string) User {
 	id := strconv.Itoa(vmid)
 	return User{Resource: run.GuestID(vmid), Name: "guest " + id, Label: strings.TrimSuffix(id+" ("+name+")", " ()")}
 }
 
-// Staying returns the labels of the users that no plan of this run has destroyed so far.
+// Staying returns the labels of the given dependent guests and objects, except those that this run has already planned
+// to destroy.
 func (c *Change) Staying(users []User) []string {
 	var labels []string
 	for _, user := range users {
@@ -56,36 +59,41 @@ func (c *Change) Staying(users []User) []string {
 	return slices.Compact(labels)
 }
 
-// Effect holds the texts of a warning about what a change does to the users of an object.
+// Effect holds the texts of a warning about what a change of an object does to the guests and objects that use it.
 type Effect struct {
 	// Summary is the title of the warning, and states the consequence.
 	Summary string
-	// Consequence starts the warning's detail. It is a sentence without a period, and is followed by the list of
-	// users.
+	// Consequence starts the warning's detail. It is a sentence without a period, and is followed by the list of the
+	// dependent guests and objects.
 	Consequence string
-	// Remedy is the advice that follows the list of users.
+	// Remedy is the advice at the end of the warning, after the list of the dependent guests and objects.
 	Remedy string
-	// IfStranded is the advice to show, as [Blocked.Advice], if some of the users block the deletion.
+	// IfStranded is the advice in the error that is shown if a dependent guest or object blocks the deletion. It
+	// becomes [Blocked.Advice].
 	IfStranded string
-	// Afterwards is an optional sentence for users that are usually removed together with the object, and whose
-	// labels are enough to restore them. If it is set, the plan of a removal does not warn. Instead, the apply shows
-	// this sentence, followed by the users that were left.
+	// Afterwards, if set, moves the warning from the plan to the apply when the object is removed from the Terraform
+	// configuration. The apply then shows this sentence, followed by the dependents that Terraform has not destroyed.
+	// Set it for dependents that are usually removed together with the object, and that can be recreated from their
+	// labels alone, such as ACL entries.
 	Afterwards string
-	// IsReplacedAlong also applies Afterwards to a replacement under the same name. Set it if such a replacement
-	// usually replaces the users too, as a token's rotation does.
+	// IsReplacedAlong moves the warning from the plan to the apply (see [Effect.Afterwards]) also when the object is
+	// replaced under the same name. Set it if Terraform then usually replaces the dependents too, so that the plan's
+	// warning would be needless. An example is the ACL entries of an API token that is rotated.
 	IsReplacedAlong bool
 }
 
 // Use is one way in which guests or other objects can depend on an object.
 type Use struct {
-	// Find returns the users, and what the deletion does to them. It adds a warning if it cannot read some of them.
+	// Find returns the guests and objects that use the object, and what the deletion does to them. It adds a warning if
+	// it cannot read some of them.
 	Find func(context.Context, *Change) ([]User, Effect)
-	// IsGuardedByPVE is set if PVE rejects the deletion while such users exist. The provider then looks for them only
-	// after PVE has rejected the deletion.
+	// IsGuardedByPVE is set if PVE itself rejects the deletion while such dependents exist. The provider then looks for
+	// them only after PVE has rejected the deletion, to name them in the error.
 	IsGuardedByPVE bool
 }
 
-// GuardedByPVE returns a [Use] for users whose existence makes PVE reject the deletion of an object.
+// GuardedByPVE returns a [Use] for dependent guests or objects whose existence makes PVE reject the deletion of an
+// object.
 func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
 	return Use{IsGuardedByPVE: true, Find: func(ctx context.Context, c *Change) ([]User, Effect) {
 		users, err := find(ctx, c)
@@ -94,8 +102,8 @@ func GuardedByPVE(find func(context.Context, *Change) ([]User, error)) Use {
 	}}
 }
 
-// WithAdvice returns a copy of the use whose error explains, with advice, how to make the users stop using the
-// object.
+// WithAdvice returns a copy of u that adds advice to the error about a blocked deletion. The advice explains how to
+// make the dependent guests and objects stop using the object.
 func (u Use) WithAdvice(advice string) Use {
 	find := u.Find
 	u.Find = func(ctx context.Context, c *Change) ([]User, Effect) {
@@ -106,10 +114,12 @@ func (u Use) WithAdvice(advice string) Use {
 	return u
 }
 
-// checkUsers warns about the users that [Deletion.Users] finds, and records their names for the apply. It also
-// records the users that the plan destroys, because the apply may destroy them only after this object.
+// checkUsers warns about the dependent guests and objects that [Deletion.Users] finds, and records their names for the
+// apply. It records even the dependents that the plan destroys, because the apply may destroy them only after this
+// object.
 func (d deletionCheck) checkUsers(ctx context.Context) {
-	// `terraform destroy` is excluded, because it plans the dependent resources before this object.
+	// A removal means that the resource was removed from the Terraform configuration. `terraform destroy` does not
+	// count, because it plans the dependents before this object, so the plan already knows which of them are destroyed.
 	isRemoval := !d.Plan.Exists() && !d.data.PlansDestroy(ctx)
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
@@ -120,7 +130,8 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		isReportable := effect.Afterwards != ""
 		isRotation := effect.IsReplacedAlong && d.users.Recreated && !d.isForced
 		precedesUsers := isRemoval || isRotation
-		// The second plan of a replacement also counts as forced, and the CLI drops its warnings.
+		// The CLI plans every replacement a second time, without state, which looks like a forced replacement. It drops
+		// the warnings of that plan, so the apply has to report the dependents.
 		isForcedRotation := effect.IsReplacedAlong && d.isForced
 		if isReportable && (precedesUsers || isForcedRotation) {
 			d.users.IsReportDue = true
@@ -132,7 +143,7 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 	}
 }
 
-// namesOf returns the names of the users, without duplicates.
+// namesOf returns the names of the dependent guests and objects, without duplicates.
 func namesOf(users []User) []string {
 	var names []string
 	seen := map[string]bool{}
@@ -144,8 +155,9 @@ func namesOf(users []User) []string {
 	return names
 }
 
-// WarnOfUsers warns about the users that no plan of this run has destroyed so far. The CLI may plan the users of a
-// deleted object only later, so the list can include users that the run also changes or destroys.
+// WarnOfUsers warns about the dependent guests and objects, except those that this run has already planned to destroy.
+// The CLI may plan a dependent only after the deleted object, so the warning can list dependents that the run also
+// changes or destroys.
 func (c *Change) WarnOfUsers(users []User, effect Effect) {
 	staying := c.Staying(users)
 	if len(staying) == 0 {

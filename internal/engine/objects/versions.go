@@ -12,8 +12,12 @@ import (
 
 // Versions is a range of versions of PVE; 0 means no limit.
 type Versions struct {
-	// Since and Until are major versions. SinceMinor narrows Since.
-	Since, SinceMinor, Until int
+	// Since is the first major version of PVE in the range.
+	Since int
+	// SinceMinor is the first minor version of that major version.
+	SinceMinor int
+	// Until is the last major version in the range.
+	Until int
 	// Instead is a sentence for the error message that explains what to use with other versions.
 	Instead string
 	// Converted optionally returns a sentence to show in place of Instead, for an object that an upgrade of PVE has
@@ -27,7 +31,8 @@ func (k *Kind) isRetired(ctx context.Context, client *proxmox.Client, version pr
 	if k.Versions.Until == 0 || version.Major <= k.Versions.Until {
 		return false
 	}
-	_, err := client.View.List(ctx, k.List, nil, k.Query) // The caller's own read reports any other error.
+	// Any other error is ignored here, because the caller's own read reports it.
+	_, err := client.View.List(ctx, k.List, nil, k.Query)
 	return apierrors.IsNotFound(err) || apierrors.IsNotImplemented(err)
 }
 

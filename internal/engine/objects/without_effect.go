@@ -19,13 +19,14 @@ import (
 
 // This file has the warnings about configuration edits that change nothing in PVE.
 
-// privateConfiguredKept lists the paths of the [settings.Keep] settings in the last applied configuration. PVE keeps
-// their values when they are removed. The apply records the paths for the next plan, because the state does not
-// distinguish these settings from settings that an import has filled in.
+// privateConfiguredKept is the private state key that lists the [settings.Keep] settings in the last applied Terraform
+// configuration. PVE keeps the value of such a setting when it is removed, and the plan warns of that. The plan needs
+// this list, because the state alone does not show whether a value was configured or imported.
 const privateConfiguredKept tfbase.PrivateKey[settings.Applied] = "configured"
 
-// withKeptRemovals warns about each [settings.KeptRemoval], and returns the plan for the CLI, in which those settings
-// are unknown. It leaves c.Plan unchanged, so later checks see the values that the object keeps.
+// withKeptRemovals warns about each setting that was removed from the Terraform configuration but keeps its value in
+// PVE ([settings.KeptRemoval]). It returns the plan to send to the CLI, in which those settings are unknown. It leaves
+// c.Plan unchanged, so later checks see the values that the object keeps.
 func (c *Change) withKeptRemovals(ctx context.Context, private tfbase.PrivateReader) settings.Document {
 	applied := privateConfiguredKept.Get(ctx, private, c.Diags)
 	if len(applied) == 0 || !c.State.Exists() || c.ForcesReplacement() {
@@ -39,8 +40,8 @@ func (c *Change) withKeptRemovals(ctx context.Context, private tfbase.PrivateRea
 	return shown
 }
 
-// withShownSecrets holds the refreshed objects of the types that have [Kind.ShownSecrets]. They are kept in memory,
-// because no state may contain the secrets.
+// withShownSecrets passes objects from the refresh to the plan, if PVE's response includes their secrets
+// ([Kind.ShownSecrets]). The objects are kept in memory, because no state may contain the secrets.
 var withShownSecrets runfacts.Map[string, proxmox.Object]
 
 func (r *Resource) recordShownSecrets(state settings.Document, found proxmox.Object) {

@@ -59,8 +59,9 @@ func (a applier) create(ctx context.Context, managed, plan settings.Document) (p
 	return a.client.Objects.Change(ctx, method, at, a.names(plan), params)
 }
 
-// update sends the values that differ from the object in PVE. PVE's digest covers all objects of the type, so after a
-// digest mismatch the update is sent again if only another object has changed.
+// update sends the values that differ from the object in PVE. PVE's digest covers all objects of the type, so it also
+// changes when another object does. After a digest mismatch, update therefore retries, unless this object itself has
+// changed.
 func (a applier) update(ctx context.Context, e edit) error {
 	if a.Sections != nil {
 		return a.updateSections(ctx, e)
@@ -80,7 +81,9 @@ func (a applier) update(ctx context.Context, e edit) error {
 			return refused
 		}
 		if a.Calls != nil {
-			found = a.reconciled(e.state, found) // Calls.Write decides from the reconciled object what is left to do.
+			// Calls.Write compares the plan with this object to decide what to send, so fill in what PVE's response
+			// omits.
+			found = a.reconciled(e.state, found)
 		}
 		if err := a.checkLateEntries(e, found); err != nil {
 			return err
