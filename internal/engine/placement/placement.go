@@ -24,8 +24,9 @@ func (p *Run) members(ctx context.Context, client *proxmox.Client, group string)
 		if !IsMember(client, guest, group) || p.vmids[guest.VMID] {
 			continue
 		}
-		// An unmanaged copy of a member has the group's tag too, but does not count. Only stopped guests are read to
-		// check for that, because most copies are stopped and most members run.
+		// A guest that was copied from a member outside Terraform has the group's tag too, but is not counted.
+		// Detecting such a copy takes a read, so only stopped guests are checked: most copies are stopped, and most
+		// members run.
 		if guest.IsUp() || !rolling.IsCopy(ctx, client, rolling.GuestOf(guest)) {
 			counts[guest.Node]++
 		}
@@ -38,8 +39,8 @@ func (p *Run) members(ctx context.Context, client *proxmox.Client, group string)
 	return counts, err
 }
 
-// RecordCreated records the VMID of a guest that this run already counts, so that the guest is not counted again from
-// the cluster's list.
+// RecordCreated records the VMID of a new guest that [Run.Add] or [Run.Spread] has already counted on a node, so that
+// the guest is not counted twice once it appears in the cluster's list of guests.
 func (p *Run) RecordCreated(vmid int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,7 +50,7 @@ func (p *Run) RecordCreated(vmid int) {
 	p.vmids[vmid] = true
 }
 
-// Run tracks the node choices of one run.
+// Run tracks on which nodes one Terraform run has placed guests.
 type Run struct {
 	mu sync.Mutex
 	// created lists the guests that this run creates, or migrates to a node that it has chosen. The cluster's list
@@ -59,7 +60,8 @@ type Run struct {
 	vmids map[int]bool
 }
 
-// Add counts a new guest in later choices, if its node and its memory or group are known.
+// Add counts a new guest towards its node's load when nodes are chosen for later guests. It does nothing if the guest
+// has no node, or has neither a memory size nor an anti-affinity group.
 func (p *Run) Add(guest *Guest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
