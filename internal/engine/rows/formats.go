@@ -14,7 +14,7 @@ import (
 
 // These are the text formats that Proxmox VE requires in several types of objects.
 var (
-	// MailAddress also accepts Latin-1 letters, as PVE's pattern does.
+	// MailAddress accepts an email address. Like PVE's own pattern, it allows Latin-1 letters before the @.
 	MailAddress = settings.Matching(`[\w+~À-ÖØ-öø-ÿ-]+(\.[\w+~À-ÖØ-öø-ÿ-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*`, `an email address such as "ann@example.com"`)
 	DottedName  = lazyregexp.New(`^[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$`)
 	HostAddress = settings.Accepting(func(text string) bool {
@@ -61,5 +61,5 @@ const (
 	HostAndPort = `(?:[a-zA-Z0-9.-]+|\[[0-9a-zA-Z:.-]+\])(?::\d+)?|` + IPv6Address + `(?:\.\d+)?`
 )
 
-// SectionText is how storage.cfg and the SDN files store a value.
+// SectionText is the encoding of text values in storage.cfg and in the SDN configuration files.
 const SectionText = settings.OneLine | settings.Bytes

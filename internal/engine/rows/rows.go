@@ -1,5 +1,6 @@
-// Package rows provides the settings and text formats that several types of objects share in their tables. A row is
-// one [settings.Setting] of such a table.
+// Package rows provides the settings and text formats that several types of objects share. Each type of object declares
+// its attributes in a table of settings, and a row is one [settings.Setting] of that table. A "form" is a
+// [settings.Form]: a setting's Terraform type, together with the syntax of its values in PVE.
 package rows
 
 import (
@@ -36,7 +37,7 @@ func Comment(how settings.Stored) settings.Setting {
 	return settings.Setting{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: Formatted(how, settings.AtMost(4096)), Doc: "A comment."}
 }
 
-// Optional returns an optional text property of a property string.
+// Optional returns an optional string setting that PVE stores as one property of a property string.
 func Optional(name, property, doc string) settings.Setting {
 	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Text{Stored: SectionText, Validators: []validator.String{NotBlank}}, Doc: doc}
 }
