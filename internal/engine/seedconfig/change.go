@@ -32,8 +32,8 @@ func (m Model) Login() Login {
 	return Login{User: m.User, Keys: m.SSHKeys, dataKeys: seed.KeysIn(files), hidesData: isUnknown || m.hidesSecret()}
 }
 
-// hidesSecret reports whether write-only user data or vendor data is configured but not available, as in a state or
-// with ignore_changes.
+// hidesSecret reports whether the seed has write-only user data or vendor data whose value the provider cannot see.
+// That is the case in a state, and if ignore_changes lists the attribute.
 func (m Model) hidesSecret() bool {
 	return isHidden(m.UserDataWO, m.UserDataWOVersion) || isHidden(m.VendorDataWO, m.VendorDataWOVersion)
 }
@@ -43,8 +43,8 @@ func isHidden(value, version attr.Value) bool {
 	return isSet(version) && value.IsNull()
 }
 
-// WarnIneffective warns of the parts of the seed at a path that would have no effect in any guest.
-// windows is set if the guest is known to run Windows.
+// WarnIneffective warns of the seed's attributes that would have no effect in the guest, or not the intended one. The
+// argument at is the path of the seed, and windows is set if the guest is known to run Windows.
 func (m Model) WarnIneffective(at path.Path, windows bool, diags *diag.Diagnostics) {
 	files, err := m.files()
 	if err != nil {
@@ -103,17 +103,18 @@ func (m Model) knowsInterfacesAndDNS() bool {
 
 // Change is the planned change of a seed image that a guest may already have booted with.
 type Change struct {
-	// Guest is how messages name the guest. At is the attribute that changes.
+	// Guest is the guest's name in messages.
 	Guest string
-	At    path.Path
+	// At is the path of the attribute that changes.
+	At path.Path
 
 	Config, Plan Model
 	State        Former
-	// Prior is the context with which the state's image was built.
+	// Prior has the inputs, other than the seed's attributes, with which the seed image in the state was built.
 	Prior Context
 	// OtherContents is set if the new seed image has other contents, and is not just the same seed uploaded again.
 	OtherContents bool
-	// OtherMAC is set if a network device that the guest configures gets another MAC address.
+	// OtherMAC is set if the MAC address changes on a network device that cloud-init configures in the guest.
 	OtherMAC bool
 	// IsDisplaced is set if the guest has another seed image than the one in the state. The instance ID in that other
 	// image is not known.
@@ -123,12 +124,14 @@ type Change struct {
 	Windows  bool
 }
 
-// The plan of a proxmox_seed_iso records these facts for the plans of VMs, which see only the image's volume ID.
+// The plan of a proxmox_seed_iso records these facts for the plans of the VMs that use the seed image. A VM's own
+// attributes contain only the image's volume ID.
 var (
-	// SharedSeeds has the planned change of each existing image by the image's UID, even if nothing changes.
+	// SharedSeeds maps the UID of each existing proxmox_seed_iso to its planned change. It also has the images that do
+	// not change.
 	SharedSeeds runfacts.Map[string, Change]
-	// UploadsSharedSeed is set if the run uploads an image that cloud-init reads, so that an unknown
-	// volume ID may be a seed.
+	// UploadsSharedSeed is set if this run uploads a proxmox_seed_iso that cloud-init reads. An unknown volume ID in a
+	// VM's drive may then turn out to be that seed image.
 	UploadsSharedSeed runfacts.Set[struct{}]
 )
 
@@ -149,7 +152,7 @@ func (m Model) DisablesCloudInit() bool {
 	return err == nil && seed.DisablesCloudInit(userData)
 }
 
-// Warn adds the warnings about the guest's next boot.
+// Warn warns about what the changed seed image does, or fails to do, at the guest's next boot.
 func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	files, err := c.Config.files()
 	if err != nil || c.Config.HasOtherLabel() {
@@ -195,15 +198,15 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	}
 }
 
-// appliedNetworkOnce reports whether the former seed has the guest apply a network only as a new instance.
-// prior has the former seed's files.
+// appliedNetworkOnce reports whether, with the previous seed image, cloud-init applies the network configuration only
+// when the instance ID changes, rather than at each boot. The argument prior has the files of that image.
 func (c Change) appliedNetworkOnce(prior seed.Files) bool {
 	return c.wasLegacy() || !c.updatedNetwork(prior)
 }
 
-// updatedNetwork reports whether the former seed has configured cloud-init to apply the network at each boot. It
-// assumes that the seed does not have the legacy format. Release 3128b596 wrote that setting even into seeds without a
-// network. prior has the former seed's files.
+// updatedNetwork reports whether the previous seed image told cloud-init to apply the network configuration at each
+// boot. Release 3128b596 did that even in images without a network configuration. The argument prior has the files of
+// the previous image, which must not be in the oldest (legacy) format.
 func (c Change) updatedNetwork(prior seed.Files) bool {
 	mayAlwaysUpdate := c.State.IsNamedByBytes() || c.State.IsImported()
 	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || mayAlwaysUpdate
@@ -223,13 +226,14 @@ const postponed = "Changes of the network that were applied earlier, and never r
 const twoBoots = "The first boot with the new seed turns on updates of the network, and the second applies it. Reboot the guest once more yourself: reboot and reboot_required " +
 	`cover only the first boot, and wait_for = "addresses" waits for a new address until the second. `
 
-// warnTwoBoots warns that the guest applies the new network only at its second boot. format has one verb, for the
-// guest's name.
+// warnTwoBoots warns that the guest applies the new network configuration only at its second boot. The argument format
+// is the warning's detail, with one %s for the guest's name.
 func (c Change) warnTwoBoots(diags *diag.Diagnostics, format string) {
 	warn(diags, "The guest needs two boots to apply the seed's network", c.At, format, c.Guest)
 }
 
-// WarnFormerMACs warns if the seed's network names one of the MAC addresses that the guest loses.
+// WarnFormerMACs warns if the seed's network configuration still refers to one of the given MAC addresses, which the
+// guest no longer has after the apply.
 func (c Change) WarnFormerMACs(macs []string, diags *diag.Diagnostics) {
 	named, _ := networkText(c.Config.NetworkConfig, c.Config.NetworkConfigWO) // The attribute's validator reports an error.
 	for _, each := range c.Config.network().Interfaces {
@@ -243,8 +247,8 @@ func (c Change) WarnFormerMACs(macs []string, diags *diag.Diagnostics) {
 	}
 }
 
-// warnLegacy warns that a guest which has booted with a seed of the legacy format applies a network late or not at all.
-// isNew is set if the guest gets a new instance ID.
+// warnLegacy warns that a guest applies a changed network configuration late or not at all, because it has booted with
+// a seed image in the oldest (legacy) format. isNew is set if the guest gets a new cloud-init instance ID.
 func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 	const cause = "An earlier release built the seed, with which %s applies a network only as a new instance. "
 	switch {
@@ -259,10 +263,10 @@ func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
 	}
 }
 
-// wasLegacy reports whether the state's image has the legacy format. If the state has no record of the format, the
-// image counts as legacy unless building it from the state's values in the later format gives the same digest. The same
-// size also suffices, unless the seed has write-only files, which no state contains. An imported image never counts as
-// legacy, because an import does not read those values.
+// wasLegacy reports whether the seed image in the state has the oldest (legacy) format. If the state does not record
+// the format, wasLegacy rebuilds the image from the state's values in the format of release 3128b596. The image is not
+// legacy if the digests match. Matching sizes are enough too, unless the seed has write-only files, which the rebuilt
+// image lacks. An imported image never counts as legacy, because its state has no values to rebuild it from.
 func (c Change) wasLegacy() bool {
 	if !c.State.IsNamedByBytes() || c.State.NotLegacy || c.State.IsImported() {
 		return false

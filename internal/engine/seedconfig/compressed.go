@@ -29,14 +29,15 @@ func (m Model) WithPriorCompression(prior Model) Model {
 	}
 	files := m.Extra.Files.Elements()
 	if len(files) > 0 && maps.EqualFunc(files, prior.Extra.Files.Elements(), isSameUnpacked) {
-		m.Extra.Files = prior.Extra.Files // The CLI accepts the state's map only as a whole.
+		// The CLI lets a plan keep the state's map only as a whole, not entry by entry.
+		m.Extra.Files = prior.Extra.Files
 	}
 	return m
 }
 
-// UndecidedFiles returns the paths of the entries of files that differ from the state only in their compression, while
-// another entry is unknown. If the unknown entry turns out to be unchanged, the plan that the apply repeats keeps the
-// state's files.
+// UndecidedFiles returns the paths in the attribute "files" for which the plan cannot decide yet whether to keep the
+// state's value. These files differ from the state only in their compression, but another file in the map is unknown.
+// If that file turns out to be unchanged, the second plan, during the apply, keeps the state's whole map.
 func (e Extra) UndecidedFiles(prior Extra) (paths path.Paths) {
 	if settings.IsFullyKnown(e.Files) {
 		return nil
@@ -76,9 +77,9 @@ func isSameDecoded(a, b types.String) bool {
 	return errA == nil && errB == nil && seed.IsSameUnpacked(string(decodedA), string(decodedB))
 }
 
-// keepsIDOfCompressedSecret reports whether a new image keeps the state's instance ID, because the ID was derived from
-// write-only data with compressed parts. The state does not contain that data, so only its version attribute shows
-// whether it has changed.
+// keepsIDOfCompressedSecret reports whether a new seed image reuses the instance ID in the state instead of deriving it
+// again. It does if the ID was derived from write-only data with compressed parts, whose bytes vary with the CLI's
+// version, and no input of the ID has changed. For the write-only data, only its version attribute can show a change.
 func (d *Draft) keepsIDOfCompressedSecret() bool {
 	isDerived := d.Config.derivesInstanceID() && !d.HadInstanceID && isSet(d.State.InstanceID)
 	isCompressed := seed.HasCompressed(d.Config.UserDataWO.ValueString()) || seed.HasCompressed(d.Config.VendorDataWO.ValueString())

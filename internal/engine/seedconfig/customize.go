@@ -15,7 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Customize holds the values of [CustomizeAttributes].
+// Customize holds the values of [CustomizeAttributes], which describe how cloud-init customizes a template in one boot.
 type Customize struct {
 	UserData   types.String `tfsdk:"user_data"`
 	Storage    types.String `tfsdk:"storage"`
@@ -31,7 +31,8 @@ const defaultCustomizeTimeout = 20 * time.Minute
 
 // CustomizeAttributes returns the attributes of the seed that customizes a template.
 func CustomizeAttributes() map[string]schema.Attribute {
-	// The names of interfaces are omitted, because a further attribute would change each [Customize.Recipe].
+	// The attribute "name" of the interfaces is omitted, because adding any attribute would change the digest that
+	// [Customize.Recipe] returns for existing templates.
 	ofSeed := Form{OfGuest: true, withoutNames: true}.Attributes()
 	interfaces, _ := ofSeed["interfaces"].(schema.MapNestedAttribute)
 	interfaces.MarkdownDescription = "The IP configuration for this one boot, keyed by the template's network device, such as `net0`. Defaults to DHCP on the first device."
@@ -74,7 +75,8 @@ func (c Customize) Limit() time.Duration {
 	return defaultCustomizeTimeout
 }
 
-// Recipe returns a short digest of the [CustomizeInputs], or "" while they are not known.
+// Recipe returns a short digest of the attributes that decide what a customized template contains ([CustomizeInputs]),
+// or "" while one of them is unknown.
 func (c Customize) Recipe(ctx context.Context) string {
 	inputs := []attr.Value{c.UserData, c.Interfaces, c.DNS}
 	for _, input := range inputs {

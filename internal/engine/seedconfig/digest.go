@@ -14,15 +14,16 @@ import (
 // A seed image is recognized by a digest of its inputs, which is part of its file name. So a later release may write
 // other bytes for the same inputs, and still keeps the images that exist.
 
-// Each digest of inputs ends with one of these suffixes. cleanupMark means that the image contains
-// [seed.ProfileCleanup].
+// A digest of a seed image's inputs ends with one of these suffixes. cleanupMark means that the image also contains
+// [seed.ProfileCleanup], which removes outdated network profiles in the guest.
 const (
 	plainMark   = "5eed0000"
 	cleanupMark = "5eed0001"
 )
 
-// Identity returns a digest with the plain suffix. The cleanup suffix depends on the seed's history, and two images
-// with the same inputs must compare equal.
+// Identity returns a seed image's digest in the form for comparisons, with cleanupMark replaced by plainMark. Which
+// suffix an image has depends on the guest's earlier seed images, but two images with the same inputs must compare
+// equal.
 func Identity(digest string) string {
 	if inputs, found := strings.CutSuffix(digest, cleanupMark); found {
 		return inputs + plainMark
@@ -32,11 +33,11 @@ func Identity(digest string) string {
 
 func isOfInputs(digest string) bool { return strings.HasSuffix(Identity(digest), plainMark) }
 
-// inputsDigest returns the digest of a configuration with its files. The digest appears in the state, so it covers the
-// password's version instead of the password. It omits the node's DNS settings, which a plan does not read.
+// inputsDigest returns the digest of everything that a seed image is built from. The digest appears in the state, so it
+// covers the password's version instead of the password. It omits the node's DNS settings, which a plan does not read.
 //
-// The names of existing images must stay valid: never change a label or the form of a value. A new input gets a new
-// label.
+// The digest is part of the file names of existing images, so it must not change. Never change the label under which a
+// value is hashed, or the format of the value. A new input gets a new label.
 func (m Model) inputsDigest(c Context, files seed.Files, mark string) string {
 	digest := sha256.New()
 	add := func(label string, values ...string) {

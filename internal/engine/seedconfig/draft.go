@@ -10,7 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// Draft holds the inputs for planning a seed.
+// Draft holds everything that is needed to plan a seed image: its Terraform configuration, its prior state, and facts
+// about the existing image.
 type Draft struct {
 	Config Model
 	State  Former
@@ -18,10 +19,11 @@ type Draft struct {
 	Exists bool
 	// Moved is set if the image must be uploaded to a new location, regardless of its contents.
 	Moved bool
-	// HadInstanceID is set if the instance ID in the state was configured, so that it changes when it is
-	// removed from the configuration.
+	// HadInstanceID is set if the instance ID in the state came from the attribute instance_id. Removing that attribute
+	// from the Terraform configuration then changes the ID.
 	HadInstanceID bool
-	// Context holds the image's other inputs, or is nil if they are not known yet.
+	// Context holds the seed image's inputs other than its attributes, such as the VM's MAC addresses. It is nil while
+	// they are unknown.
 	Context *Context
 	// SameContext is set if the image in the state was built with the same Context.
 	SameContext bool
@@ -63,7 +65,7 @@ func (d *Draft) Plan(ctx context.Context) (Model, error) {
 	switch {
 	case !d.Config.InstanceID.IsNull():
 	case image.Digest == "", !stays && d.Config.UsesSecrets():
-		// Write-only values may differ at apply.
+		// The instance ID stays unknown, because an input is unknown or a write-only value may differ during the apply.
 		planned.InstanceID = types.StringUnknown()
 	default:
 		planned.InstanceID = tfbase.TextOrNull(image.InstanceID)

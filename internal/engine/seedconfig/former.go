@@ -14,19 +14,21 @@ type Former struct {
 	Model
 	// Digest is the digest of the state's image. The image itself may no longer exist.
 	Digest string
-	// HasGuest is set if a guest may have booted before, with this seed or without any.
+	// HasGuest is set if the seed image belongs to a guest that may already have booted, with or without a seed image.
 	HasGuest bool
-	// NotLegacy is set if release 3128b596 has recorded that it wrote the image, which then does not have the legacy
-	// format.
+	// NotLegacy is set if the seed image is recorded as written by release 3128b596. Such an image does not have the
+	// oldest (legacy) format.
 	NotLegacy bool
 }
 
-// IsNamedByBytes reports whether a release up to 3128b596 wrote the image. The digest in its name is then computed from
-// the image's bytes rather than from its inputs, so only the state shows the inputs.
+// IsNamedByBytes reports whether the digest in the seed image's file name is a hash of the image's bytes, as releases
+// up to 3128b596 wrote it. Later releases hash the image's inputs instead. For such an older image, only the state
+// shows what the inputs were.
 func (f Former) IsNamedByBytes() bool { return f.Digest != "" && !isOfInputs(f.Digest) }
 
-// hasSizeOf reports whether the former image has the size of image, which is built in a later format. An image in the
-// legacy format has fewer sectors, so the same size rules that format out.
+// hasSizeOf reports whether the previous seed image has the same size as the given image. If the given image is in a
+// newer format, equal sizes prove that the previous image is not in the oldest (legacy) format, which has fewer
+// sectors.
 func (f Former) hasSizeOf(image Image) bool { return f.Size.ValueInt64() == image.Size() }
 
 // BuiltFor returns the inputs that an image takes from its VM, as text: the host name and the MAC addresses. The seed's
@@ -45,15 +47,16 @@ func (m Model) BuiltFor(c Context) string {
 // IsImported reports whether a state has no contents for its image, as after an import.
 func (m Model) IsImported() bool { return !slices.ContainsFunc(m.content(), isSet) && !m.UsesSecrets() }
 
-// Repeats reports whether a plan has the same inputs and instance ID as the prior state. The seed is then treated as
-// unchanged, even if a write-only value has changed without its version.
+// Repeats reports whether a planned seed has the same inputs and instance ID as the prior state. The seed is then
+// treated as unchanged, even if a write-only value has changed while its version attribute has not.
 func (m Model) Repeats(prior Model) bool {
 	return m.SameInputs(prior) && m.InstanceID.Equal(prior.InstanceID)
 }
 
-// sameAsFormer checks whether the configuration still describes the former image, whose digest was computed from its
-// bytes. If so, it returns the image with that kind of digest, and found is set. A seed in the legacy format keeps its
-// format until its inputs change, because a later format would make the guest apply the network at each boot.
+// sameAsFormer checks whether the Terraform configuration still describes a seed image from an earlier release, whose
+// digest is a hash of its bytes. If so, it returns the rebuilt image with such a digest, and true. An image in the
+// oldest (legacy) format keeps that format until its inputs change, because a newer format would make the guest apply
+// the network configuration at each boot.
 func (m Model) sameAsFormer(c Context) (_ Image, found bool, _ error) {
 	former := c.Former
 	image, err := m.namedByBytes(c, current)
@@ -103,9 +106,9 @@ func (m Model) namedByBytes(c Context, f format) (Image, error) {
 // not hashed again.
 func (m Model) passwordStandIn() string { return "$6$version$" + m.PasswordWOVersion.String() }
 
-// needsCleanup reports whether the guest may still have the network profile of an interface that the seed no longer
-// names. Once an image has needed the cleanup, all later images get it too, because the provider cannot know whether
-// the guest has booted in between.
+// needsCleanup reports whether the seed image needs [seed.ProfileCleanup], because the guest may still have the network
+// profile of an interface that the seed no longer configures. Once an image has needed the cleanup, all later images
+// get it too, because the provider cannot know whether the guest has booted in between.
 func (m Model) needsCleanup(c Context) bool {
 	former := c.Former
 	switch {

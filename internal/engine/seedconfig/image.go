@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// Image is the image built from a configuration.
+// Image is a seed image that was built from a seed's attributes.
 type Image struct {
 	*seed.Image
 	InstanceID string
@@ -20,9 +20,9 @@ type format int
 
 const (
 	current     format = iota
-	withCleanup        // The current format with [seed.ProfileCleanup].
-	of3128b596         // Adds [seed.Defaults.AlwaysUpdates], as release 3128b596 did for most seeds.
-	legacy             // See [seed.NewLegacyImage].
+	withCleanup        // withCleanup is the current format plus [seed.ProfileCleanup].
+	of3128b596         // of3128b596 is that release's format: most seeds get [seed.Defaults.AlwaysUpdates].
+	legacy             // legacy is the oldest format, see [seed.NewLegacyImage].
 )
 
 // Image builds the seed image from the configuration, and computes its digest.
@@ -95,7 +95,8 @@ func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (i
 	return image, err
 }
 
-// hasOnlyFiles reports whether the image has none of cloud-init's files.
+// hasOnlyFiles reports whether the image contains only the files from the attributes files and files_wo, and no
+// cloud-init data.
 func (m Model) hasOnlyFiles() bool {
 	return m.HasOtherLabel() && !slices.ContainsFunc(m.cloudInitContent(), isSet)
 }

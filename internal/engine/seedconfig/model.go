@@ -15,7 +15,8 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// Model holds the values of [Form.Attributes].
+// Model holds the values of a seed image's attributes in a Terraform configuration, plan or state. See
+// [Form.Attributes].
 type Model struct {
 	Storage                types.String  `tfsdk:"storage"`
 	UserData               types.String  `tfsdk:"user_data"`
@@ -42,16 +43,18 @@ type Model struct {
 	VolumeID               types.String  `tfsdk:"volume_id"`
 	SHA256                 types.String  `tfsdk:"sha256"`
 	Size                   types.Int64   `tfsdk:"size"`
-	// Extra has the further files and the label of a proxmox_seed_iso. Its values are null for a VM's own seed.
+	// Extra holds the additional files and the volume label of a proxmox_seed_iso. Its values are null for the seed
+	// attribute of a VM.
 	Extra Extra `tfsdk:"-"`
 }
 
-// Context holds the inputs of an image other than its configuration.
+// Context holds the inputs of a seed image that do not come from the seed's own attributes.
 type Context struct {
-	// Owner is the random ID of the guest or the image, which salts the password. It may be empty
-	// if there is no password.
+	// Owner is the UID of the guest or the proxmox_seed_iso that the image belongs to. It is the salt for the
+	// password's hash, and may be empty if there is no password.
 	Owner string
-	// Scope distinguishes the instance IDs of different guests. It may be empty.
+	// Scope goes into a derived cloud-init instance ID, so that guests with the same data get different IDs. It may be
+	// empty.
 	Scope string
 	// HostName is the default host name.
 	HostName string
@@ -62,13 +65,15 @@ type Context struct {
 	NodeResolver seed.Resolver
 	// Former is the previous seed, which the new image replaces.
 	Former Former
-	// RepeatsSecrets is set if the seed has write-only values, and is unchanged according to [Model.Repeats]. A seed in
-	// the legacy format then keeps that format, even if the image gets another digest.
+	// RepeatsSecrets is set if the seed has write-only values, and is unchanged according to [Model.Repeats]. A seed
+	// image in the oldest (legacy) format is then rebuilt in that format, even if that gives it another digest.
 	RepeatsSecrets bool
-	// KeepsDigest is set if an image is moved or restored, and a new digest would restart the VMs that use it. If the
-	// inputs are unchanged, the image then keeps its old digest of bytes, even if its bytes differ.
+	// KeepsDigest is set if a seed image is uploaded again only to move or restore it. A new digest would change the
+	// file name, and restart the VMs that use the image. So an image with unchanged inputs keeps the digest that an
+	// earlier release computed from its bytes, even if its bytes now differ.
 	KeepsDigest bool
-	// ForTemplate omits [seed.Defaults], which would leave the template's name in its clones.
+	// ForTemplate is set for the seed image that customizes a template. That image omits [seed.Defaults], which would
+	// leave the template's name in its clones.
 	ForTemplate bool
 }
 

@@ -19,8 +19,8 @@ import (
 // Instance is the effect of a change on a guest's cloud-init instance ID.
 type Instance int
 
-// The effects on the instance ID. It is MaybeNewInstance if the plan cannot compare the IDs, because one of them is
-// unknown, write-only or in a snippet.
+// These are the effects that a change can have on the cloud-init instance ID. MaybeNewInstance means that the plan
+// cannot compare the old and the new ID, because one of them is unknown, write-only or in a snippet.
 const (
 	SameInstance Instance = iota
 	MaybeNewInstance
@@ -29,38 +29,46 @@ const (
 
 // Login has the user and the SSH keys that cloud-init sets up in a guest.
 type Login struct {
-	// User and Keys are the values of user and ssh_keys. They are nil if nothing is known about them.
-	User, Keys attr.Value
-	// dataKeys are the SSH keys in the user data and the vendor data. hidesData is set if some of that data is unknown,
-	// or is write-only and not available.
-	dataKeys  []string
+	// User is the value of the attribute user, or nil if nothing is known about it.
+	User attr.Value
+	// Keys is the value of the attribute ssh_keys, or nil if nothing is known about it.
+	Keys attr.Value
+	// dataKeys are the SSH keys in the user data and the vendor data.
+	dataKeys []string
+	// hidesData is set if some user data or vendor data is unknown, or is write-only and not available.
 	hidesData bool
 }
 
 // NextBoot describes a change of the data that cloud-init reads at an existing guest's next boot. The data is in the
 // VM's own seed image, in a proxmox_seed_iso, or on Proxmox VE's cloud-init drive.
 type NextBoot struct {
-	// Guest names the guest within a sentence, and At is the attribute that changes.
+	// Guest is the guest's name as it appears within a sentence.
 	Guest string
-	At    path.Path
+	// At is the path of the attribute that changes.
+	At path.Path
 
 	Instance Instance
-	// These are texts for warnings. KeepHostKeys and KeepInstance are sentences that explain how to avoid new SSH host
-	// keys and a new instance ID. Renew is a clause that explains how to get a new instance ID.
-	KeepHostKeys, KeepInstance, Renew string
+	// KeepHostKeys is a sentence for warnings that explains how to avoid new SSH host keys.
+	KeepHostKeys string
+	// KeepInstance is a sentence for warnings that explains how to avoid a new instance ID.
+	KeepInstance string
+	// Renew is a clause for warnings that explains how to get a new instance ID.
+	Renew string
 
 	Before, After Login
 	NewPassword   bool
-	// removesPassword is set if the seed no longer has a password, and otherData if its user data or
-	// vendor data changes.
-	removesPassword, otherData bool
+	// removesPassword is set if the seed no longer has a password.
+	removesPassword bool
+	// otherData is set if the seed's user data or vendor data changes.
+	otherData bool
 }
 
 // Warn adds the warnings about what cloud-init does, and does not do, with the change.
 func (b NextBoot) Warn(diags *diag.Diagnostics) {
 	additions := b.loginAdditions()
 	remedies := b.KeepHostKeys
-	if len(additions) == 0 { // Keeping the instance ID is bad advice if the guest is to get a new login.
+	// Advise keeping the instance ID only if no user, SSH key or password is added, because those need a new ID.
+	if len(additions) == 0 {
 		remedies = strings.TrimSpace(remedies + " " + b.KeepInstance)
 	}
 	switch b.Instance {
@@ -125,7 +133,8 @@ func (b NextBoot) changesUser() bool {
 	return b.Before.User != nil && !settings.IsUnknown(b.After.User) && !settings.IsSame(b.Before.User, b.After.User)
 }
 
-// loginAdditions names the new parts of the login, which the guest gets only with a new instance ID.
+// loginAdditions returns phrases such as "a new SSH key" for the user, keys and password that the change adds.
+// cloud-init sets these up only if the instance ID changes.
 func (b NextBoot) loginAdditions() []string {
 	var parts []string
 	if b.changesUser() || settings.IsUnknown(b.After.User) {
@@ -133,7 +142,8 @@ func (b NextBoot) loginAdditions() []string {
 	}
 	after := b.After
 	if b.Before.hidesData {
-		after.dataKeys = nil // The old data is not available, so it may have had the same keys.
+		// The old user data and vendor data are not available, so their SSH keys may be the same as the new ones.
+		after.dataKeys = nil
 	}
 	addsKnownKey := b.Before.Keys != nil && after.hasKeyBeyond(b.Before)
 	if addsKnownKey || isPartlyUnknown(b.After.Keys) {

@@ -21,14 +21,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
-// Form selects the variant of the seed's attributes that a resource has.
+// Form holds the options in which the schema of a seed's attributes differs between the resources that build seed
+// images.
 type Form struct {
 	// OfGuest is set if the seed belongs to one guest. Interfaces are then keyed by its network
 	// devices, whose MAC addresses are known.
 	OfGuest bool
 	// HostName is the sentence in the description of host_name that explains its default.
 	HostName string
-	// withoutNames omits the attribute name from the entries of interfaces.
+	// withoutNames omits the attribute "name" from each entry of the map "interfaces".
 	withoutNames bool
 }
 
@@ -108,8 +109,8 @@ func addLogin(attributes map[string]schema.Attribute) {
 	addVersion(attributes, secret)
 }
 
-// addText adds the plain and write-only attributes of a seed file. They conflict with the
-// attributes in others.
+// addText adds the attributes for one file of a seed image, such as user_data, user_data_wo and user_data_wo_version.
+// The argument others names further attributes that cannot be set together with them.
 func addText(attributes map[string]schema.Attribute, name string, check fileValidator, doc string, others ...string) {
 	secret := name + "_wo"
 	checks := []validator.String{check}
@@ -192,7 +193,7 @@ func (f Form) interfaces() schema.Attribute {
 	}
 }
 
-// Methods of assigning an address to an interface.
+// These are the methods by which an interface gets its IP address.
 const (
 	methodStatic = "static"
 	methodDHCP   = "dhcp"

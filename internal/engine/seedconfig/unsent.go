@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
-// WarnOfUnsentFiles warns if a write-only file has changed without its version, so that the plan keeps the old image.
-// It detects this by the digest, which does not show which file has changed, and does not depend on the password. seed
-// is how the warning names the seed.
+// WarnOfUnsentFiles warns if the content of a write-only attribute has changed but its version attribute has not, so
+// that the plan keeps the old seed image. It detects the change by the image's digest, which does not show which file
+// has changed, and does not depend on the password. The argument seed is the seed's name in the warning.
 func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.Diagnostics) {
 	if !d.Exists || d.Moved {
 		return
@@ -22,7 +22,8 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 		return
 	}
 	otherID := d.derivesOtherID()
-	d.Config.InstanceID = d.State.InstanceID // An image that was moved has kept its ID.
+	// Build with the instance ID from the state, because a seed image that was moved has kept that ID.
+	d.Config.InstanceID = d.State.InstanceID
 	if !d.Config.PasswordWOVersion.IsNull() {
 		d.Config.PasswordWO = types.StringValue(d.Config.passwordStandIn())
 	}
@@ -46,9 +47,10 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 	diags.AddWarning("A write-only value of a seed has changed without its version", detail)
 }
 
-// canCompare reports whether a different digest proves that the inputs have changed. It does not if the state's digest
-// was computed from an image's bytes, and this release may write other bytes for the same inputs. The legacy format can
-// still be reproduced, and is recognized by its smaller size.
+// canCompare reports whether a digest that differs from the state's proves that the seed's inputs have changed. It
+// proves nothing if an earlier release computed the state's digest from the image's bytes, because this release may
+// write other bytes for the same inputs. The exception is an image in the oldest (legacy) format, which this release
+// can still reproduce exactly, and recognizes by its smaller size.
 func (d *Draft) canCompare() bool {
 	if !d.State.IsNamedByBytes() || d.Config.hasOnlyFiles() {
 		return true

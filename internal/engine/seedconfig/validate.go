@@ -24,7 +24,8 @@ import (
 type fileValidator struct {
 	what  string
 	check func(content string) error
-	// inspect finds the parts that cloud-init would ignore in content that check accepts.
+	// inspect finds the parts of the content that cloud-init would ignore. It runs only if the function check has
+	// accepted the content.
 	inspect func(content string) seed.Report
 }
 
@@ -145,7 +146,7 @@ func (v networkValidator) ValidateDynamic(ctx context.Context, req validator.Dyn
 	}
 	var problem *seed.InputError
 	if errors.As(err, &problem) {
-		problem.Line = 0 // An object has no lines.
+		problem.Line = 0 // The value was written as an HCL object, so a line number would mean nothing.
 	}
 	v.reject(req.Path, err, &resp.Diagnostics)
 	if err == nil {
