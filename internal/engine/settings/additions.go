@@ -6,8 +6,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 )
 
-// Additions finds the settings and devices that differ between the objects before and after, and that the object
-// prior lacks. It returns each attribute of prior that gains such a setting or device, with the additions included.
+// Additions extends the object prior with the settings and devices that it lacks, and that were added or changed
+// between two versions of a guest's settings (the arguments before and after). It returns only the attributes that gain
+// something, each with its extended value.
 func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value {
 	has, was, is, added := Fields(prior), Fields(before), Fields(after), map[string]attr.Value{}
 	for i := range g.Settings {
@@ -43,7 +44,8 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 	return added
 }
 
-// withAdditions returns the object prior with its [Group.Additions], or nil if there are no additions.
+// withAdditions returns a copy of the object prior, extended with the settings and devices that [Group.Additions]
+// finds. It returns nil if there are none.
 func (g *Group) withAdditions(prior, before, after attr.Value) attr.Value {
 	switch {
 	case !IsKnown(after):
@@ -66,8 +68,8 @@ func (g *Group) withAdditions(prior, before, after attr.Value) attr.Value {
 	return g.Object(fields)
 }
 
-// ChangedPaths returns the paths of the settings and devices that the object after has, and that differ from the
-// object before.
+// ChangedPaths compares two versions of a guest's settings, and returns the paths of the settings and devices that were
+// added or changed. It ignores those that were removed.
 func (g *Group) ChangedPaths(before, after attr.Value) Applied {
 	changed := Document{Types: g.ObjectType().AttrTypes}
 	changed.Values = changed.Nulls()

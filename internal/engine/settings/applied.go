@@ -15,8 +15,8 @@ type Applied map[string]bool
 // Has reports whether the path was applied.
 func (a Applied) Has(at path.Path) bool { return len(a) > 0 && a[at.String()] }
 
-// namesIn returns the names of the applied attributes of the object at a path. It is much faster than formatting the
-// path of every setting for [Applied.Has].
+// namesIn returns the names of the attributes directly inside the object at a path that an apply has written. Calling
+// it once is much faster than calling [Applied.Has] for every setting.
 func (a Applied) namesIn(at path.Path) []string {
 	prefix := at.String()
 	if prefix != "" {
@@ -31,8 +31,8 @@ func (a Applied) namesIn(at path.Path) []string {
 	return names
 }
 
-// Take copies the status of one path from another set: it adds the path if from contains it, and otherwise removes
-// it.
+// Take makes this set agree with another set about one path: it adds the path if the other set contains it, and
+// otherwise removes it.
 func (a Applied) Take(from Applied, at string) {
 	for _, each := range []string{at, at + EmptyMark} {
 		delete(a, each)
@@ -63,12 +63,13 @@ func (a Applied) hasBelow(at string) bool {
 	return false
 }
 
-// EmptyMark is appended to the path of a slot that is configured as an empty object, as in net1 = {}. Earlier
-// releases applied a null map entry like an empty object, and recorded both without this suffix.
+// EmptyMark is appended to the recorded path of a slot that is configured as an empty object, as in net1 = {}. It
+// distinguishes such a slot from net1 = null. Earlier releases treated the two alike, and recorded both without this
+// suffix.
 const EmptyMark = "{}"
 
-// MarkEmptySlots adds a path with [EmptyMark] for each applied slot that has no settings, unless the slot's map entry
-// is null.
+// MarkEmptySlots records which applied slots were configured as empty objects, as in net1 = {}, by adding their paths
+// with the suffix [EmptyMark]. It skips the slots in nullEntries, which were configured as null.
 func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
 	for _, each := range slices.Collect(maps.Keys(a)) {
 		isNull := func(at path.Path) bool { return at.String() == each }
@@ -78,8 +79,8 @@ func (a Applied) MarkEmptySlots(nullEntries path.Paths) {
 	}
 }
 
-// IsUnmarkedEmptySlot reports whether a slot was applied without settings and without [EmptyMark]. An earlier release
-// may have recorded such a slot for a null map entry.
+// IsUnmarkedEmptySlot reports whether a slot is recorded as applied, but has neither applied settings nor the suffix
+// [EmptyMark]. An earlier release recorded a slot in this way for both net1 = {} and net1 = null.
 func (a Applied) IsUnmarkedEmptySlot(at path.Path) bool {
 	return a.Has(at) && !a.HasBelow(at) && !a[at.String()+EmptyMark]
 }

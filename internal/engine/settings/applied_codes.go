@@ -1,7 +1,7 @@
 package settings
 
 import (
-	_ "embed" // For the patterns.
+	_ "embed" // The go:embed directive of appliedPatterns needs this import.
 	"maps"
 	"slices"
 	"strconv"
@@ -10,10 +10,11 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-// The CLI prints the whole attribute "applied" whenever it changes, so the list of words in it is abbreviated. A
-// word's pattern is the word with [] in place of its slot, and each known pattern has a short code. The codes are
-// grouped by slot: `name memory.mib disks["scsi0"] disks["scsi0"].size_gib` is stored as "2:al,scsi0=pq", after a
-// label. A word without a known pattern is stored in full, as in earlier releases.
+// A guest's attribute "applied" holds a list of words, mostly attribute paths. The CLI prints the whole attribute
+// whenever it changes, so the words are abbreviated. A word's pattern is the word with [] in place of its slot, and
+// each known pattern has a short code. The codes are grouped by slot: `name memory.mib disks["scsi0"]
+// disks["scsi0"].size_gib` is stored as "2:al,scsi0=pq", after a label. A word without a known pattern is stored in
+// full, as in earlier releases.
 
 // appliedPatterns lists the attribute paths that have a short code, one per line, with [] for the slot. Users' states
 // store codes that are derived from the line numbers, so the file must never change. A new setting needs no entry.
@@ -22,8 +23,8 @@ import (
 var appliedPatterns string
 
 const (
-	// label starts the attribute's value, and explains it to the reader of a diff. Earlier releases treat the label's
-	// words as paths that match no setting.
+	// label is the text at the start of the attribute "applied", which explains the attribute to somebody who reads a
+	// diff. It does no harm in earlier releases, which read its words as paths that match no setting.
 	label = "configured settings, encoded; safe to ignore: "
 	// formerLabel is the label in states that earlier releases have written.
 	formerLabel = "bookkeeping, safe to ignore: "
@@ -53,7 +54,8 @@ func numberPatterns() (codes, patterns map[string]string) {
 	return codes, patterns
 }
 
-// splitSlot returns a word with [] in place of its slot, and the slot. The slot is "" if the word has none.
+// splitSlot splits an attribute path such as disks["scsi0"], or another word of the attribute "applied", into its
+// pattern and its slot. The pattern has [] in place of the slot. The slot is "" if the word has none.
 func splitSlot(word string) (pattern, slot string) {
 	switch found := slotInWord.FindStringSubmatch(word); {
 	case found == nil:
@@ -121,7 +123,7 @@ func expandGroup(group string) (words []string) {
 	start := 0
 	for i, char := range codes {
 		if !strings.ContainsRune(codeLetters, char) {
-			continue // Each code ends with a letter, so this digit only starts a code.
+			continue // A code is a letter, or a digit and a letter, so read on to the letter.
 		}
 		if pattern, exists := patternOf[codes[start:i+1]]; exists {
 			words = append(words, joinSlot(pattern, slot))

@@ -13,18 +13,21 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// Baseline holds the values to which a guest returns when settings and devices are removed from its configuration.
-// They are the values that the guest had before, with the remaining configuration applied on top. The plan computes
-// the baseline, and the apply writes it.
+// Baseline holds the values to which a guest returns when settings and devices are removed from its Terraform
+// configuration. They are the values that the guest had before Terraform configured it, with the settings that are
+// still configured applied on top. The plan computes the baseline, and the apply writes it.
 type Baseline struct {
-	// Values maps the path of each removed setting to the baseline value of the PVE key that stores the setting.
+	// Values maps the path of each removed setting to the value to return to. That is the whole value of the PVE key
+	// that stores the setting, such as a disk's property string.
 	Values map[string]predict.Value `json:",omitempty"`
-	// Staying lists the slots that keep their devices, although their entries were removed from the configuration.
-	Staying []string `json:",omitempty"`
-	// Returning lists the settings that are reverted to the baseline, although their policy could [Keep] their value.
-	Returning Applied `json:",omitempty"`
-	// Unlisted maps the PVE key of a [ForGuest.ByName] setting to the item names that were removed from the
+	// Staying lists the slots whose devices stay in the guest, although they were removed from the Terraform
 	// configuration.
+	Staying []string `json:",omitempty"`
+	// Returning lists the removed settings that are reverted in this apply, although their [Policy] allows leaving the
+	// value as it is.
+	Returning Applied `json:",omitempty"`
+	// Unlisted has the names of the NAME=value items that were removed from the Terraform configuration, by the PVE key
+	// of their setting. See [ForGuest.ByName].
 	Unlisted map[string][]string `json:",omitempty"`
 	// Corrected lists the removed settings that return to the template's value instead of the value in the guest's
 	// [Inheritance]. The apply updates the inheritance with their new values.
@@ -36,7 +39,8 @@ func (b Baseline) Clone() Baseline {
 	return Baseline{maps.Clone(b.Values), slices.Clone(b.Staying), maps.Clone(b.Returning), maps.Clone(b.Unlisted), maps.Clone(b.Corrected)}
 }
 
-// Of returns the value to which a removed setting returns. The value may be null or unknown.
+// Of returns the value that a setting gets back when it is removed from the Terraform configuration. The value may be
+// null or unknown.
 func (b Baseline) Of(o Omission) attr.Value {
 	value := o.Row.Predicted(b.Values[o.At.String()])
 	if o.Row.ByName && IsKnown(value) {
@@ -45,8 +49,8 @@ func (b Baseline) Of(o Omission) attr.Value {
 	return value
 }
 
-// In is like [Baseline.Of], but also handles a default that depends on other settings. It reads those settings from
-// guest, which is the configuration predicted for after the apply.
+// In is like [Baseline.Of], but also handles a default that depends on other settings. It reads those settings from the
+// argument guest, which is the guest's predicted PVE configuration after the apply.
 func (b Baseline) In(guest predict.Values, o Omission, isOnARMNode bool) attr.Value {
 	own := b.Values[o.At.String()]
 	if value := b.Of(o); o.Row.Otherwise == nil || value.IsUnknown() || o.Row.textIn(own.Text) != "" {
@@ -63,10 +67,11 @@ func (b Baseline) In(guest predict.Values, o Omission, isOnARMNode bool) attr.Va
 	return value
 }
 
-// sharedPlace is implemented by the places of two settings that share one property, such as an IP address and its
-// method.
+// sharedPlace is implemented by the locations ([place]) of two settings that PVE stores in the same property. For
+// example, the property ip holds either an address or a method such as dhcp.
 type sharedPlace interface {
-	// Revert returns value with the shared property set as it is in baseline.
+	// Revert copies the shared property from the property string baseline into the property string value, and returns
+	// the result.
 	Revert(value, baseline string) (string, error)
 }
 
@@ -85,12 +90,12 @@ func (w *Writer) revert(to target) {
 	}
 }
 
-// Omission is a setting or a device that an earlier apply has written, and that is no longer in the configuration.
-// [Group.Lines] also uses this type for settings and devices that are still configured.
+// Omission is a setting or a device that an earlier apply has written, and that is no longer in the Terraform
+// configuration. [Group.Lines] also uses this type for settings and devices that are still configured.
 type Omission struct {
-	// Row is the setting, or nil for a device. Group is the group that contains the setting, or that describes the
-	// device.
-	Row   *Setting
+	// Row is the setting, or nil for a device.
+	Row *Setting
+	// Group is the group that contains the setting, or that describes the device.
 	Group *Group
 	At    path.Path
 	Key   string
@@ -141,10 +146,13 @@ func (o Omission) With(value attr.Value) string {
 
 // Omissions lists the settings and devices that were removed from a configuration.
 type Omissions struct {
-	// Settings also includes the settings of the removed Devices, and [ForGuest.ByName] settings that only lose some
-	// items.
-	Settings, Devices []Omission
-	// IsUndecided is set if the configuration has an unknown value that may turn out to remove more.
+	// Settings are the removed settings. They include the settings of removed devices, and the [ForGuest.ByName]
+	// settings that only lose some of their items.
+	Settings []Omission
+	// Devices are the removed devices.
+	Devices []Omission
+	// IsUndecided is set if the Terraform configuration has an unknown value, which may turn out to be null and so
+	// remove further settings or devices.
 	IsUndecided bool
 }
 
@@ -218,7 +226,8 @@ func (o Omission) WithPartners(config Document) []Omission {
 	return all
 }
 
-// Plan writes the value of the removed setting into a plan, unless the enclosing object is missing.
+// Plan sets the planned value of the removed setting to the given value. It does nothing if the plan lacks the object
+// that contains the setting.
 func (o Omission) Plan(plan Document, value attr.Value) {
 	if plan.At(o.At) != nil {
 		put(plan.Values, o.At.Steps(), value)

@@ -12,27 +12,29 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// AppliedName is the attribute that stores a guest's [Bookkeeping]. The data is not in private state, because
-// Terraform keeps the state but drops private state if the provider is killed during an update. The attribute's value
-// also cannot be a constant: a plan forces an update by marking it unknown, and earlier releases read from it which
-// volumes a destroy may delete.
+// AppliedName is the name of the attribute that stores a guest's [Bookkeeping]. The data is not in private state,
+// because Terraform keeps the state but drops private state if the provider is killed during an update. Nor can the
+// value of the attribute be a constant: a plan forces an update by marking it unknown, and earlier releases read from
+// it which volumes a destroy may delete.
 const AppliedName = "applied"
 
 // The attribute "applied" is a list of words. A word that starts with none of these prefixes is an attribute path.
 const (
 	adoptsMark = "adopts:"
-	// volumeMark is followed by a slot, or by the ID of a volume that an apply could not delete.
+	// volumeMark starts a word that records one of the guest's volumes. It is followed by the volume's slot, or by the
+	// ID of a leftover volume that an apply could not delete.
 	volumeMark = "volume:"
-	// fingerprintMark is followed by both parts of a [proxmox.VolumeFingerprint]. The first part has digestLength
-	// characters.
+	// fingerprintMark starts a word that records a [proxmox.VolumeFingerprint]. It is followed by the digest of the
+	// volume's ID, which has digestLength characters, and then by the fingerprint's value.
 	fingerprintMark = volumeMark + "copy-"
 	digestLength    = 12
 	// sizeMark is followed by the size of a volume that could not be deleted. Earlier releases wrote such words. They
 	// are ignored, because a size does not identify a volume.
 	sizeMark = volumeMark + "left-"
-	// sentMark and sentEnd enclose the applied paths of a new guest that is not fully configured yet. The paths are
-	// hidden in this way because earlier releases treat a guest with any path as configured. Those releases, like
-	// [expand], read the whole word as a slot without codes, and skip it.
+	// sentMark and sentEnd enclose the attribute paths that were written to a new guest whose creation has not
+	// finished. They hide those paths from earlier releases, which would take any path as a sign that the guest is
+	// fully configured. Those releases, like [expand], skip the enclosed text, because it looks like a slot that has no
+	// settings.
 	sentMark, sentEnd = codesMark + "sent:", "="
 )
 
@@ -63,7 +65,8 @@ func BookkeepingIn(state Document) Bookkeeping {
 			b.AdoptedUID = word[len(adoptsMark):]
 		case !isVolume:
 			b.Applied[word] = true
-		// This is a volume ID. Its storage's name may start like one of the prefixes below.
+		// Only a volume ID contains a colon. This case comes first, because a storage's name may start with "copy-" or
+		// "left-", like the prefixes in the next cases.
 		case strings.Contains(volume, ":"):
 			b.Known.Leftovers = append(b.Known.Leftovers, volume)
 		case isFingerprint && len(digests) >= digestLength:

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-// NoDefault is the [Setting.Default] of a setting whose Absent value should not be documented as a default.
+// NoDefault, as the value of [Setting.Default], omits the sentence "Defaults to …" from the setting's description.
 const NoDefault = "-"
 
 // Description returns the setting's documentation, with its allowed values and its default.

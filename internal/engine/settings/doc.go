@@ -1,8 +1,8 @@
 // Package settings implements the tables of settings that drive the resources. Each setting declares once where and
 // how PVE stores it, and the schema, plan, refresh and update are derived from that declaration.
 //
-// A table is a [Group], and each of its rows is a [Setting]. Some names in this package use "line" for a setting or
-// device entry in the user's configuration.
+// A table is a [Group], and each of its rows is a [Setting]. Some names in this package use "line" for a setting or a
+// device as it is written in the Terraform configuration. A "slot" is the name of a device, such as scsi0 or net1.
 //
 // # Inherited and removed settings
 //

@@ -21,10 +21,12 @@ type Document struct {
 	Types map[string]attr.Type
 	// Values is nil for a resource that does not exist.
 	Values map[string]attr.Value
-	// withNulls holds the attributes that contain null map entries, as the CLI sent them. Values omits those entries.
+	// withNulls holds the original values of the attributes that contain null map entries, such as net1 = null. The
+	// field Values has the same attributes without those entries.
 	withNulls map[string]attr.Value
-	// loaded holds the values as they were decoded from source. If Values still equals loaded, Save reuses source
-	// instead of encoding again. loaded is nil if the document has null map entries.
+	// loaded holds the values as [Load] decoded them from the CLI's raw value, which is in the field source. If Values
+	// still equals loaded, Save reuses the raw value instead of encoding again. loaded is nil if the document has null
+	// map entries.
 	loaded map[string]attr.Value
 	source tftypes.Value
 }
@@ -101,7 +103,8 @@ func UnknownLike(value attr.Value) attr.Value {
 	return valueOf(value.Type(context.Background()), tftypes.UnknownValue)
 }
 
-// Save writes the document to a response's plan or state. The existing value of to supplies the type.
+// Save encodes the document into the argument to, which is a response's plan or state. The result has the type of the
+// value that it replaces.
 func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagnostics) {
 	if d.loaded != nil && maps.EqualFunc(d.loaded, d.Values, IsSame) {
 		*to = d.source
@@ -264,7 +267,7 @@ func IsSame(a, b attr.Value) bool {
 	return isCopy(a, b) || a.Equal(b)
 }
 
-// isCopy reports whether one value was assigned from the other, as most values of a plan are from the state. This is
-// much faster than the framework's Equal, which compares types and contents at every level. Values for which it
-// returns false may still be equal.
+// isCopy is a fast test for equality: it reports whether one value was assigned from the other, as most values of a
+// plan are assigned from the state. The framework's Equal is much slower, because it compares types and contents at
+// every level. Values for which isCopy returns false may still be equal.
 func isCopy(a, b attr.Value) bool { return reflect.ValueOf(a) == reflect.ValueOf(b) }

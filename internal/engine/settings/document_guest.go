@@ -49,7 +49,8 @@ func (d Document) WaitFor() string { return d.Text("wait_for") }
 // RebootRequired returns the keys whose changes are pending until the guest's next start.
 func (d Document) RebootRequired() []string { return d.List("reboot_required") }
 
-// EmptySlot is the value in the attribute "devices" for a slot that the plan listed, but that the apply found empty.
+// EmptySlot is the placeholder in the attribute "devices" for a slot in which the plan expected a device, but the apply
+// found none.
 var EmptySlot = types.StringValue("")
 
 // Devices returns the property strings of the guest's devices, by slot.

@@ -10,8 +10,8 @@ import (
 // group.
 func (g *Group) WithEffects() *Group { return g.withEffects(nil) }
 
-// withEffects implements [Group.WithEffects]. It omits the effects in described, which an enclosing group already
-// mentions.
+// withEffects implements [Group.WithEffects]. It omits the sentences in the argument described, because the description
+// of an enclosing group already has them.
 func (g *Group) withEffects(described []effect) *Group {
 	copied := *g
 	var shared []effect // The effects that all stored settings of the group have in common.
@@ -38,8 +38,8 @@ func (g *Group) withEffects(described []effect) *Group {
 	return &copied
 }
 
-// effect is a sentence to append to a setting's description. It is skipped if the description already contains the
-// keyword.
+// effect is a sentence for a setting's description that says when a change takes effect, or what it requires. It is not
+// added if the description already contains the effect's keyword.
 type effect struct{ sentence, keyword string }
 
 // describe returns doc followed by the sentences of the effects, except those that doc or an enclosing group already

@@ -25,9 +25,9 @@ func containsUnknown(value attr.Value) bool {
 	return value.IsUnknown() || slices.ContainsFunc(elementsOf(value), containsUnknown)
 }
 
-// canKeepStateValue reports whether a plan may keep the state's value in place of an equivalent configured value. It
-// may not if a configured list or map has a null element: the element may have been unknown in the first plan, and
-// the CLI does not let it vanish when the apply plans again.
+// canKeepStateValue reports whether the configured value is equivalent to the state's value, so that a plan may keep
+// the latter. It returns false if a configured list or map has a null element. That element may have been unknown in
+// the first plan, and the CLI rejects a second plan, during the apply, in which it has vanished.
 func canKeepStateValue(f Form, state, config attr.Value) bool {
 	if containsUnknown(config) {
 		return false

@@ -37,7 +37,7 @@ type Form interface {
 // opposite value.
 type Boolean struct{ On, Off string }
 
-// Negated is a flag that PVE stores inverted, such as "disable".
+// Negated is the form of a boolean whose opposite PVE stores, for example in a key named "disable".
 var Negated = Boolean{On: "0", Off: "1"}
 
 // Attribute returns the schema of a setting of this form.
@@ -120,7 +120,8 @@ func (Gib) Print(value attr.Value) string { return BytesOf(value).String() }
 // Same reports whether two values are equivalent.
 func (Gib) Same(a, b attr.Value) bool { return BytesOf(a) == BytesOf(b) }
 
-// InGiB converts a size to the number of GiB that a configuration would use. Any fraction is a whole number of MiB.
+// InGiB converts a size to GiB, as written in a Terraform configuration. It first rounds down to whole MiB, but never
+// rounds a nonzero size to zero.
 func InGiB(size codec.Size) float64 { return float64(size.WholeMiB()) / (1 << 30) }
 
 // BytesOf converts a value in GiB to a size in bytes.
@@ -137,7 +138,8 @@ type Text struct {
 	Formats []Format
 	// Fold normalizes a text for comparison. If it is nil, only surrounding whitespace is ignored.
 	Fold func(string) string
-	// Covers reports whether a more specific text satisfies a general text, see [Satisfies]. It may be nil.
+	// Covers optionally reports whether one text is a more specific form of another, as a machine type with a pinned
+	// version is of the same type without a version. See [Satisfies].
 	Covers func(general, special string) bool
 	// Words lists the allowed values; nil allows any.
 	Words      []string
@@ -325,7 +327,8 @@ func (s ListSpelling) Items(value attr.Value) []string {
 	return items
 }
 
-// As returns a copy of s with the given storage encoding and formats for its items.
+// As returns a copy of the list spelling whose items are stored in the given encoding, and must match the given
+// formats.
 func (s ListSpelling) As(stored Stored, formats ...Format) ListSpelling {
 	s.Stored, s.Formats = stored, formats
 	return s

@@ -77,9 +77,9 @@ func (f Items) Rewrite(text string, value attr.Value) string {
 	return strings.Join(lines, "\n")
 }
 
-// linesOf returns, for each item, the line of PVE's old text that stores it, or "". It first matches lines on all
-// required settings. It then matches the remaining lines on the first setting alone, such as the node of a mapping's
-// entry.
+// linesOf finds, for each item of the set, the property string that stores the item in PVE now, or "" if there is none.
+// It first looks for a string with the same values of all required settings. For the items that remain, it compares
+// only the first setting, such as the node of a resource mapping's device.
 func (f Items) linesOf(items []attr.Value, old []string) []string {
 	lines := make([]string, len(items))
 	for _, compared := range [][]Setting{f.Of.Settings, f.Of.Settings[:1]} {

@@ -44,7 +44,7 @@ func AtMost(characters int) Format {
 // NoControl rejects control characters, including tabs.
 var NoControl = Matching(`\P{Cc}*`, "free of tabs and other control characters")
 
-// calendarPart matches days of the week, a date, a time, or a keyword that stands for all three.
+// calendarPart matches one part of a job's schedule: days of the week, a date, a time, or a keyword such as "daily".
 var calendarPart = lazyregexp.New(`^(?i:((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+[\d*/:,.~-]*|[\d*/:,.~-]+|utc|` +
 	`minutely|hourly|daily|weekly|monthly|yearly|annually|quarterly|semi-?annually)$`)
 

@@ -15,8 +15,8 @@ type Reporting struct {
 	Relocated bool
 }
 
-// Object returns a planned object in which the unconfigured values that the apply will read from PVE are unknown.
-// prior is the object in the state.
+// Object adjusts a planned object: it marks as unknown the values that are not configured, and that the apply will read
+// from PVE. The argument prior is the same object in the state.
 func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Value {
 	if !IsKnown(planned) {
 		return planned
@@ -60,8 +60,9 @@ func (r Reporting) group(g *Group, config, planned, prior attr.Value) attr.Value
 	return g.MapSlots(config, planned, func(slot string, device attr.Value) attr.Value { return r.Object(g, given[slot], device, had[slot]) })
 }
 
-// MapSlots applies change to each device of a planned map. If any device changes, it drops the slots that the
-// configured map does not list, because the CLI accepts such slots only while the whole map is unchanged.
+// MapSlots replaces each device in a planned map with the result of the function change. If any device changes, it also
+// drops the slots that the Terraform configuration does not list, because the CLI accepts such extra slots only while
+// the whole map equals the state.
 func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, device attr.Value) attr.Value) attr.Value {
 	devices, changed := Entries(planned), false
 	for slot, device := range devices {
@@ -77,8 +78,9 @@ func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, de
 	return g.Mapping(devices)
 }
 
-// Inherit fills in the values of object that needsValue selects. It takes them from all, which contains every setting
-// of the guest. A map that is not selected itself gains and loses no slots.
+// Inherit fills in a guest's inherited values. It replaces each value in the object for which needsValue returns true
+// with the corresponding value from the argument all, which has every setting of the guest. It adds or removes slots of
+// a map only if needsValue returns true for the map as a whole.
 func (g *Group) Inherit(object, all attr.Value, needsValue func(attr.Value) bool) attr.Value {
 	if !IsKnown(object) || !IsKnown(all) {
 		return object

@@ -10,23 +10,26 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 )
 
-// Inheritance records the values that a guest had before its settings and devices were configured. Removing a setting
-// from the configuration can then restore the earlier value without reading the template or backup. States store this
-// type as JSON, so its format must not change.
+// Inheritance records the values that a guest had before Terraform configured its settings and devices. Removing a
+// setting from the Terraform configuration can then restore the earlier value without reading the template or backup.
+// States store this type as JSON, so its format must not change.
 //
-// It records the guest's whole configuration from before the first apply, not only the values that were overwritten.
-// A setting that repeats an existing value overwrites nothing, and the boot order depends on the devices.
+// It records the guest's whole PVE configuration from before the first apply, not only the values that were
+// overwritten. The overwritten values would not be enough: a setting that is configured with its existing value
+// overwrites nothing, and the boot order depends on the devices.
 type Inheritance struct {
 	Start Start `json:"start,omitempty"`
-	// Values is the guest's configuration when the recording began, by PVE's key.
+	// Values is the guest's configuration in PVE, by key, at the time when the provider began to record it.
 	Values map[string]string `json:"values,omitempty"`
-	// Replaced maps the [Omission.Unit] of a setting or device to the value that its PVE key had before it was
-	// configured. There is an entry only if Values does not already give that value.
+	// Replaced has the exceptions to Values, for example if an operator changed a setting before Terraform first
+	// configured it. It maps the path of a setting or device ([Omission.Unit]) to the value that its PVE key had right
+	// before it was configured.
 	Replaced map[string]string `json:"replaced,omitempty"`
 	// Unrecorded lists the configured settings and devices whose earlier value is not known.
 	Unrecorded Units `json:"unrecorded,omitempty"`
-	// Repeated lists the configured settings that only repeat an imported value. Removing such a setting is the
-	// user's way to unset the value, so it is treated like an Unrecorded setting.
+	// Repeated lists the settings of an imported guest that are configured with the value that they already had.
+	// Restoring that value would change nothing, and the user could never unset it. So removing such a setting is
+	// handled as if its earlier value were not known.
 	Repeated Units `json:"repeated,omitempty"`
 }
 
@@ -34,7 +37,7 @@ type Inheritance struct {
 type Start string
 
 const (
-	// AtCreation is for a guest that was created without a source, and inherits nothing.
+	// AtCreation is for a guest that was created from scratch, not from a template or backup, and so inherits nothing.
 	AtCreation Start = ""
 	// AtCopy is for a guest that was cloned or restored from a backup.
 	AtCopy Start = "copy"
@@ -45,7 +48,8 @@ const (
 	AtUpdate Start = "update"
 )
 
-// Units is a set of attribute paths from [Omission.Unit]. It is stored with the same abbreviations as [Applied].
+// Units is a set of paths of settings and devices, as [Omission.Unit] returns them. The state stores it with the same
+// abbreviations as [Applied].
 type Units map[string]bool
 
 // MarshalText implements [encoding.TextMarshaler].
@@ -84,7 +88,8 @@ func (o Omission) wasApplied(applied Applied) bool {
 	return applied.Has(o.At) || (o.isPartOfAddress() && applied.HasBelow(o.At.ParentPath()))
 }
 
-// Repeats reports whether value, which is a value of the setting's PVE key, already contains the configured value.
+// Repeats reports whether the setting is configured with a value that it already has. The argument is the whole value
+// of the PVE key that stores the setting.
 func (o Omission) Repeats(value string) bool {
 	actual := o.Row.Predicted(predict.Value{Text: value})
 	if IsNull(actual) {
@@ -109,14 +114,15 @@ func (o Omission) differsIn(one, other string) bool {
 	return false
 }
 
-// Lines returns all applied settings and devices of a plan or state, as if all were removed from the configuration.
-// [Omission.Prior] holds the value of each.
+// Lines lists all settings and devices in a plan or state that are recorded as applied. Nothing is removed here: the
+// result only reuses the type [Omissions], with the value of each setting or device in [Omission.Prior].
 func (g *Group) Lines(applied Applied, d Document) Omissions {
 	return g.Omissions(applied, Document{Types: d.Types}, d)
 }
 
-// NewInheritance starts an [Inheritance] from a guest's configuration in PVE. It omits the keys that no setting or
-// device can be reverted to, and the [Confidential] settings that are not configured.
+// NewInheritance starts an [Inheritance] from a guest's configuration in PVE. It omits the PVE keys that no revert of a
+// setting or device would need. It also omits the [Confidential] settings, unless the Terraform configuration sets
+// them.
 func (g *Group) NewInheritance(start Start, values map[string]string, lines Omissions) Inheritance {
 	r := Inheritance{Start: start, Values: map[string]string{}}.Clone()
 	for key, value := range values {
@@ -172,11 +178,12 @@ func (r Inheritance) Before(line Omission) string {
 
 // Edit holds the facts about a guest's update that are needed to update its [Inheritance].
 type Edit struct {
-	// Applied and State are from before the update. Lines lists the settings and devices that the update's plan
-	// configures.
+	// Applied lists the paths that were applied before the update.
 	Applied Applied
-	State   Document
-	Lines   Omissions
+	// State is the guest's state before the update.
+	State Document
+	// Lines lists the settings and devices that the update's plan configures.
+	Lines Omissions
 	// Guest is the guest's configuration in PVE before the update's first write.
 	Guest map[string]string
 }
@@ -193,14 +200,16 @@ func (e Edit) isOfNewDevice(line Omission) bool {
 	return e.Guest[line.Key] == "" && slices.ContainsFunc(e.Lines.Devices, func(device Omission) bool { return device.Key == line.Key })
 }
 
-// MayBeOwnWrite reports whether the guest already has the value of a newly configured setting or device. An earlier
-// update that was killed may have written that value.
+// MayBeOwnWrite reports whether the guest's current value of a newly configured setting or device may have been written
+// by the provider itself, in an earlier update that was killed. That is possible if the guest already has the
+// configured value.
 func (e Edit) MayBeOwnWrite(line Omission) bool {
 	return line.Row == nil || line.Repeats(e.Guest[line.Key])
 }
 
-// IsInherited reports whether the guest's value for a setting or device matches source, which is the configuration
-// that the guest was copied from. For a device, it only checks that source has one in the same slot.
+// IsInherited reports whether the guest's value of a setting is the same as in the argument source, which is the PVE
+// configuration of the template, container or backup that the guest was copied from. For a device, it only checks that
+// this configuration has a device in the same slot.
 func (e Edit) IsInherited(line Omission, source map[string]string) bool {
 	if line.Row == nil {
 		return source[line.Key] != ""
@@ -208,9 +217,10 @@ func (e Edit) IsInherited(line Omission, source map[string]string) bool {
 	return !line.differsIn(e.Guest[line.Key], source[line.Key])
 }
 
-// Add records the values that the newly configured settings and devices of an update overwrite. It records the
-// guest's current value if that differs from both the recorded and the configured value. So a value that an operator
-// has set is restored later, unless the configuration only repeated it.
+// Add records the values that an update is about to overwrite, for the settings and devices that it configures for the
+// first time. It records the guest's current value if that differs from both the value recorded so far and the
+// configured value. So a value that an operator has set by hand is restored when the setting is removed later, unless
+// the Terraform configuration set that same value.
 func (r Inheritance) Add(e Edit) {
 	for _, device := range e.Lines.Devices {
 		if !device.wasApplied(e.Applied) && e.isOfNewDevice(device) {
@@ -223,7 +233,7 @@ func (r Inheritance) Add(e Edit) {
 		switch {
 		case r.Unrecorded[unit]:
 		case line.Row == nil:
-			// A volume is not recorded, because detaching it has its own warning.
+			// Record a device that was added by hand, unless it is a volume: detaching a volume has its own warning.
 			if isByHand := r.Values[line.Key] == ""; isByHand && line.Group.Volume == nil {
 				r.Replaced[unit] = value
 			}
@@ -246,8 +256,9 @@ func (r Inheritance) Add(e Edit) {
 	}
 }
 
-// replaceItems records the guest's current items for the names that a [ForGuest.ByName] setting lists for the first
-// time. earlier is the setting's value before the update, and value is the guest's value of the PVE key.
+// replaceItems records the NAME=value items that an update is about to overwrite in a [ForGuest.ByName] setting: the
+// guest's items whose names the Terraform configuration lists for the first time. The argument earlier is the setting's
+// value in the state before the update, and value is the guest's current value of the PVE key.
 func (r Inheritance) replaceItems(line Omission, earlier attr.Value, value string, withRepeated bool) {
 	parse := func(text string) attr.Value { return line.Row.Predicted(predict.Value{Text: text}) }
 	added := UnlistedNames(line.Prior, earlier)
@@ -264,8 +275,9 @@ func (r Inheritance) setItems(line Omission, items attr.Value) {
 	}
 }
 
-// forgetDevice forgets what was recorded about an earlier device in the slot of a new device. It keeps the device
-// that the template or backup had in that slot, because a new guest would inherit that device too.
+// forgetDevice is called for a newly created device, and forgets what was recorded about an earlier device in the same
+// slot. It keeps the device that the template or backup had in that slot, because a new guest would inherit that device
+// too.
 func (r Inheritance) forgetDevice(device Omission) {
 	isOfDevice := func(unit string) bool { return unit == device.Unit() || strings.HasPrefix(unit, device.Unit()+".") }
 	maps.DeleteFunc(r.Replaced, func(unit, _ string) bool { return isOfDevice(unit) })
@@ -276,7 +288,8 @@ func (r Inheritance) forgetDevice(device Omission) {
 	}
 }
 
-// ForgetKeys forgets the recorded values of the PVE keys that a reinstall takes from another image.
+// ForgetKeys forgets the recorded earlier values of the given PVE keys. It is for the keys whose values come from the
+// new image when a guest is reinstalled.
 func (r Inheritance) ForgetKeys(lines Omissions, keys []string) {
 	for _, line := range lines.Settings {
 		if slices.Contains(keys, line.Key) {
@@ -296,9 +309,9 @@ func (r Inheritance) ForgetMasked(table *Group) {
 	}
 }
 
-// Settle updates the inheritance once an update has written all settings. lines lists the settings and devices that
-// are configured now, and earlier those that were configured before the update. baseline has the values to which the
-// removed settings have returned.
+// Settle updates the [Inheritance] once an update has written all settings. The argument lines lists the settings and
+// devices that are configured now, and the argument earlier lists those that were configured before the update. The
+// argument baseline has the values to which the removed settings have returned.
 func (r Inheritance) Settle(table *Group, lines, earlier Omissions, baseline Baseline) {
 	configured, changes := Units{}, Units{}
 	for _, line := range lines.Settings {

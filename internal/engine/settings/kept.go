@@ -37,10 +37,10 @@ func (g *Group) KeptPaths(config Document) Applied {
 	return paths
 }
 
-// RepeatedKept returns the paths at which a configuration only repeats a value that PVE has generated or kept, such
-// as a MAC address. The CLI passes such a value as if it were configured when ignore_changes lists the attribute. For
-// an imported guest, only values that PVE assigns itself count, because its state also has the values that the user
-// really configures.
+// RepeatedKept returns the paths of the settings that may only seem configured, because ignore_changes lists them. The
+// CLI then passes the state's value as if it were in the Terraform configuration. These are values that PVE has
+// generated or kept, such as a MAC address, that equal the state and were never applied. For an imported guest, only
+// values that PVE assigns itself are returned, because its really configured values equal the state too.
 func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported bool) (paths path.Paths) {
 	g.eachKept(config, func(s *Setting, at path.Path) {
 		mayBeIgnored := s.Filled || (!isImported && s.Policy != KeepAttached)
@@ -51,8 +51,8 @@ func (g *Group) RepeatedKept(applied Applied, config, state Document, isImported
 	return paths
 }
 
-// RestoreKept puts the state's values back where [KeptRemoval.PlanUnknown] has marked them unknown. The apply calls
-// it. It reports whether the plan had any such value.
+// RestoreKept undoes [KeptRemoval.PlanUnknown] during the apply: it replaces those unknown values in the plan with the
+// state's values. It reports whether the plan had any such value.
 func (g *Group) RestoreKept(plan, state Document) (restored bool) {
 	g.eachKept(state, func(_ *Setting, at path.Path) {
 		if planned := plan.At(at); planned != nil && planned.IsUnknown() {

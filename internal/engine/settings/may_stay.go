@@ -45,7 +45,7 @@ func mayKeepStateValue(f Form, state, config attr.Value) bool {
 			return strings.Split(f.Print(types.SetValueMust(f.Typ().(types.SetType).ElemType, known)), "\n")
 		}
 	default:
-		return false // The values of other forms have only one spelling.
+		return false // The values of other forms have only one spelling, so none is merely equivalent.
 	}
 	had := items(state)
 	return !slices.ContainsFunc(items(config), func(item string) bool {

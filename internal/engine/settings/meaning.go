@@ -29,15 +29,18 @@ func (s *Setting) Omitted(in Surroundings) attr.Value {
 	return s.None()
 }
 
-// StorageType is a pseudo key for [Surroundings.Get]. Its value is the type of the storage that the setting's disk is
-// on, or "" if the type is not known. The type is withheld for a setting that is being removed. Otherwise the setting
-// would stay in the guest's configuration, and follow the disk to a storage with another default.
+// StorageType is a special key for [Surroundings.Get] that does not exist in PVE. Its value is the type of the storage
+// that the setting's disk is on, or "" if the type is not known. It is also "" for a setting that is being removed from
+// the Terraform configuration. Otherwise a value that equals this storage's default would stay in the guest's PVE
+// configuration, and follow the disk to a storage with another default.
 const StorageType = "(storage type)"
 
-// OnARMNode is a pseudo key for [Surroundings.Get]. Its value is "1" if the guest's node is known to be an ARM node.
+// OnARMNode is a special key for [Surroundings.Get] that does not exist in PVE. Its value is "1" if the guest's node is
+// known to be an ARM node.
 const OnARMNode = "(on an ARM node)"
 
-// withNode wraps get as a [Surroundings.Get] that also supports the pseudo key [OnARMNode].
+// withNode returns a function for [Surroundings.Get]. It answers the special key [OnARMNode] itself, and passes all
+// other keys to the function get.
 func withNode(isARM bool, get func(key string) string) func(string) string {
 	return func(key string) string {
 		switch {
@@ -68,8 +71,8 @@ func (w *Writer) storageTypeOf(slot string) string {
 	return w.Storages[slot].Type
 }
 
-// isImplied reports whether writing text means the same to PVE as omitting the setting. It also returns the other
-// keys on which the result depends.
+// isImplied reports whether the given text is the setting's default, so that writing it means the same to PVE as
+// omitting the setting. It also returns the other PVE keys on which that default depends.
 func (t target) isImplied(text string, values predict.Values) (holds predict.Fact, inputs []string) {
 	s := t.row
 	if s.Implied == nil {
@@ -89,21 +92,22 @@ func (t target) isImplied(text string, values predict.Values) (holds predict.Fac
 	return predict.Known(isDefault).Unless(hasUnknownInput), inputs
 }
 
-// isReadIfOmitted reports whether a refresh would read the target's text from a guest that has these values and omits
-// the setting.
+// isReadIfOmitted reports whether a refresh would return the value that is to be written even if the guest's PVE
+// configuration omitted the setting. The argument values has the guest's other PVE keys.
 func (t target) isReadIfOmitted(values predict.Values) bool {
 	get := func(key string) string { return values.Get(key).Text }
 	omitted := t.row.Omitted(Surroundings{Own: get(t.key), Get: withNode(t.isOnARMNode, get)})
 	return IsKnown(omitted) && t.row.Form.Print(omitted) == t.text
 }
 
-// isMetBy reports whether value, a value of the target's PVE key, already means the same as the target's text. It
-// also returns the other keys on which the result depends.
+// isMetBy reports whether the write is unnecessary, because the given value of the PVE key already means the same as
+// the text to write. It also returns the other PVE keys on which the result depends.
 func (t target) isMetBy(value string, values predict.Values) (holds predict.Fact, inputs []string) {
 	text := t.row.textIn(value)
 	switch {
 	case text == "" && t.text == "":
-		// Write anyway: dropping the setting also clears a value in a syntax that the setting cannot read.
+		// The setting seems to be absent already, but drop it anyway. That also clears a value whose syntax the
+		// provider does not recognize.
 		return predict.No, nil
 	case text == "" || t.text == "":
 		return t.isImplied(text+t.text, values)
@@ -125,8 +129,8 @@ func (s *Setting) textIn(value string) string {
 	return ""
 }
 
-// assign writes the target's text to a guest's setting, unless the current value already means the same. If that
-// depends on other settings, the write is deferred until those settings are written.
+// assign writes one setting of a guest, unless its current value already means the same. If the meaning depends on
+// other settings, the write is deferred until those settings are written.
 func (w *Writer) assign(to target) {
 	_, inputs := to.isMetBy(w.Desired[to.key], w.values())
 	predictsVaryingDefault := w.predicted != nil && to.row.Otherwise != nil
@@ -141,12 +145,13 @@ func (w *Writer) assignNow(to target) {
 	values := w.values()
 	isMet, _ := to.isMetBy(w.Desired[to.key], values)
 	isUnread := w.predicted != nil && to.row.Predicted(values.Get(to.key)).IsUnknown()
-	// A setting without a fixed default reads as null if it is omitted. The result then depends on whether the
-	// guest's configuration spells out the value.
+	// If PVE's configuration omits a setting that has no fixed default, a refresh reads it as null. So the plan cannot
+	// predict the value without knowing whether the guest's PVE configuration has it explicitly.
 	lacksFixedDefault := to.row.Implied != nil && to.row.Absent == nil
 	mayEndUpOmitted := isMet != predict.No || to.text == ""
 	dependsOnSpelling := isUnread && lacksFixedDefault && mayEndUpOmitted
-	// The result also depends on the spelling if other settings can make the omitted setting read as this value.
+	// The plan cannot predict the value either if the setting may be omitted in PVE, and other settings can give it the
+	// wanted value as its default.
 	mayReadOtherwise := isUnread && to.row.Otherwise != nil
 	if mayReadOtherwise && to.text != "" && to.text != to.row.Form.Print(to.row.Absent) {
 		dependsOnSpelling = dependsOnSpelling || isMet != predict.No || to.isReadIfOmitted(values)
@@ -159,9 +164,9 @@ func (w *Writer) assignNow(to target) {
 	}
 }
 
-// editWithRunningSpelling returns the function that writes the target into a value of its key. If the write undoes a
-// pending change, it uses the spelling of the running guest's value, because PVE would otherwise keep the change
-// pending.
+// editWithRunningSpelling returns a function that writes the setting into the value of its PVE key. If the write undoes
+// a pending change, the function writes exactly the text that the running guest has. PVE compares texts, so an
+// equivalent spelling would leave the change pending.
 func (w *Writer) editWithRunningSpelling(to target) func(string) (string, error) {
 	running, isPending := w.Running[to.key]
 	if !isPending {
@@ -181,8 +186,9 @@ func (w *Writer) editWithRunningSpelling(to target) func(string) (string, error)
 	}
 }
 
-// keepMeaning handles a setting that the plan does not change. If the guest omits the setting because its value was
-// the default, and other changes give it a different default, keepMeaning writes the value explicitly.
+// keepMeaning protects a configured setting that the plan does not change. The guest's PVE configuration may omit the
+// setting because its value is the default. If other changes give the setting a different default, keepMeaning writes
+// the value explicitly.
 func (w *Writer) keepMeaning(to target) {
 	if to.row.Implied == nil || to.text == "" {
 		return

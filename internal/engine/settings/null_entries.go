@@ -41,8 +41,8 @@ func isNullEntry(parent, member attr.Value) bool {
 	return inMap && isObject && member.IsNull()
 }
 
-// withoutNullEntries removes the null map entries from a value. The entries that keep selects become empty objects
-// instead.
+// withoutNullEntries removes the null map entries from a value. An entry for which the function keep returns true
+// becomes an empty object instead.
 func withoutNullEntries(at path.Path, value attr.Value, keep func(path.Path) bool) attr.Value {
 	all := members(value)
 	if all == nil {
@@ -61,7 +61,7 @@ func withoutNullEntries(at path.Path, value attr.Value, keep func(path.Path) boo
 	return withMembers(value, all)
 }
 
-// emptyObject returns an object of the same type as like, whose attributes are all null.
+// emptyObject returns an object that has the same type as the given object, and whose attributes are all null.
 func emptyObject(like types.Object) attr.Value {
 	empty := Document{Types: like.AttributeTypes(context.Background())}
 	return types.ObjectValueMust(empty.Types, empty.Nulls())
@@ -75,7 +75,8 @@ func memberPath(at path.Path, parent attr.Value, name string) path.Path {
 	return at.AtName(name)
 }
 
-// withNullEntries returns value with the null map entries of listed added.
+// withNullEntries copies the null map entries, such as net1 = null, from its second argument into its first, and
+// returns the result.
 func withNullEntries(value, listed attr.Value) attr.Value {
 	all := members(value)
 	if all == nil {
@@ -91,7 +92,8 @@ func withNullEntries(value, listed attr.Value) attr.Value {
 	return withMembers(value, all)
 }
 
-// KeepNullEntries turns the null map entries that keep selects into empty objects, so that they count as configured.
+// KeepNullEntries turns each null map entry for which the function keep returns true into an empty object, as if net1 =
+// null were net1 = {}. The entry then counts as configured.
 func (d Document) KeepNullEntries(keep func(path.Path) bool) {
 	for name, listed := range d.withNulls {
 		d.Values[name] = withoutNullEntries(path.Root(name), listed, keep)
@@ -114,8 +116,9 @@ func (d Document) WithNullEntriesOf(config, state Document) Document {
 	return d
 }
 
-// listedAs adds the configuration's null map entries to a planned value. If a planned map has entries that are not
-// configured, it gets the state's null entries instead, because the CLI accepts such a map only if it is unchanged.
+// listedAs adds the null map entries of the Terraform configuration, such as net1 = null, to a planned value. A planned
+// map that also has entries which are not configured gets the state's null entries instead, because the CLI accepts
+// such a map only if it equals the state.
 func listedAs(planned, config, listedConfig, listedState attr.Value) attr.Value {
 	if entries := Entries(planned); entries != nil {
 		given := Entries(config)
@@ -137,9 +140,9 @@ func listedAs(planned, config, listedConfig, listedState attr.Value) attr.Value 
 	return withMembers(planned, fields)
 }
 
-// Unlisted returns a copy of a plan that is saved without null map entries. An unknown entry may turn out to be null,
-// and could then no longer be dropped, so its whole map is planned as unknown. undecided reports whether that
-// happened.
+// Unlisted returns a copy of a plan that [Document.Save] writes without null map entries such as net1 = null. If a
+// configured map has an unknown entry, the whole map is planned as unknown, and undecided is true. The reason is that
+// the entry may turn out to be null, and the CLI would not allow dropping a key that the plan has shown.
 func (d Document) Unlisted(config Document) (plan Document, undecided bool) {
 	var markUnknownMaps func(planned, config attr.Value) attr.Value
 	markUnknownMaps = func(planned, config attr.Value) attr.Value {

@@ -8,7 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// place locates a setting within the value of a configuration key.
+// place is where a setting is stored within the value of a PVE configuration key: it is the whole value, or one
+// property of a property string.
 type place interface {
 	// Get returns the setting's text, and whether value contains it.
 	Get(value string) (text string, ok bool)
@@ -22,8 +23,8 @@ type place interface {
 	Properties() []string
 }
 
-// Whole is the place of a setting that is the whole value of its key. PVE returns a value that was set to empty as
-// one space.
+// Whole is the [place] of a setting that takes up the whole value of its PVE key. A blank value counts as unset,
+// because PVE returns an empty value as one space.
 type Whole struct{}
 
 // Get returns the setting's text.
@@ -45,11 +46,11 @@ type Prop struct {
 	Aliases []string
 	// Bare is set if the property may be written first, without its name.
 	Bare bool
-	// Off is the value to write instead of dropping the property, if PVE requires this property as long as the string
-	// has any others.
+	// Off is set for a property that PVE requires whenever the string has any other property. It is the value to write
+	// instead of dropping the property in that case.
 	Off string
-	// Head is a bare property that PVE requires together with this property. If the string lacks Head, Put adds it
-	// with its Off value.
+	// Head is another property, written first and without its name, that PVE requires whenever this property is
+	// present. If the string lacks that property, Put adds it with its [Prop.Off] value.
 	Head *Prop
 	// Essential is set if the key cannot exist without this property, so that dropping it drops the
 	// key.
@@ -104,8 +105,9 @@ func (p Prop) Drop(value string) (string, error) {
 // Properties returns the name and its aliases.
 func (p Prop) Properties() []string { return append([]string{p.Name}, p.Aliases...) }
 
-// keyIn returns the name under which props stores the property. That is the name or alias that is present. If neither
-// is present, it is "" for a bare property, and otherwise the primary name.
+// keyIn returns the name under which the property is stored in a parsed property string. That is the primary name or an
+// alias, whichever is present. If none is present, it is "" for a property that may be written without its name, and
+// otherwise the primary name.
 func (p Prop) keyIn(props codec.Props) string {
 	for _, name := range p.Properties() {
 		if _, named := props.Get(name); named {
@@ -187,7 +189,8 @@ func (p IPMethod) Drop(value string) (string, error) {
 	return p.Prop.Drop(value)
 }
 
-// Revert sets the shared property to the address or method that it has in baseline.
+// Revert copies the IP address or method, such as dhcp, from the property string baseline into value. If the result has
+// no static address, it also drops a gateway that PVE would reject.
 func (p IPAddress) Revert(value, baseline string) (string, error) {
 	value, err := p.copyFrom(value, baseline)
 	if _, isStatic := p.Get(value); isStatic || p.Gateway == "" || err != nil {
@@ -196,8 +199,8 @@ func (p IPAddress) Revert(value, baseline string) (string, error) {
 	return Prop{Name: p.Gateway}.Drop(value)
 }
 
-// Revert sets the shared property to the address or method that it has in baseline. It also restores the gateway,
-// which a method other than static has removed.
+// Revert copies the IP address or method, such as dhcp, from the property string baseline into value. If value has no
+// gateway, it copies that too, because writing a method other than static removes the gateway.
 func (p IPMethod) Revert(value, baseline string) (string, error) {
 	gateway := Prop{Name: p.Gateway}
 	value, err := p.copyFrom(value, baseline)
@@ -207,7 +210,8 @@ func (p IPMethod) Revert(value, baseline string) (string, error) {
 	return gateway.copyFrom(value, baseline)
 }
 
-// copyFrom returns value with this property copied from other, or dropped if other lacks it.
+// copyFrom copies this property from the second property string into the first, and returns the result. If the second
+// string lacks the property, it is dropped from the first.
 func (p Prop) copyFrom(value, other string) (string, error) {
 	if text, isSet := p.Get(other); isSet {
 		return p.Put(value, text)

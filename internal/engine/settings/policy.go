@@ -5,7 +5,7 @@ package settings
 // table.
 type Policy int
 
-// The policies for both guests and objects.
+// These policies apply to both guests and objects.
 const (
 	// Revert is the default. A guest inherits a setting that was never configured, and removing the attribute
 	// restores the value from before it was configured. An object's setting is reset to PVE's default whenever it is
@@ -17,7 +17,7 @@ const (
 	Keep
 )
 
-// The policies for guests only.
+// These policies apply only to guests.
 const (
 	// RevertIfKnown restores the earlier value if the provider knows it, and otherwise acts like [Keep].
 	RevertIfKnown Policy = Keep + 1 + iota
@@ -26,9 +26,9 @@ const (
 	KeepAttached
 )
 
-// The policies for objects only. They leave an operator's value alone until the setting is first configured, and then
-// act like [Revert]. A new attribute needs one of them if users may have set its value manually. They differ in what
-// happens to a value that an import has read into the state.
+// These policies apply only to objects. They leave a value that an operator has set alone until the setting is first
+// configured, and then act like [Revert]. A new attribute needs one of them if users may have set its value manually.
+// They differ in what happens to a value that an import has read into the state.
 const (
 	// ResetOnceSetOrImported manages an imported value at once, so the next plan resets it unless it is configured.
 	ResetOnceSetOrImported Policy = KeepAttached + 1 + iota

@@ -13,9 +13,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Predict simulates [Writer.Guest] during the plan: it writes a table's settings into values, which may be partly
-// unknown. An unknown value in the configuration becomes unknown in values. create returns the initial value for a
-// slot that is empty, or may be empty.
+// Predict simulates [Writer.Guest] during the plan. It writes a table's settings into the argument values, which is the
+// guest's predicted PVE configuration and may be partly unknown. A setting that is unknown in the Terraform
+// configuration becomes unknown there. The function create returns the initial value of a device in a slot that is, or
+// may be, empty.
 func (w *Writer) Predict(table *Group, values *predict.Values, config, planned attr.Value, create func(g *Group, slot string) predict.Value) {
 	w.predicted, w.Desired = values, values.Texts()
 	w.Create = func(g *Group, slot string, _ attr.Value) (string, error) {
@@ -54,7 +55,8 @@ type derivedPlace interface {
 	Inputs() []string
 }
 
-// properties returns the property names under which a [predict.Value] tracks whether the setting is known.
+// properties returns the names of the properties that store the setting. The setting's predicted value is known only if
+// a [predict.Value] knows all of them.
 func (s *Setting) properties() []string {
 	names := s.Place.Properties()
 	if names == nil {
@@ -112,7 +114,8 @@ func (w *Writer) predictUnknownDevice(g *Group, at path.Path, key string) {
 	value := predict.Unknown
 	if prior := w.predicted.Get(key); prior.Exists() == predict.Yes && (g.NeverRemoved || !w.Applied.Has(at)) {
 		value.Text = prior.Text
-		if guestconfig.IsDrive(key) && !prior.IsCDROM() { // No other volume can replace the disk in this slot.
+		// Whatever the value turns out to be, the disk keeps its volume, so only its options are unknown.
+		if guestconfig.IsDrive(key) && !prior.IsCDROM() {
 			value = prior.WithUnknownOptions()
 		}
 	}
@@ -172,8 +175,9 @@ func (g *Group) PredictedSlots(values predict.Values) (slots []string, isComplet
 	return slots, values.KnowsSlots(g.Slots.keys())
 }
 
-// RowsOf iterates over the settings that are stored in a PVE key whose value is text. It yields each setting with the
-// name of its top-level attribute.
+// RowsOf iterates over the settings that are stored in a PVE key, such as scsi0. The argument text is the key's value,
+// which shows the type of device, such as a disk or a CD-ROM drive. Each setting is yielded with the name of its
+// top-level attribute.
 func (g *Group) RowsOf(key, text string) iter.Seq2[string, *Setting] {
 	return func(yield func(string, *Setting) bool) { g.rowsOf("", key, text, false, yield) }
 }
@@ -200,8 +204,9 @@ func (g *Group) rowsOf(attribute, key, text string, isInSlot bool, yield func(st
 	return true
 }
 
-// ChangedAttributes returns the sorted names of the top-level attributes in which a setting changes, or may change,
-// from before to after. It considers only settings whose [ForGuest.Live] equals live.
+// ChangedAttributes compares two versions of a guest's PVE configuration, and returns the sorted names of the top-level
+// attributes in which a setting changes, or may change. It considers only the settings whose changes take effect at the
+// given time, see [ForGuest.Live].
 func (g *Group) ChangedAttributes(before, after predict.Values, live Live) []string {
 	var names []string
 	for _, key := range after.Changed(before) {

@@ -19,12 +19,14 @@ type Setting struct {
 	Key string
 	// Place locates the setting within the key's value.
 	Place place
-	// Absent is the value that applies when PVE's configuration omits the setting; nil means null.
+	// Absent is the setting's default: the value that applies when PVE's configuration omits the setting. nil means
+	// null.
 	Absent attr.Value
 	// Default replaces Absent in the description's sentence "Defaults to …", for example "the
 	// node's keyboard". [NoDefault] omits the sentence.
 	Default string
-	// Source is where the value comes from.
+	// Source says whether the value is stored in PVE's configuration, exists only in the provider, is computed, or is
+	// write-only.
 	Source source
 	// Policy decides what happens to PVE's value if the configuration omits the setting, stops setting it, or imports it.
 	Policy Policy
@@ -41,16 +43,18 @@ type Setting struct {
 type ForGuest struct {
 	// Live is when a change takes effect in a running guest.
 	Live Live
-	// Implied is set if the setting's default depends on other settings. It reports whether omitting the setting
-	// means the same to PVE as writing text. It returns false if that is not certain, so that the text is written.
+	// Implied is set if the setting's default depends on other settings. It reports whether the given text is the
+	// default, so that it need not be written. It returns false if that is not certain.
 	Implied func(text string, in Surroundings) bool
-	// Otherwise is set if other settings can give the omitted setting another value than Absent. It returns that
-	// value, null if the value is not known, or nil if Absent applies.
+	// Otherwise is set if the setting's default is not always [Setting.Absent], but depends on other settings. It
+	// returns the default for the given guest, a null value if that is not known, or nil if [Setting.Absent] applies.
 	Otherwise func(in Surroundings) attr.Value
-	// Imported is the value of a [Local] setting after an import; nil means Absent.
+	// Imported is the value that an import gives a setting which exists only in the provider ([Local]). If it is nil,
+	// [Setting.Absent] is used.
 	Imported attr.Value
-	// Rewritable is for a [Structural] setting. A plain configuration write can change the setting from one value to
-	// another if Rewritable returns true for both values, which are in PVE's syntax.
+	// Rewritable is optional for a [Structural] setting, which normally needs an API call of its own to change. If it
+	// returns true for both the old and the new value, in PVE's syntax, a plain write of the guest's PVE configuration
+	// makes the change instead.
 	Rewritable func(value string) bool
 	// ByName marks a set of NAME=value items. The provider manages only the names that the configuration lists.
 	ByName bool
@@ -61,8 +65,8 @@ type ForGuest struct {
 	// Filled marks a setting of a device that PVE assigns itself, such as a MAC address. It is in the state even if
 	// it is not configured.
 	Filled bool
-	// Root reports whether a value, in PVE's syntax, requires root@pam logged in with a password;
-	// nil means none does.
+	// Root reports whether PVE accepts a value, given in PVE's syntax, only from root@pam logged in with a password. It
+	// is nil if no value has that restriction.
 	Root func(value string) bool
 	// Buses lists the disk buses that support the setting; nil means all.
 	Buses []string
@@ -89,8 +93,8 @@ const (
 	Public Secrecy = iota
 	// Confidential settings are recorded in the guest's [Inheritance] only while they are configured.
 	Confidential
-	// Masked settings are confidential too. In addition, no warning about a revert prints their value, and the
-	// provider does not record the value from a backup of the same guest.
+	// Masked settings are treated like [Confidential] settings. In addition, the warning about reverting such a setting
+	// does not print its value, and the provider does not record the value that comes from a backup of the same guest.
 	Masked
 )
 
@@ -118,7 +122,7 @@ func (s *Setting) IsRewritten(text string, planned attr.Value) bool {
 	return IsUnknown(planned) || s.Rewritable(s.Form.Print(planned))
 }
 
-// Always is the [ForGuest.Root] of settings whose every value requires root@pam.
+// Always returns true for any value. Use it as [ForGuest.Root] for a setting that only root@pam may set.
 func Always(string) bool { return true }
 
 // Live is when a change takes effect in a running guest.

@@ -16,11 +16,13 @@ type Slots struct {
 	Names guestconfig.Slots
 	// Keys validates the keys of a map that is not keyed by numbered slots. It is nil for numbered slots.
 	Keys validator.String
-	// Key is the prefix of PVE's configuration keys, if it differs from the prefix of the slots.
+	// Key is the prefix of the keys in the guest's PVE configuration, if it differs from the prefix of the slots in the
+	// Terraform map.
 	Key string
 	// Holds reports whether the value of a PVE key is a device that belongs in this map; nil accepts all values.
 	Holds func(value string) bool
-	// MayBeEmpty is set if the map's entries are not devices. PVE does not store such an entry if it has no values.
+	// MayBeEmpty is set if the map's entries are only groups of settings, not devices. PVE stores nothing for an entry
+	// without values, so such an entry can be in the state without existing in PVE.
 	MayBeEmpty bool
 }
 
@@ -32,7 +34,8 @@ func (s *Slots) validator() validator.String {
 	return validators.Slot(s.Names)
 }
 
-// Numbered returns the slots with one prefix, stored under configuration keys of the same name.
+// Numbered returns the [Slots] for a prefix such as "net": the map keys are net0, net1 and so on, and PVE uses the same
+// keys.
 func Numbered(name string) *Slots { return &Slots{Names: guestconfig.Slots{name}} }
 
 // KeyOf returns the configuration key of a slot.

@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// Separated returns the [ListSpelling] of a list that is joined with the separator written, and split at any of the
-// characters in accepted.
+// Separated returns the [ListSpelling] of a list with separators. The first argument is the separator that the provider
+// writes. The second has the characters that count as separators when a list is read.
 func Separated(written, accepted string) ListSpelling {
 	return ListSpelling{
 		Split: func(text string) ([]string, error) { return codec.SplitAny(text, accepted), nil },

@@ -117,8 +117,8 @@ func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 func (s *Setting) textProblem(value attr.Value) string {
 	var stored Stored
 	var formats []Format
-	// written holds the texts as they are configured, and sent holds them as PVE receives them. The two differ if one
-	// element contains several items.
+	// The variable written holds the texts as they are in the Terraform configuration, and sent holds them as PVE
+	// receives them. The two differ if one element contains several items.
 	var written, sent []string
 	switch form := s.Form.(type) {
 	case Text:
@@ -169,7 +169,8 @@ func (s *Setting) textProblem(value attr.Value) string {
 
 func (s *Setting) hasNonEmptyDefault() bool { return !IsNull(s.Absent) && s.Form.Print(s.Absent) != "" }
 
-// textProblem returns why PVE cannot store a text in one of the items, or "".
+// textProblem checks the texts in all items of the set. It returns why PVE cannot store one of them, or "" if it can
+// store all.
 func (f Items) textProblem(value attr.Value) string {
 	set, _ := value.(types.Set)
 	for _, item := range set.Elements() {

@@ -20,12 +20,13 @@ type Group struct {
 	Doc  string
 	// Slots is set for a map keyed by slot.
 	Slots *Slots
-	// Device is the configuration key if the group is a single, optional device.
+	// Device is set if the group describes a single, optional device. It is the device's key in the guest's PVE
+	// configuration, such as efidisk0.
 	Device string
-	// InDevices is set if the "devices" attribute shows what the group configures.
+	// InDevices is set if the group's devices are also listed in the guest's computed attribute "devices".
 	InDevices bool
-	// Volume reports whether a device's value is a volume that was added explicitly and is
-	// destroyed with the guest; nil means none is.
+	// Volume reports whether a device, given as its value in PVE, is a storage volume that was added explicitly and is
+	// destroyed with the guest. It is nil for a group without volumes.
 	Volume func(value string) bool
 	// NeverRemoved is set if the device stays when it is removed from the configuration. Only its settings are then
 	// reset.

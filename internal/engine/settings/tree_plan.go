@@ -46,8 +46,8 @@ func (p Planner) Group(g *Group, at path.Path, config, state attr.Value) attr.Va
 	return p.slots(g, at, config, state)
 }
 
-// inherited plans a group that is not configured. The result is the group's state without the values that were
-// applied earlier.
+// inherited plans a group that the Terraform configuration omits. It returns the group's value in the state, without
+// the settings and devices that an earlier apply has written.
 func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value {
 	switch {
 	case state == nil && p.Whole:
@@ -67,7 +67,8 @@ func (p Planner) inherited(g *Group, at path.Path, state attr.Value) attr.Value 
 	return g.null()
 }
 
-// remainingSlots returns the state of a map that is no longer configured, minus the applied slots.
+// remainingSlots plans a map of devices that the Terraform configuration omits. It returns the map in the state,
+// without the slots that an earlier apply has written.
 func (p Planner) remainingSlots(g *Group, at path.Path, state attr.Value) attr.Value {
 	applied := p.Applied.Slots(at)
 	if len(applied) == 0 {
@@ -200,7 +201,8 @@ func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.V
 	case returns && p.Whole:
 		return s.None()
 	case returns && s.Source == Local && s.isDefault(state):
-		return state // An import or an earlier release recorded the default.
+		// Keep the default that an import or an earlier release wrote into the state, so that it causes no diff.
+		return state
 	case returns:
 		return s.Form.Null()
 	case IsNull(state) && !s.IsDerived() && isReadAfterApply:

@@ -14,9 +14,10 @@ type Reader struct {
 	// Values is the configuration in PVE, with pending changes merged in.
 	Values  map[string]string
 	Purpose purpose
-	// Filled also reads the values that PVE assigns itself, even if they are not configured.
+	// Filled makes the reader also read the values that PVE assigns itself, even if they are not configured.
 	Filled bool
-	// Storages is the value that [Writer.Storages] had in the last apply.
+	// Storages has the storage of each disk, by slot, as the last apply saw it. Some defaults of a disk depend on its
+	// storage. See [Writer.Storages].
 	Storages map[string]DiskStorage
 	// IsOnARMNode is set if the guest's node is known to be an ARM node.
 	IsOnARMNode bool
@@ -24,7 +25,8 @@ type Reader struct {
 	problems []error
 }
 
-// purpose is why a configuration is read, which decides what happens to the prior value.
+// purpose is the reason for reading a configuration from PVE. It decides whether the values in the state or plan are
+// kept or replaced.
 type purpose int
 
 const (
@@ -36,8 +38,8 @@ const (
 	Settling
 	// Importing reads a resource that has no prior values, including all of its device slots.
 	Importing
-	// Owning refreshes an object that the resource manages entirely: settings that are not
-	// configured are read too, and stay null if they are at their default.
+	// Owning is for the refresh of an object, such as a pool, all of whose settings the resource manages. It also reads
+	// the settings that are not configured. They stay null if they have their default value.
 	Owning
 )
 

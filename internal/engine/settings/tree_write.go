@@ -25,8 +25,10 @@ type Writer struct {
 	// IsNew is set for a guest that has never started. Configured values are then written even if they equal the
 	// default, so that they survive a change of PVE's defaults.
 	IsNew bool
-	// Actual is the current configuration in PVE, and Desired is the configuration after the writes.
-	Actual, Desired map[string]string
+	// Actual is the current configuration in PVE.
+	Actual map[string]string
+	// Desired is the configuration that PVE should have after the writes.
+	Desired map[string]string
 	// Running maps each key with a pending change to the value that the running guest still uses, or to "" if the key
 	// is not set there.
 	Running map[string]string
@@ -141,7 +143,7 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 	w.Object(g, at, key, config, planned)
 }
 
-// Object writes one object of a group.
+// Object writes the settings of one object value of a group, such as one disk, into [Writer.Desired].
 func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned attr.Value) {
 	given, wanted, applied := sharedFields(config), sharedFields(planned), w.Applied.namesIn(at)
 	if w.predicted != nil && IsUnknown(config) {
@@ -192,8 +194,8 @@ func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, plann
 	}
 }
 
-// target is the text that a write should give a setting in a PVE key. An empty text means that the setting is
-// omitted.
+// target describes the write of one setting: the setting, the PVE key that stores it, and the text to write. An empty
+// text removes the setting from the key.
 type target struct {
 	row       *Setting
 	at        path.Path
@@ -201,11 +203,12 @@ type target struct {
 	// storageType is the type of the storage that the setting's disk is on. See [StorageType].
 	storageType string
 	isOnARMNode bool
-	// isExact is set if only this text will do, and not a more specific value that [Satisfies] it.
+	// isExact is set if the setting must get exactly this text. Otherwise a more specific current value, such as a
+	// machine type with a pinned version, may stay. See [Satisfies].
 	isExact bool
 }
 
-// into writes the target's text into a value of its PVE key, and returns the new value.
+// into takes the current value of the PVE key, and returns it with the setting written or removed.
 func (t target) into(value string) (string, error) {
 	if t.text == "" {
 		return t.row.Place.Drop(value)
@@ -213,7 +216,8 @@ func (t target) into(value string) (string, error) {
 	return t.row.Place.Put(value, t.text)
 }
 
-// edit applies change to the desired value of the target's PVE key.
+// edit passes the desired value of the setting's PVE key through the function change, and stores the result in
+// [Writer.Desired].
 func (w *Writer) edit(to target, change func(value string) (string, error)) {
 	value, err := change(w.Desired[to.key])
 	if err != nil {
@@ -226,9 +230,9 @@ func (w *Writer) edit(to target, change func(value string) (string, error)) {
 	}
 }
 
-// put writes a setting of an object, unless the object already has an equivalent value. It also writes a newly
-// configured value that equals the default, because PVE creates some objects with another value. It skips such a
-// default if PVE might reject it.
+// put writes a setting of an object, such as a storage, unless the object already has an equivalent value. A newly
+// configured value is written even if it equals the default, because PVE creates some objects with another value. Such
+// a default is skipped only if PVE might reject it.
 func (w *Writer) put(to target, want attr.Value) {
 	s := to.row
 	text, isSet := s.Place.Get(w.Desired[to.key])

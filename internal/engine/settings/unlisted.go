@@ -46,8 +46,8 @@ func (g *Group) Forgotten(at path.Path, applied Applied, planned, prior attr.Val
 	return found
 }
 
-// WithoutUnlisted returns a copy of a state without the device slots that are missing from listed. A map is left
-// unchanged if listed has none of its slots.
+// WithoutUnlisted returns a copy of a state that keeps only the device slots whose paths are in the given set. A map of
+// devices is left unchanged if the set has none of its slots.
 func (g *Group) WithoutUnlisted(listed Applied, state Document) Document {
 	state = state.Clone()
 	maps.Copy(state.Values, g.dropUnlisted(path.Empty(), listed, state.Object()))
@@ -82,5 +82,6 @@ func (g *Group) dropUnlisted(at path.Path, listed Applied, object attr.Value) ma
 	return changed
 }
 
-// IsComputed reports whether a plan can keep the group's value while it is not configured.
+// IsComputed reports whether the group's attribute is computed in the schema, so that a plan can keep its value while
+// the Terraform configuration omits it.
 func (g *Group) IsComputed() bool { return g.Slots != nil || !g.hasSecret() }

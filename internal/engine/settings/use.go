@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 )
 
-// Use is a capability, that is a named set of privileges, that changing a setting requires in addition to the
-// privileges for creating the guest.
+// Use describes the privileges that changing a setting requires, beyond those for creating the guest. It refers to them
+// by a capability, which is a named set of privileges.
 type Use struct {
 	// Capability is a name in [privileges.Capabilities].
 	Capability string
@@ -16,10 +16,11 @@ type Use struct {
 	Action string
 	// If reports whether a device with these attributes needs the capability; nil means that every device does.
 	If func(device map[string]attr.Value) bool
-	// Object is the type of PVE object that the device refers to, as a key of [privileges.Scope]. Name returns the
-	// name of that object, or "".
+	// Object is the type of PVE object that the device refers to, and on which the privileges are needed. It is a key
+	// of [privileges.Scope].
 	Object string
-	Name   func(device map[string]attr.Value) string
+	// Name returns the name of the PVE object that a device refers to, or "".
+	Name func(device map[string]attr.Value) string
 }
 
 // UsesOf returns the capabilities that changing a setting requires, starting with those of its group. It also returns
