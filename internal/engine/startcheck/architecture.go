@@ -32,7 +32,7 @@ var architectureRules = []rule{
 			return g.isARM() && g.hasSCSIDrive() && !strings.HasPrefix(g.text("scsi_controller"), "virtio")
 		}, `With another controller, the firmware and the system may not find the SCSI disks, the seed or the cloud-init drive. Set scsi_controller = "virtio-scsi-single".`),
 	},
-	{ // For the same reason, PVE's web interface avoids SATA on ARM (OSDefaults.js).
+	{ // SATA disks may not be found on ARM either, so PVE's web interface avoids them (OSDefaults.js).
 		at: "disks", summary: "An ARM VM does not boot from a SATA disk", then: failsInGuest,
 		check: when(func(g *guest) bool {
 			if !g.isARM() {
@@ -54,20 +54,21 @@ var architectureRules = []rule{
 		check: when(func(g *guest) bool { return g.key("kvm") == "1" && g.isEmulated() },
 			"The VM's architecture is not that of its node. Set kvm = false, or choose a node of the VM's architecture."),
 	},
-	{at: "cpu.type", summary: "KVM on an ARM node does not run the CPU type", check: func(g *guest) string { // get_default_cpu_type
+	// This rule is based on PVE's get_default_cpu_type.
+	{at: "cpu.type", summary: "KVM on an ARM node does not run the CPU type", check: func(g *guest) string {
 		nodeMustEmulateCPU := g.Node.isARM && proxmox.NeedsEmulation(g.cpuModel())
 		if nodeMustEmulateCPU && g.isARM() && g.key("kvm") != "0" {
 			return fmt.Sprintf(`cpu.type is %s. Set it to host or max, or set kvm = false to emulate it.`, g.cpuModel())
 		}
 		return ""
 	}},
-	{ // See print_cpu_device.
+	{ // This rule is based on PVE's print_cpu_device.
 		at: "hotplug", summary: "CPU hotplug requires the x86_64 architecture",
 		check: when(func(g *guest) bool {
 			return g.isARM() && g.has("hotplug", "cpu") && g.startsWithSeveralVCPUs()
 		}, "Remove cpu from hotplug."),
 	},
-	// For the next two rules, see get_cpu_options.
+	// The next two rules are based on PVE's get_cpu_options.
 	onlyX86("cpu.flags", "CPU flags", "Set cpu.flags = [].", func(g *guest) bool { return g.text("cpu.flags") != "" }),
 	onlyX86("cpu.phys_bits", "phys_bits", "Remove cpu.phys_bits.", func(g *guest) bool { return g.text("cpu.phys_bits") != "" }),
 	{at: "tpm", summary: "An ARM VM cannot have a TPM of this version", check: unsupportedTPM},
@@ -205,8 +206,8 @@ func foreignMachine(g *guest) string {
 func foreignCPUModel(g *guest) string {
 	switch model := g.cpuModel(); {
 	case proxmox.ArchitectureOfCPUModel(model) == proxmox.X86 && g.isARM():
-		// The VM has no CPU type in PVE. An earlier release generated kvm64 in the configuration of such an imported
-		// VM.
+		// The VM has no CPU type in PVE, so the configured type can simply be removed. An earlier release wrote kvm64
+		// into the Terraform configuration that it generated when such a VM was imported.
 		if g.before != nil && g.before.value("cpu").Exists() == predict.No {
 			return fmt.Sprintf("The CPU type is %s, but the VM is an ARM VM. Remove cpu.type to keep the CPU that the VM has now.", model)
 		}

@@ -49,7 +49,7 @@ var containerRules = []rule{
 	}},
 }
 
-// The maximum lengths of these names in Linux.
+// These are Linux's limits for the length of an interface name and of a host name.
 const (
 	longestInterfaceName = 15
 	longestHostname      = 64
@@ -68,8 +68,8 @@ func repeatedName(g *guest) string {
 	return ""
 }
 
-// earlierWithSame returns an earlier slot in the map devices whose device has the same value of attribute as the
-// current slot, or "".
+// earlierWithSame looks for a duplicate of the device that is being checked. It returns the slot of an earlier device
+// in the same map that has the same value of the given attribute, or "".
 func (g *guest) earlierWithSame(devices, attribute string) string {
 	own := g.text(devices + ".*." + attribute)
 	for _, slot := range g.someSlots(devices) {
@@ -106,7 +106,8 @@ func quota(path string) rule {
 	}
 }
 
-// idRange is an entry of an id map: u or g, the first id in the container and on the disk, and a count.
+// idRange is one entry of a volume's id_map. It has the kind (u for user IDs, g for group IDs), the first ID in the
+// container, the first ID on the disk, and the number of IDs.
 type idRange struct {
 	kind                   string
 	container, disk, count int64

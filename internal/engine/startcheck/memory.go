@@ -98,8 +98,8 @@ func (g *guest) withoutModules() string {
 	return "change it once the VM has been restarted without memory hotplug."
 }
 
-// modules returns, for a VM with memory hotplug, the MiB of its static memory and the MiB of each of its first
-// hotpluggable modules.
+// modules returns two sizes in MiB for a VM with memory hotplug: the static memory, which cannot be unplugged, and the
+// size of the first hotpluggable memory modules. Later modules are larger, see [modulesPerSize].
 func (g *guest) modules() (static, module int64) {
 	if g.pageMiB() == 1024 {
 		return 1024 * g.sockets(), 1024
@@ -134,7 +134,9 @@ func aboveAddressSpace(g *guest) string {
 	default:
 		bits = 40
 	}
-	most := min(int64(1)<<min(bits&^1, 62)>>21, mostMiB) // Half of what an even number of bits can address.
+	// The limit in MiB is half of the address space, with the number of address bits rounded down to an even number,
+	// and at most mostMiB.
+	most := min(int64(1)<<min(bits&^1, 62)>>21, mostMiB)
 	if size := g.integer("memory.mib"); size > most {
 		return fmt.Sprintf("memory.mib is %d, but the limit is %d. Lower it, raise cpu.phys_bits (for at most %d MiB), or remove memory from hotplug.", size, most, mostMiB)
 	}
@@ -187,7 +189,7 @@ func unevenNodes(g *guest) string {
 	for _, slot := range g.allSlots("numa_nodes") {
 		size := g.number("numa_nodes." + slot + ".memory_mib")
 		if size == 0 {
-			return "" // Another rule reports that.
+			return "" // Another rule reports a NUMA node without memory.
 		}
 		total += size
 	}
@@ -208,7 +210,7 @@ func descendingRange(path string) rule {
 	}}
 }
 
-// atoi returns the value of digits that a pattern has matched.
+// atoi converts a string of digits to a number. It ignores errors, because a regular expression has checked the string.
 func atoi(digits string) int64 {
 	number, _ := strconv.ParseInt(digits, 10, 64)
 	return number

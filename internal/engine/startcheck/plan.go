@@ -17,17 +17,17 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// Check reports the rules that the guest breaks after the apply. neverStarts is set for a template, which gets only a
-// warning for a setting that its clones can correct.
+// Check reports the settings with which PVE would not start the guest after the apply. neverStarts is set for a
+// template. A template gets only a warning for such a setting, because its clones can override the setting.
 func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, facts Facts, neverStarts bool) {
 	rules := vmRules
 	if c.Kind.Kind == guestconfig.KindContainer {
 		rules = containerRules
 		facts.Running = c.KeepsRunning() && !c.RunsReinstall
 	}
-	// A plan without a refresh, such as the plan that an apply repeats, lacks the guest's inherited values. They are
-	// read only if a rule is broken when PVE's defaults are assumed in their place, so a valid configuration costs no
-	// API call.
+	// In a plan without a refresh, such as the second plan during an apply, the values that the guest has inherited are
+	// not available. The rules first run with PVE's defaults in their place, and the guest is read only if a rule then
+	// fails. So a valid Terraform configuration costs no API call.
 	if c.Client != nil && !c.Creates() && !c.WasRead() {
 		withDefaults := predicted{c.Kind.Table, predict.ValuesOf(c.After().Wanted.Texts())}
 		if len(newProblems(rules, Facts{Node: facts.Node}, nil, withDefaults)) > 0 {
@@ -78,8 +78,9 @@ func starts(c *guestplan.Change) bool {
 	return isDown && c.After().Up == predict.Yes
 }
 
-// warnOfRestart reports the rules that a running guest already breaks, for example by a pending change. They are only
-// warnings, because the apply may not need the restart. They are errors if the apply destroys the guest first.
+// warnOfRestart reports the settings that a running guest already has, for example as pending changes, and with which
+// it would not start again. It only warns, because the apply may turn out not to restart the guest. It adds errors
+// instead if the apply destroys the guest first.
 func warnOfRestart(c *guestplan.Change, f *guestplan.Findings, problems []problem) {
 	for _, p := range problems {
 		if p.rule.then == failsStart {
@@ -89,7 +90,8 @@ func warnOfRestart(c *guestplan.Change, f *guestplan.Findings, problems []proble
 	}
 }
 
-// rejectStart reports the rules that a stopped guest already breaks, if the apply starts it.
+// rejectStart adds an error for each setting that a stopped guest already has, and with which PVE would not start it.
+// It is called if the apply has to start the guest.
 func rejectStart(c *guestplan.Change, f *guestplan.Findings, problems []problem) {
 	for _, p := range problems {
 		if p.rule.then == failsStart && !p.rule.nodeMayChange {

@@ -19,9 +19,11 @@ import (
 
 // source provides all settings of a guest by path, such as "pci.hostpci0.pcie".
 type source interface {
-	// text returns a value: "" if it is not set, "true" or "false", a number, or items joined by ";".
+	// text returns the setting at a path as text: "" if it is not set, "true" or "false", a number, or the items of a
+	// set joined by ";".
 	text(path string) (value string, known bool)
-	// slots returns the sorted slots of a map of devices. Unless complete is set, there may be more.
+	// slots returns the sorted slots, such as net0, of a map of devices. If complete is false, the map may have further
+	// slots that are not known yet.
 	slots(name string) (slots []string, complete bool)
 	// value returns the value of one of PVE's configuration keys, without filling in a default.
 	value(key string) predict.Value
@@ -31,18 +33,18 @@ type source interface {
 type consequence int
 
 const (
-	// failsStart: PVE stores the configuration, and does not start the guest.
+	// failsStart means that PVE accepts the settings, but then does not start the guest.
 	failsStart consequence = iota
-	// failsWrite: PVE also rejects the change itself, for a template too.
+	// failsWrite means that PVE already rejects the request that writes the settings, even for a template.
 	failsWrite
-	// failsInGuest: PVE starts the guest, whose operating system may not run.
+	// failsInGuest means that PVE starts the guest, but its operating system may not work.
 	failsInGuest
 )
 
 // rule describes one combination of settings with which a guest does not work.
 type rule struct {
-	// at is the path of the attribute that the diagnostic points to. With a "*" for the slot, the rule applies to each
-	// device.
+	// at is the path of the attribute that the diagnostic points to. If it has a "*" in place of a slot, as in
+	// "network.*.mtu", the rule is checked once for each device.
 	at string
 	// summary is the diagnostic's summary. It must not name the guest, because it may become the summary of a warning.
 	summary string
@@ -57,7 +59,7 @@ type rule struct {
 	check func(g *guest) string
 }
 
-// Facts are what the rules need beside the settings.
+// Facts holds what the rules need to know about a guest and its node, other than the guest's settings.
 type Facts struct {
 	// Unprivileged is set for a container that is known to be unprivileged.
 	Unprivileged bool
@@ -67,7 +69,7 @@ type Facts struct {
 	Version func() proxmox.Version
 	// Node is the guest's planned node.
 	Node Node
-	// InheritsGenerationID is set for a new VM whose source has the option vmgenid.
+	// InheritsGenerationID is set for a new VM that is copied from a template or backup with the option vmgenid.
 	InheritsGenerationID bool
 	// isNew is set for a guest that the plan creates.
 	isNew bool
@@ -80,13 +82,15 @@ type Node struct {
 	// isNew is set if a running guest migrates to the node. The guest's unchanged settings are then checked against the
 	// node too.
 	isNew bool
-	// machineTypes returns nil, and bridgeMTU returns 0, if the node does not report the value.
+	// machineTypes returns the QEMU machine types that the node offers, or nil if the node does not report them.
 	machineTypes func() []string
-	bridgeMTU    func(bridge string) int
+	// bridgeMTU returns the MTU of a bridge on the node, or 0 if the node does not report it.
+	bridgeMTU func(bridge string) int
 	// OpensByPath reports whether the disk in a slot is known to be a file or a device of the node.
 	OpensByPath func(slot string) bool
-	// processor describes this node. former describes the node that the guest is on before the apply.
+	// processor is the CPU architecture of this node.
 	processor
+	// former is the CPU architecture of the node that the guest is on before the apply.
 	former processor
 }
 
@@ -104,7 +108,7 @@ type guest struct {
 	source source
 	// before is the guest before the change, or nil.
 	before source
-	// slot replaces the "*" in a path.
+	// slot is the slot of the device that is being checked, such as net0. It replaces the "*" in attribute paths.
 	slot      string
 	undecided bool
 }
@@ -115,7 +119,8 @@ func (g *guest) text(path string) string {
 	return value
 }
 
-// key returns the text of one of PVE's keys that has no property string, or "" if it is not set.
+// key returns the value of a key in the guest's PVE configuration, or "" if the key is not set. Use it only for keys
+// whose value is not a property string.
 func (g *guest) key(name string) string {
 	text, known := g.source.value(name).Plain()
 	g.undecided = g.undecided || !known
@@ -202,7 +207,8 @@ func (r *rule) detailBefore(facts Facts, before source, slot string) string {
 	return r.detail(&guest{Facts: facts, source: before, slot: slot})
 }
 
-// when returns a check that reports the fixed text detail if broken returns true.
+// when builds the check of a rule from a condition and a fixed message. The check returns the message detail if the
+// function broken returns true, and otherwise "".
 func when(broken func(g *guest) bool, detail string) func(*guest) string {
 	return func(g *guest) string {
 		if broken(g) {

@@ -27,7 +27,7 @@ var machineRules = []rule{
 			return ""
 		}
 		if bits > 52 && g.key("kvm") == "0" {
-			return "" // Newer versions of QEMU emulate more.
+			return "" // Without KVM, newer versions of QEMU can emulate more than 52 address bits.
 		}
 		if model := g.text("cpu.type"); model == "host" || model == "max" || strings.HasPrefix(model, "custom-") {
 			return "" // QEMU may use the address width of the node's processor instead.
