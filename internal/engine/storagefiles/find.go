@@ -21,7 +21,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/listing"
 )
 
-// Found is a file as listed by a node.
+// Found is a file on a storage, together with the node through which it was listed.
 type Found struct {
 	Node string
 	proxmox.Volume
@@ -50,8 +50,8 @@ func requested(ctx context.Context, req resource.ImportStateRequest, diags *diag
 	return node, volid
 }
 
-// Import finds the file to import and sets its identity, or adds an error. parse parses the volume
-// ID, and rejects one that does not fit the resource type.
+// Import finds the file to import and sets the resource identity, or adds an error. The function parse parses the
+// volume ID, and rejects an ID that does not fit the resource type.
 func Import[N any](
 	ctx context.Context, r *tfbase.ResourceBase, req resource.ImportStateRequest, resp *resource.ImportStateResponse, parse func(volid string) (N, error),
 ) (found Found, name N, ok bool) {
