@@ -75,7 +75,7 @@ func (d *Draft) announceLoss(ctx context.Context, creation *Change) {
 	loss := *d.loss
 	if loss.Restores = guests.IsRestored(d.Config); loss.Restores {
 		next := creation.withBackup(ctx, loss.Guest.Node)
-		loss.HasHAFailover, loss.Restored = next.Source != nil && next.RestoresPredecessor(), next.After().Copied
+		loss.RestoresOwnBackup, loss.Restored = next.Source != nil && next.RestoresPredecessor(), next.After().Copied
 	}
 	var found diag.Diagnostics
 	loss.Warn(ctx, &found)

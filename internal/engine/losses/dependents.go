@@ -99,7 +99,7 @@ func (l Loss) firewall(ctx context.Context) (found []dependent, _ error) {
 	if l.Guest.Kind == guestconfig.KindContainer {
 		scope.Kind = proxmox.FirewallContainer
 	}
-	if l.HasHAFailover {
+	if l.RestoresOwnBackup {
 		return nil, nil
 	}
 	destroysUnfilteredGuest := !l.Replaced && len(l.Config.UnfilteredNICs()) == len(l.Config.NICs())

@@ -33,8 +33,8 @@ type Loss struct {
 	MayBeForgotten bool
 	// Restores is set if the new guest is restored from a backup.
 	Restores bool
-	// HasHAFailover is set if the new guest is restored from a backup that is known to be a backup of this guest.
-	HasHAFailover bool
+	// RestoresOwnBackup is set if the new guest is restored from a backup that is known to be a backup of this guest.
+	RestoresOwnBackup bool
 	// Restored lists the disk slots of the new guest that get their data from the backup.
 	Restored []string
 
@@ -53,7 +53,7 @@ func (l Loss) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	}
 	switch disks := l.lostDisks(ctx); {
 	case len(disks) == 0:
-	case l.HasHAFailover:
+	case l.RestoresOwnBackup:
 		diags.AddWarning("The restore of "+who+" does not bring back some volumes",
 			"These volumes are destroyed, and the backup has no data for them:\n"+Bullets(disks)+"\n\nCopy the data that you need before you apply."+condition)
 	default:
@@ -86,7 +86,7 @@ func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID
 // the resource manages do not count, because the user expects them to be deleted.
 func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 	disks := DataDisks(l.Config)
-	if l.HasHAFailover {
+	if l.RestoresOwnBackup {
 		disks = OwnDisks(l.Config)
 		maps.DeleteFunc(disks, func(slot, _ string) bool { return slices.Contains(l.Restored, slot) })
 	} else if !l.Replaced {
