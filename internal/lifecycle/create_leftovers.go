@@ -84,9 +84,10 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// FinishFailedAttempt cleans up after an earlier, failed attempt to recreate a guest under its own VMID. The error
-// cause may say that another guest has the VMID. If that guest is the holder VM of the attempt's leftover volumes, the
-// function deletes the volumes and the holder VM. Its first result reports whether there was such a holder VM.
+// FinishFailedAttempt frees a VMID that is still taken after a failed attempt to recreate a guest. It acts only if
+// the argument cause reports an unmanaged guest at that VMID, and that guest is the temporary holder VM that owns
+// the attempt's leftover volumes. It then deletes the volumes and that VM. The result found reports whether there
+// was such a VM.
 func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
 	var refused *proxmox.OwnershipError
 	if !errors.As(cause, &refused) || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {

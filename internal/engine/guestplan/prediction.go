@@ -101,9 +101,9 @@ func (c *Change) Predicted(at string) attr.Value {
 // state.
 func (c *Change) WasRead() bool { return c.read != nil }
 
-// Read returns a Change whose prediction starts with the existing guest's configuration as read from PVE. That takes an
-// API call in a plan without a refresh, such as the plan that the CLI repeats during the apply. After an error, Read
-// returns c.
+// Read returns a copy of c that predicts the result of the apply from the guest's configuration in PVE, not from the
+// state. It calls the API only if no refresh has read that configuration, as when the CLI repeats the plan during
+// the apply. It returns c itself for a new guest, if c was already read, or on an error.
 func (c *Change) Read(ctx context.Context) (*Change, error) {
 	if c.Creates() || c.read != nil {
 		return c, nil

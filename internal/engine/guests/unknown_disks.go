@@ -26,10 +26,11 @@ func DestroysUnknownDisks(d settings.Document) bool {
 	return settings.TextOf(settings.Fields(d.Values["on_destroy"])["unknown_disks"]) == guestschema.UnknownDestroy
 }
 
-// CheckVolumes returns an error if destroying the guest would delete volumes that come from neither the template,
-// container or backup that it was copied from, nor its Terraform configuration. For an unfinished guest, the volumes in
-// its [CreationSlots] are accepted. A VM's unused disks are not, because a restore also adds all older volumes that
-// have the VM's VMID.
+// CheckVolumes returns an error if destroying the guest would delete an unknown volume, unless the guest allows any
+// disks. A volume is known if it comes from the Terraform configuration or from the guest's source (a template,
+// container or backup). While the guest's first creation is unfinished, the volumes in its [CreationSlots] also
+// count as known. This does not cover a VM's unused disks, because a restore also adds all older volumes with the
+// VM's VMID.
 func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) error {
 	if guest.AnyDisks {
 		return nil

@@ -27,9 +27,9 @@ type Inheritance struct {
 	Replaced map[string]string `json:"replaced,omitempty"`
 	// Unrecorded lists the configured settings and devices whose earlier value is not known.
 	Unrecorded Units `json:"unrecorded,omitempty"`
-	// Repeated lists the settings of an imported guest that are configured with the value that they already had.
-	// Restoring that value would change nothing, and the user could never unset it. So removing such a setting is
-	// handled as if its earlier value were not known.
+	// Repeated lists the settings of an imported guest that Terraform set to the value they already had. Removing a
+	// setting normally restores its earlier value, so these could never be unset. Instead, the provider looks up the
+	// inherited value, as it does for [Inheritance.Unrecorded].
 	Repeated Units `json:"repeated,omitempty"`
 }
 
