@@ -106,9 +106,10 @@ func peek(body *io.ReadCloser) ([]byte, error) {
 	return content, err
 }
 
-// withoutDigest drops the digest parameter, which covers values that differ in each lab.
+// withoutDigest drops the digest parameters, which cover values that differ in each lab.
 func withoutDigest(form string) string {
-	return strings.Join(slices.DeleteFunc(strings.Split(form, "&"), func(pair string) bool { return strings.HasPrefix(pair, "digest=") }), "&")
+	isDigest := func(pair string) bool { return strings.HasPrefix(strings.TrimPrefix(pair, "target-"), "digest=") }
+	return strings.Join(slices.DeleteFunc(strings.Split(form, "&"), isDigest), "&")
 }
 
 // recorded returns the requests whose tasks succeeded.
