@@ -19,7 +19,7 @@ const (
 )
 
 // latest is the last release, of which a short run tests everything.
-const latest = "68653206"
+const latest = "fee506d5"
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
@@ -37,6 +37,8 @@ type example struct {
 	Requests []samples.Request
 	// IsPrepared is set if the lab had the hardware and services of the example's fixture.
 	IsPrepared bool `json:",omitempty"`
+	// RunsScript is set if the setup script of container 20000 was still running after the apply.
+	RunsScript bool `json:",omitempty"`
 	// Guests has the node and power state of each guest after the apply, by VMID.
 	Guests map[int]string
 }

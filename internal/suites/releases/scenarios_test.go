@@ -46,6 +46,20 @@ var scenarios = map[string]scenario{
 	"unlisted hook script":     {file: "hook-script.tf", holds: "template=", onlyIn: beforeReplacementChecks, provider: asRoot, begin: create, finish: useUnlistedHookScript},
 	"full range":               {file: "full-range.tf", holds: "vmid=20002", onlyIn: beforeReplacementChecks, begin: create, finish: replaceFullRange},
 	"ordinary cluster":         {file: "ordinary-cluster.tf", holds: "Cascadelake-Server", onlyIn: beforeReplacementChecks, begin: create, finish: replaceOnDefaultLab},
+
+	"node network": {file: "node-network.tf", holds: "interfaces.vmbr5.30.vlan.id=30", begin: createNetwork, finish: editNetwork},
+	"CephFS":       {file: "ceph-fs.tf", holds: "metadata_pool_id=", begin: create, finish: destroyCephFS},
+
+	"finished setup":            {file: "setup.tf", holds: "provisioned=true", begin: finishSetup, finish: keepFinishedSetup},
+	"due setup":                 {file: "setup.tf", holds: `setup="due"`, begin: failBeforeScript, finish: runDueScript},
+	"running setup":             {file: "setup.tf", holds: `setup="begun"`, begin: interruptCreation, finish: finishCreation},
+	"setup of killed creation":  {file: "setup.tf", holds: "terraform_data.earlier.id=", begin: killCreation, finish: importCreation},
+	"setup of killed reinstall": {file: "setup.tf", holds: `reinstall.trigger="1"`, begin: killReinstall, finish: finishReinstall},
+	"unseen success of setup":   {file: "setup.tf", holds: `setup="begun"`, begin: interruptCreation, finish: collectSuccess},
+	"unseen failure of setup":   {file: "setup.tf", holds: `setup="begun"`, begin: interruptFailingScript, finish: collectFailure},
+	"failed setup":              {file: "setup.tf", holds: `setup="failed"`, begin: failScript, finish: replaceFailed(failingScript)},
+	"timed-out setup":           {file: "setup.tf", holds: `setup="failed"`, begin: timeOutScript, finish: replaceFailed(firstScript)},
+	"failed setup of reinstall": {file: "setup.tf", holds: `setup="failed with data"`, begin: failScriptOfReinstall, finish: reinstallFailed},
 }
 
 const (

@@ -64,7 +64,11 @@ func (e example) openInOtherCluster(t *testing.T) (*acctest.Target, *cli.Workspa
 		samples.FixtureOf(t, e.Name).Prepare(t, target, workspace)
 	}
 
+	if e.RunsScript {
+		target.Lab.Faults().SlowSetup(oldVM, endless)
+	}
 	renamed := samples.Replay(t, target, e.Requests)
+	target.Lab.Faults().SlowSetup(oldVM, 0)
 	settle(t, target, e.Guests)
 	// OpenTofu uses a different registry than the Terraform that recorded the state.
 	registry, _, _ := strings.Cut(provider.Address, "/")
