@@ -90,6 +90,9 @@ func TestAccReleasedScenarios(t *testing.T) {
 				if !exists {
 					t.Fatal("the recording has no scenario")
 				}
+				if testing.Short() && release != latest && c.onlyIn == "" {
+					t.Skip("a short run continues this scenario only from the last release")
+				}
 				s := &stage{example: &e}
 				if c.keepsCA {
 					s.Target, s.workspace = e.openInOtherCluster(t)
