@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
 func withAttestation(f Request) Request {
@@ -203,5 +205,46 @@ func TestAttestationWithoutQuorum(t *testing.T) {
 		proof, _, err = Fence(ctx, client, f)
 		wantError(t, err, "")
 		wantState(t, proof, Attested, "the target cannot be reached", f.Attestation, "job 101-0 could not be checked")
+	}
+}
+
+func TestNodeThatRespondsInAMinorityIsReachable(t *testing.T) {
+	t.Parallel()
+
+	ctx, _, client := newSite(t, func(s *site) {
+		s.vm.node = "pve1"
+		s.cluster.Lose("pve3")
+		loseTarget(s)
+		s.afterCall["/cluster/resources"] = func() {
+			s.cluster.Find("/cluster/status", "lab")["quorate"] = 0
+			_ = s.IdleClock.Sleep(t.Context(), time.Minute) // The client checks the quorum again.
+		}
+	})
+	if cause := CheckReachable(client.ForFence(ctx), client, stopVM); cause != nil {
+		t.Errorf("an attestation would count, because %v", cause)
+	}
+}
+
+func TestAttestationOfVMWithoutHANeedsNoHAStatus(t *testing.T) {
+	t.Parallel()
+
+	fenceOnSites(t, withAttestation(stopVM), map[string]siteCase{"forbidden": {
+		prepare: func(s *site) {
+			loseTarget(s)
+			s.faults[clienttest.HAStatus] = forbidden
+		},
+		state: Attested,
+	}})
+}
+
+// The context ends in the pause between two attempts, so the last error is still the node's silence.
+func TestCheckThatIsInterruptedBetweenAttemptsFindsNoLostTarget(t *testing.T) {
+	t.Parallel()
+
+	clock := pvetest.NewIdleClock()
+	client := clienttest.Fake(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { pvetest.Respond(w, clienttest.Unreachable) }),
+		func(o *proxmox.Options) { o.Clock, o.Retry = clock, proxmox.RetryPolicy{} })
+	if cause := CheckReachable(clock.CancelOnSleep(t), client, stopVM); cause != nil {
+		t.Errorf("an attestation would count, because %v", cause)
 	}
 }

@@ -295,3 +295,46 @@ func TestStopIsDurableOnlyOnceHAAgrees(t *testing.T) {
 		},
 	})
 }
+
+func TestFenceDuringABackup(t *testing.T) {
+	t.Parallel()
+
+	for stop, f := range stopsByPath {
+		t.Run(string(f.Action), func(t *testing.T) {
+			t.Parallel()
+			fenceOnSites(t, f, map[string]siteCase{
+				"a VM that the backup has started again is stopped at once": {
+					prepare: func(s *site) {
+						s.backUp("running", "stop")
+						s.afterCall[stop] = func() { s.vm.task = "" }
+					},
+					changes: []string{stop}, state: Fenced, restores: true,
+				},
+				"the backup of a stopped VM is not awaited": {
+					prepare: func(s *site) {
+						s.vm.isRunning, s.vm.lock = false, "backup"
+						s.backUp("stopped", "stop")
+					},
+					state: Fenced,
+				},
+			})
+		})
+	}
+}
+
+func TestStopThatCannotSucceed(t *testing.T) {
+	t.Parallel()
+
+	fenceOnSites(t, stopVM, map[string]siteCase{
+		"its task fails": {prepare: func(s *site) { s.failTask("qmstop") }, changes: []string{stopPath}, err: "the task has failed"},
+		"a stopped VM has a lock that is no backup's": {
+			prepare: func(s *site) { s.vm.isRunning, s.vm.lock = false, "snapshot" },
+			err:     "cannot be fenced",
+		},
+		"a repeated fence reports what it has stopped on another node": {
+			prepare: func(s *site) { s.vm.node, s.vm.config["onboot"] = "pve3", "1" },
+			durable: true, lapsed: true,
+			changes: []string{"/nodes/pve3/qemu/102/status/stop"}, err: "not restored: VM 102",
+		},
+	})
+}

@@ -199,3 +199,29 @@ func TestNodeProofNamesWhatItCannotSee(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeFenceOfGuestsThatResist(t *testing.T) {
+	t.Parallel()
+
+	fenceOnSites(t, stopNode, map[string]siteCase{
+		"a lock rejects the fence before any stop": {prepare: func(s *site) { s.vm.lock = "snapshot" }, err: "cannot be fenced"},
+		"a frozen HA does not concern a guest without HA": {
+			prepare: func(s *site) { s.disarmMode = "freeze" },
+			changes: []string{shutdownPath}, state: Fenced, restores: true,
+		},
+		"a hung HA is not asked in each round": {
+			prepare: func(s *site) {
+				s.underHA("started", "started")
+				s.isHAHung = true
+			},
+			changes: []string{shutdownPath, shutdownPath}, err: "VM 102 is running",
+		},
+		"the error has the cause of a failed task": {
+			prepare: func(s *site) {
+				s.failTask("qmshutdown")
+				s.atPause[1] = s.timeOut
+			},
+			changes: []string{shutdownPath}, err: "the task has failed",
+		},
+	})
+}

@@ -238,3 +238,24 @@ func TestUnfenceAfterTheFencedNodeWasRemoved(t *testing.T) {
 	unfenceOnSites(t, stopVM, vmRan, map[string]unfenceCase{"VM": {prepare: recovered, changes: []string{"/nodes/pve3/qemu/102/status/start"}}})
 	unfenceOnSites(t, shutDownNode, vmRan, map[string]unfenceCase{"node": {prepare: recovered, left: "node pve2 was removed"}})
 }
+
+func TestUnfenceStartsNothingThatWasOff(t *testing.T) {
+	t.Parallel()
+
+	onlyLinks := Before{LinksUp: []string{"net0"}}
+	unfenceOnSites(t, stopVM, onlyLinks, map[string]unfenceCase{
+		"a VM":                        {},
+		"its lost node is not awaited": {prepare: loseTarget, err: "pve2"},
+	})
+	unfenceOnSites(t, stopNode, onlyLinks, map[string]unfenceCase{"a lost node": {prepare: loseTarget}})
+	unfenceOnSites(t, disconnectVM, vmRan.Merge(onlyLinks), map[string]unfenceCase{"links on a lost node": {prepare: loseTarget, err: "pve2"}})
+}
+
+func TestUnfenceNamesWhyItsVMDoesNotStart(t *testing.T) {
+	t.Parallel()
+
+	unfenceOnSites(t, stopVM, vmRan, map[string]unfenceCase{
+		"the task fails":          {prepare: func(s *site) { s.failTask("qmstart") }, changes: []string{startPath}, err: "the task has failed"},
+		"the node never responds": {prepare: loseTarget, pauses: maxPauses, err: "context canceled: VM 102"},
+	})
+}
