@@ -52,6 +52,7 @@ var createdOutcomes = []struct{ old, created, want string }{
 	{"deposed group", "web other passes, db group fails", "web is ready"},
 	{"deposed group", "db group fails, app group passes, cache unfinished", "db is failing, app is ready"},
 	{"deposed group", "db group namesake passes", "db is ready"},
+	{"deposed group", "db group namesake passes, app unfinished", "db is ready"},
 	{"deposed group", "db group failed", ""},
 	{"deposed group", "db other fails, app", "db is failing"},
 	{"deposed group", "app", ""},
