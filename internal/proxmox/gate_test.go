@@ -1,6 +1,7 @@
 package proxmox
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -128,7 +129,20 @@ func TestGateOwn(t *testing.T) {
 			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere),
 				pvetest.On(pvetest.ListGuests).Data([]map[string]any{{"type": "lxc", "vmid": 10000, "node": "pve1"}})), Unmanaged, "pve1",
 		},
-		"out of range": {Guest{VMID: 9999, Node: "pve1", UID: pvetest.UIDA}, nil, OutOfRange, ""},
+		"deleted, and reported in other words": {
+			ourGuest(),
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, "something else"), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Data("10000")), Gone, "",
+		},
+		"migrated and hidden": {
+			ourGuest(),
+			pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.TakenStep()), Unreadable, "",
+		},
+		"node unknown, guest hidden": {
+			Guest{VMID: 10000, UID: pvetest.UIDA},
+			pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), pvetest.TakenStep()), Unreadable, "",
+		},
+		"empty uid matches no missing marker": {Guest{VMID: 10000, Node: "pve1"}, pvetest.Steps(pvetest.UnmarkedHere), Unmanaged, "pve1"},
+		"out of range":                        {Guest{VMID: 9999, Node: "pve1", UID: pvetest.UIDA}, nil, OutOfRange, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -160,6 +174,7 @@ func TestGateOwnReportsNoOwnershipAfterError(t *testing.T) {
 
 	tests := map[string][]pvetest.Step{
 		"unexpected response": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, "something else"), pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10000, "pve1", "web")})),
+		"read is rejected":    pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(400, "Parameter verification failed.")),
 		"list fails":          pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Fail(500, "got timeout")),
 		"absence check fails": pvetest.Steps(pvetest.On(pvetest.ReadGuest).Fail(403, pvetest.NoAudit), pvetest.On(pvetest.ListGuests).Data(nil), pvetest.On(pvetest.ProveAbsence).Fail(596, "Broken pipe")),
 	}
@@ -275,6 +290,9 @@ func TestObservationPermitsOneChange(t *testing.T) {
 	if _, err := c.Gate.Grant(t.Context(), other, s); !errors.Is(err, ErrNoPermission) {
 		t.Errorf("guest that was not observed: got %v, want ErrNoPermission", err)
 	}
+	if _, err := c.Gate.Grant(t.Context(), ctGuest(), s); !errors.Is(err, ErrNoPermission) {
+		t.Errorf("guest of another kind: got %v, want ErrNoPermission", err)
+	}
 	own, err := c.Gate.Grant(t.Context(), guest, s)
 	if err != nil || own.VMID() != 10000 {
 		t.Errorf("observed guest: got %v, want a permission for VMID 10000", err)
@@ -299,6 +317,36 @@ func TestExpiredPermissionIsRenewedOnlyForAnUnchangedGuest(t *testing.T) {
 		if _, err = c.VMs.Stop(t.Context(), own); (err == nil) != (name == "unchanged") {
 			t.Errorf("%s: got %v", name, err)
 		}
+	}
+}
+
+func TestExpiredPermissionWithoutADigestIsNotRenewed(t *testing.T) {
+	t.Parallel()
+	c := script(t, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "digest", "")))
+	own, err := c.Gate.Own(t.Context(), ourGuest())
+	pvetest.NoError(t, err)
+	pvetest.NoError(t, c.Clock.Sleep(t.Context(), 2*permissionLifetime))
+	if _, err = c.VMs.Stop(t.Context(), own); err == nil {
+		t.Error("the guest was stopped")
+	}
+}
+
+func TestGatePausesWhileTheListIsStale(t *testing.T) {
+	t.Parallel()
+	here := []map[string]any{pvetest.VMResource(10000, "pve1", "web")}
+	c := script(t, pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Data(here), pvetest.TakenStep())
+	if _, err := c.Gate.Own(cancelOnSleep(t, c), ourGuest()); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the end of a pause before the next read", err)
+	}
+}
+
+func TestPerformDoesNotRepeatAFailedOwnershipCheck(t *testing.T) {
+	t.Parallel()
+	const busy = "can't lock file '/var/lock/qemu-server/lock-10000.conf' - got timeout"
+	c := script(t, pvetest.On(pvetest.ReadGuest).Fail(500, pvetest.NotHere), pvetest.On(pvetest.ListGuests).Fail(500, busy))
+	_, err := c.Gate.Perform(cancelOnSleep(t, c), ourGuest(), nil, func(*Owned) error { return errors.New("the guest was changed") })
+	if !apierrors.IsLockTimeout(err) || errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the error of the read without a pause", err)
 	}
 }
 

@@ -1,0 +1,57 @@
+package proxmox_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
+)
+
+func TestCopyIsProvenOnlyByAPoolWithRoom(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		storage, plugin string
+		total, avail    int
+		want            string
+	}{
+		"the pool has room":         {"tank", "lvmthin", 8, 1, "<nil>"},
+		"the pool is full":          {"tank", "lvmthin", 8, 0, "has run full"},
+		"the pool is not active":    {"tank", "lvmthin", 0, 0, "did not report whether storage tank is full"},
+		"a full storage of ZFS":     {"tank", "zfspool", 8, 0, "<nil>"},
+		"a disk that is on no pool": {"", "lvmthin", 8, 0, "<nil>"},
+	} {
+		cluster := clienttest.NewCluster()
+		cluster["/storage"] = pvetest.On("").Fail(http.StatusBadRequest, "injected failure") // Any storage may be LVM-thin.
+		cluster["/nodes/pve1/storage"] = []clienttest.Entry{{"storage": "tank", "type": test.plugin, "total": test.total, "avail": test.avail}}
+		err := cluster.Client(t).ProveCopy(t.Context(), proxmox.Copy{Node: "pve1", Storages: []string{test.storage}})
+		if !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%s: got %v, want %s", name, err, test.want)
+		}
+	}
+}
+
+func TestHungStorageBlocksOneCheckOfACopy(t *testing.T) {
+	t.Parallel()
+	var probes atomic.Int32
+	cluster := clienttest.NewCluster()
+	cluster.Find("/storage", "tank")["type"] = "lvmthin"
+	cluster["/nodes/pve1/storage"] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if probes.Add(1); r.FormValue("content") != "images" {
+			t.Errorf("the node probes storages for backups too: %s", r.URL)
+		}
+		pvetest.Respond(w, pvetest.On("").Fail(596, "Connection timed out"))
+	})
+	client := cluster.Client(t)
+	ctx, log := proxmox.WithFailureLog(t.Context())
+	for range 3 {
+		pvetest.NoError(t, client.CheckCopy(ctx, proxmox.Copy{Node: "pve1", Storages: []string{"tank"}}))
+	}
+	if probes.Load() != 1 || len(log.All()) != 1 {
+		t.Errorf("got %d probes and the warnings %v, want one of each", probes.Load(), log.All())
+	}
+}
