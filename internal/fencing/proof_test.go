@@ -43,6 +43,10 @@ func TestProofHasItsChecksAndTheirRemedies(t *testing.T) {
 			fence: stopVM, prepare: func(s *site) { s.vm.lock = "backup"; s.backUp("stopped", "stop") },
 			state: Fenced, passed: CheckStopped,
 		},
+		"a rollback unlocks it between two reads": {
+			fence: stopVM, prepare: func(s *site) { s.vm.config["lock"], s.vm.task = "rollback", "qmrollback" },
+			state: Transient, passed: CheckStopped, remedy: remedies[CheckLock],
+		},
 		"it starts at boot": {
 			fence: stopVM, prepare: func(s *site) { s.vm.config["onboot"] = "1" },
 			state: Transient, passed: CheckHA, remedy: remedies[CheckOnBoot],

@@ -244,7 +244,7 @@ func TestUnfenceStartsNothingThatWasOff(t *testing.T) {
 
 	onlyLinks := Before{LinksUp: []string{"net0"}}
 	unfenceOnSites(t, stopVM, onlyLinks, map[string]unfenceCase{
-		"a VM":                        {},
+		"a VM":                         {},
 		"its lost node is not awaited": {prepare: loseTarget, err: "pve2"},
 	})
 	unfenceOnSites(t, stopNode, onlyLinks, map[string]unfenceCase{"a lost node": {prepare: loseTarget}})

@@ -111,6 +111,8 @@ func (g *doomed) begin() (context.Context, *Deletion, context.CancelFunc) {
 			attributes[name] = schema.BoolAttribute{}
 		case types.Map:
 			attributes[name] = schema.MapAttribute{ElementType: value.ElementType(g.Context())}
+		case types.Object:
+			attributes[name] = schema.ObjectAttribute{AttributeTypes: value.AttributeTypes(g.Context())}
 		default:
 			attributes[name] = schema.StringAttribute{}
 		}
@@ -192,6 +194,21 @@ func TestDestroyKeepsWhatItMustNotDelete(t *testing.T) {
 		"no marker is restored on another guest": {
 			prepare: func(g *doomed) { g.loseMarker(); g.giveAway() },
 			warning: alreadyDeleted, stays: true,
+		},
+		"the CLI has hidden its plan's warning": {
+			prepare: func(g *doomed) {
+				hidden := map[string]string{"summary": "Data is deleted", "detail": "The disk scsi0 is deleted."}
+				tfbase.PlanField[map[string]string]("hidden_loss").Set(g.Context(), g.resp.Private, hidden, &g.resp.Diagnostics)
+			},
+			warning: "The disk scsi0 is deleted",
+		},
+		"it is paused, and may not be forced off": {
+			prepare: func(g *doomed) {
+				pvetest.NoError(g.T, g.hand.Power(g.Context(), doomedVMID, "start"))
+				pvetest.NoError(g.T, g.hand.Power(g.Context(), doomedVMID, "suspend"))
+				g.state["stop"] = types.ObjectValueMust(map[string]attr.Type{"force": types.BoolType}, map[string]attr.Value{"force": types.BoolValue(false)})
+			},
+			err: "paused", stays: true,
 		},
 		"the provider has no client": {prepare: func(g *doomed) { g.resource.Data = nil }, err: "provider", stays: true},
 	} {
@@ -292,7 +309,9 @@ func TestDestroyTellsTheRunWhatItsGuestWas(t *testing.T) {
 func TestFailedDestroySavesTheNodeThatMayHaveLeftovers(t *testing.T) {
 	t.Parallel()
 	for want, fail := range map[string]func(*doomed){
-		"pve1": func(g *doomed) { labtest.InjectTask(g.T, g.lab, pvelab.TaskFault{Type: "qmdestroy", Exit: "injected failure"}) },
+		"pve1": func(g *doomed) {
+			labtest.InjectTask(g.T, g.lab, pvelab.TaskFault{Type: "qmdestroy", Exit: "injected failure"})
+		},
 		"pve2": func(g *doomed) { g.configure(byhand.Params{"protection": 1}) },
 	} {
 		g := newDoomed(t)
@@ -367,5 +386,26 @@ func TestDestroyThatPVEWouldRejectKeepsTheReplication(t *testing.T) {
 				t.Errorf("got the jobs %s, want %s unchanged", got, job)
 			}
 		})
+	}
+}
+
+// A migration leaves the digest as it is, but on a local storage the unused disk's name then means another volume.
+func TestUnusedDiskIsProvenAgainOnAnotherNode(t *testing.T) {
+	t.Parallel()
+	cluster := clienttest.NewCluster()
+	cluster.Find("/storage", "tank")["type"] = "lvmthin"
+	for i, node := range clienttest.Nodes {
+		cluster.Find("/nodes/"+node+"/storage", "tank")["type"] = "lvmthin"
+		cluster.Find("/nodes/"+node+"/storage/tank/content", volumeZero)["ctime"] = pvetest.CTime + i
+	}
+	a, planned, migrated := volumeApply(cluster.Client(t)), vmHaving("unused0", volumeZero), vmHaving("unused0", volumeZero)
+	migrated.Node = "pve2"
+	fingerprint, err := guests.FingerprintRecord(t.Context(), a.Client, planned, volumeZero)
+	pvetest.NoError(t, err)
+	d := &Deletion{Client: a.Client, Diags: a.Diags, kind: a.Kind, private: a.Private}
+	check := d.options(t.Context(), run.ManagedGuest{Guest: a.Guest, Known: proxmox.KnownVolumes{Fingerprints: []proxmox.VolumeFingerprint{fingerprint}}}).Check
+	pvetest.NoError(t, check(planned))
+	if err := check(migrated); !strings.Contains(fmt.Sprint(err), volumeZero) {
+		t.Errorf("got %v, want the disk to be kept", err)
 	}
 }

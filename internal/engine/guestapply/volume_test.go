@@ -175,13 +175,17 @@ func TestSlotsThatAreDestroyedWithTheGuest(t *testing.T) {
 		"a slot that was emptied is not": {func(a *Apply) { a.Decided.Touches, a.Latest = []string{"scsi0"}, vmHaving() }, ""},
 		"unless somebody else did that":  {func(a *Apply) { a.Latest = vmHaving() }, "scsi0"},
 		"a disk whose removal is due":    {func(a *Apply) { a.Applied = settings.Applied{disk: true} }, ""},
-		"a disk that stays configured":   {func(a *Apply) { a.Applied, a.Decided.Applied = settings.Applied{disk: true}, settings.Applied{disk: true} }, "scsi0"},
-		"a removed disk that stays":      {func(a *Apply) { a.Applied, a.Decided.Baseline.Staying = settings.Applied{disk: true}, []string{"scsi0"} }, "scsi0"},
-		"another device is removed":      {func(a *Apply) { a.Applied = settings.Applied{"efi_disk": true, nic: true} }, "scsi0"},
-		"a configured disk":              {func(a *Apply) { a.Known.Slots, a.Managed = nil, withDiskSize(gib(2)) }, "scsi0"},
-		"all disks of a new VM":          {func(a *Apply) { a.Unprovisioned = true }, "scsi0 scsi1"},
-		"a new VM that was not read":     {func(a *Apply) { a.Unprovisioned, a.Latest = true, nil }, "scsi0"},
-		"none after its first start":     {func(a *Apply) { a.Unprovisioned, a.Volumes.areKnown = true, true }, "scsi0"},
+		"a disk that stays configured": {func(a *Apply) {
+			a.Applied, a.Decided.Applied = settings.Applied{disk: true}, settings.Applied{disk: true}
+		}, "scsi0"},
+		"a removed disk that stays": {func(a *Apply) {
+			a.Applied, a.Decided.Baseline.Staying = settings.Applied{disk: true}, []string{"scsi0"}
+		}, "scsi0"},
+		"another device is removed":  {func(a *Apply) { a.Applied = settings.Applied{"efi_disk": true, nic: true} }, "scsi0"},
+		"a configured disk":          {func(a *Apply) { a.Known.Slots, a.Managed = nil, withDiskSize(gib(2)) }, "scsi0"},
+		"all disks of a new VM":      {func(a *Apply) { a.Unprovisioned = true }, "scsi0 scsi1"},
+		"a new VM that was not read": {func(a *Apply) { a.Unprovisioned, a.Latest = true, nil }, "scsi0"},
+		"none after its first start": {func(a *Apply) { a.Unprovisioned, a.Volumes.areKnown = true, true }, "scsi0"},
 	} {
 		a := volumeApply(nil)
 		a.Known.Slots, a.Latest = []string{"scsi0"}, vmHaving("scsi0", volumeZero, "scsi1", volumeOne)

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/rolling"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -193,4 +196,11 @@ func TestDeposedGuestWaitsForAnotherGroup(t *testing.T) {
 		"only a copy is tagged as not ready": {old: "deposed", others: inPVE{110: halted + " unmarked", 111: "red other stopped"}},
 		"a namesake has its own checks":      {old: "deposed", others: inPVE{110: "blue other own-checks"}, keptFor: reasonOwnChecks},
 	})
+}
+
+func TestNamelessMemberThatIsScaledAwayHasNoSuccessor(t *testing.T) {
+	t.Parallel()
+	s := destroyCase{old: "deposed app nameless", others: inPVE{110: "green app stopped"}}.scene(t)
+	runfacts.Of[rolling.Run](s.resource.Data.Facts).Depart(rolling.Policy{Group: "app"}, proxmox.Guest{VMID: deletedVMID})()
+	s.wantKept(t, "")
 }
