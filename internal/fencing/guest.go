@@ -452,7 +452,7 @@ func proveLinks(ctx context.Context, c *proxmox.Client, f Request) (Proof, error
 	nics, waiting := config.NICs(), config.PendingKeys()
 	for _, slot := range f.NICs {
 		nic, there := nics[slot]
-		down := there && nic.LinkDown != nil && *nic.LinkDown
+		down := nic.LinkDown != nil && *nic.LinkDown
 		switch {
 		case !there:
 			proof.Reasons = append(proof.Reasons, fmt.Sprintf("VM %d no longer has the network device %s", f.VMID, slot))

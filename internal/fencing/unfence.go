@@ -132,7 +132,7 @@ func startAgain(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, p
 			running, err := startOnce(ctx, c, kind, p, node, vmid)
 			if running || err != nil {
 				isTemporary := apierrors.CanRetryChange(err) || apierrors.IsNoQuorum(err) || apierrors.IsUnavailable(err)
-				return !running && isTemporary, err
+				return isTemporary, err
 			}
 		}
 	})
@@ -178,7 +178,7 @@ func awaitStarted(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind,
 		case passed > proxmox.HARetryInterval:
 			return false, nil
 		}
-		steady = steady && status.HasStarted()
+		steady = status.HasStarted()
 		if stopped := c.Clock.Sleep(ctx, fencePoll); stopped != nil {
 			return false, fmt.Errorf("%s was started, but is not running yet: %w", proxmox.NameGuest(kind, vmid, "", node), stopped)
 		}

@@ -89,7 +89,7 @@ type permission struct {
 }
 
 func (p *permission) spend() (grant, error) {
-	if p == nil || !p.granted {
+	if !p.granted {
 		return grant{}, ErrNoPermission
 	}
 	if !p.spent.CompareAndSwap(false, true) {

@@ -183,7 +183,7 @@ func classify(guest Guest, config *guestconfig.Config) Observation {
 		seen: grantFor(config),
 	}
 	marker, marked := config.Marker()
-	hasOurMarker := marked && guest.UID != "" && marker.UID == guest.UID
+	hasOurMarker := marked && marker.UID == guest.UID
 	switch {
 	case hasOurMarker && marker.Creating:
 		s.ownership = Unfinished

@@ -146,7 +146,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 	if err != nil {
 		d.saveNode(ctx, journal)
 	}
-	seemsUnmanaged := err == nil && destroyed.Unmanaged != nil
+	seemsUnmanaged := destroyed.Unmanaged != nil
 	if seemsUnmanaged && (!guest.HasFallbackIdentity() || guests.IsRecovered(d.State)) {
 		err = d.checkGone(ctx)
 	}

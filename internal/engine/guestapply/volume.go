@@ -101,9 +101,9 @@ func (v *Volumes) explainIfMissing(ctx context.Context, slot string, failure err
 // larger than configured.
 func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) (slots []string, err error) {
 	for _, slot := range slices.Sorted(maps.Keys(sizes)) {
-		actual, exists := config.SizeOf(slot)
+		actual, _ := config.SizeOf(slot)
 		size := settings.BytesOf(sizes[slot])
-		areSizesKnown := settings.IsKnown(sizes[slot]) && exists && actual != nil
+		areSizesKnown := settings.IsKnown(sizes[slot]) && actual != nil
 		switch {
 		case !areSizesKnown || actual.Satisfies(size), guests.IsOutgoing(config, slot):
 		case size < *actual:
