@@ -1,12 +1,15 @@
 package lifecycle
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/pvelab"
@@ -49,5 +52,50 @@ func TestOnlyACopyToAThinPoolCostsACall(t *testing.T) {
 		if got := calls["GET /nodes/{node}/storage"] + calls["GET /storage"]; got != test.want {
 			t.Errorf("%s: %d calls for storages, want %d", test.spec.Name, got, test.want)
 		}
+	}
+}
+
+// A full pool under an unused or foreign volume must not get a new guest destroyed.
+func TestStoragesOfVolumesAreThoseOfOwnAttachedOnes(t *testing.T) {
+	t.Parallel()
+
+	config := &guestconfig.Config{VMID: 10000, Current: map[string]string{"unused0": thinDisk0, "sata0": "vg:vm-777-disk-0"}}
+	for i := range 12 {
+		config.Current[fmt.Sprint("scsi", i)] = fmt.Sprintf("s%d:vm-10000-disk-%d", i%3, i)
+	}
+	if got, want := StoragesOfVolumes(config), []string{"s0", "s1", "s2"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestFullPoolCostsOnlyTheImportedDisk(t *testing.T) {
+	t.Parallel()
+
+	const imported = "thin:0,import-from=local:import/a.qcow2"
+	for name, test := range map[string]struct {
+		set   map[string]string
+		setup func(*fakeNode)
+		kept  []string
+		want  string
+	}{
+		"an empty disk is no copy":    {set: map[string]string{"scsi1": "thin:1"}, kept: []string{thinDisk0, thinDisk1}},
+		"an imported disk is deleted": {set: map[string]string{"scsi1": imported}, kept: []string{thinDisk0}, want: "The new disk (scsi1) was deleted"},
+		"a failed import has not replaced the disk": {
+			set: map[string]string{"scsi0": imported}, setup: func(n *fakeNode) { n.ends["qmconfig"] = []taskEnd{{exit: "no space"}} }, kept: []string{thinDisk0}, want: "no space",
+		},
+		"the protection cannot be turned on again": {
+			set: map[string]string{"scsi1": imported}, kept: []string{thinDisk0}, want: "protection may still be off",
+			setup: func(n *fakeNode) { n.config["protection"] = "1"; n.reject(pvetest.WriteGuest, 403, "no", 2) },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newFakeNode(t).withVM("scsi0", thinDisk0)
+			n.storage("thin")["avail"] = 0
+			n.setUpWith(test.setup)
+			_, err := Configure(n.ctx, n.client(), n.guest(), nil, fixed(proxmox.ConfigUpdate{Set: test.set}))
+			wantErrorWith(t, err, test.want)
+			n.wantVolumes(test.kept...)
+		})
 	}
 }

@@ -122,6 +122,7 @@ func TestDestroyOfAContainerRecreatesOnlyAMissingVolume(t *testing.T) {
 	}{
 		"it is missing":          {func(n *fakeNode) { n.volumes = nil }, 3, ""},
 		"it exists":              {nil, 1, "cannot remove"},
+		"it is only pending": {func(n *fakeNode) { n.withGuest(n.kind).pending["mp0"], n.volumes = tankDisk0, nil }, 1, "cannot remove"},
 		"it cannot be recreated": {func(n *fakeNode) { n.volumes = nil; n.reject(recreate, 500, "out of space") }, 2, "cannot remove"},
 	} {
 		t.Run(name, func(t *testing.T) {
