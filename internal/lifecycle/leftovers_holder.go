@@ -169,7 +169,7 @@ func (t *VolumeTracker) readLastDestroy(ctx context.Context) bool {
 	tasks, err := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID})
 	// If another task has succeeded since the destroy, the names in the destroy's log may belong to a later guest's
 	// volumes.
-	tasks = slices.DeleteFunc(tasks, func(task proxmox.Task) bool { return task.UPID.Type != destroyTask && task.Status != "OK" })
+	tasks = slices.DeleteFunc(tasks, func(task proxmox.Task) bool { return task.UPID.Type != destroyTask && !task.Succeeded() })
 	endsWithDestroy := err == nil && len(tasks) > 0 && tasks[0].UPID.Type == destroyTask
 	if !endsWithDestroy || !t.c.Started(tasks[0].UPID) {
 		return false
