@@ -104,14 +104,15 @@ func (k *creator) takeVMID(ctx context.Context) (int, error) {
 }
 
 // likelyStorages returns the storages that the create request names. If the request leaves the choice to its template
-// or backup, the result is all active storages of the node that accept guest volumes.
+// or backup, the result is all active storages of the node that accept disk images. No other storage lists the
+// volumes of a VMID that no guest has.
 func (k *creator) likelyStorages(ctx context.Context) (names []string) {
 	if len(k.storages) > 0 && !slices.Contains(k.storages, "") {
 		return k.storages
 	}
 	storages, _ := k.c.View.Storages(ctx, k.node) // A storage that cannot be listed is not searched for volumes.
 	for _, each := range storages {
-		if bool(each.Active) && (each.Allows("images") || each.Allows("rootdir")) {
+		if bool(each.Active) && each.Allows("images") {
 			names = append(names, each.Storage)
 		}
 	}
@@ -131,7 +132,7 @@ func (k *creator) tryVMID(ctx context.Context) (outcome, error) {
 			sourceLock = apierrors.LockIn(failure)
 		}
 		result, err = k.decide(ctx, failure)
-		again := err == nil && result == outcomeRetry
+		again := result == outcomeRetry
 		if again && apierrors.IsProxyRefusal(failure) {
 			err = failure // If the proxy keeps rejecting the request, this error ends the retries.
 		}

@@ -32,8 +32,8 @@ func (e *VolumeInTheWayError) Unwrap() error { return e.Err }
 func (k *creator) freeFailedAttempt(ctx context.Context) error {
 	t := k.tracker
 	if k.responseLost {
-		upid, err := k.c.IDs.LostCreation(ctx, k.taskNode, k.kind, k.candidate, k.sent.Add(-clockSkew))
-		if err == nil && !upid.IsZero() {
+		upid, _ := k.c.IDs.LostCreation(ctx, k.taskNode, k.kind, k.candidate, k.sent.Add(-clockSkew)) // It is zero after an error.
+		if !upid.IsZero() {
 			k.c.IDs.TrackClone(upid)
 			_, _ = t.wait(ctx, upid, proxmox.WaitOptions{}) // Only the task's log matters, which the tracker reads.
 		}

@@ -67,8 +67,8 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
 	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || (s.Ownership() == proxmox.Stub && s.Config().IsBlank())
-	hasStartedVMRestore := k.restores && k.kind == guestconfig.KindVM && k.started
-	if !hasStartedVMRestore || !errors.As(cause, &failed) || !isLeft {
+	restoresVM := k.restores && k.kind == guestconfig.KindVM
+	if !restoresVM || !errors.As(cause, &failed) || !isLeft {
 		return s
 	}
 	err := k.c.Claim(ctx, k.guest())

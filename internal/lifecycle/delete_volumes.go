@@ -24,7 +24,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	var detached []string
 	if len(slotsToDetach(own.Config(), list)) > 0 {
 		switch detached, err = detach(ctx, c, guest, own, list); {
-		case wasInterrupted(ctx, err) && len(detached) > 0:
+		case wasInterrupted(ctx, err):
 			return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: true, Err: err}
 		case err != nil:
 			return withDetached(ctx, c, guest, detached, err)

@@ -65,7 +65,7 @@ func (d *destruction) freeLeftovers(ctx context.Context) error {
 	}
 	if d.found == nil { // The task's end was not seen.
 		d.result.WasGone = !d.requested
-		if !t.readLastDestroy(ctx) && d.requested && d.guest.GuestKind() == guestconfig.KindVM {
+		if !t.readLastDestroy(ctx) && d.guest.GuestKind() == guestconfig.KindVM {
 			t.hadErrors = true
 		}
 		d.found = new(t.find(ctx, nil))

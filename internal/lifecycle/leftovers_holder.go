@@ -166,17 +166,17 @@ func (t *VolumeTracker) readLastDestroy(ctx context.Context) bool {
 	if t.guest.Node == "" || t.guest.GuestKind() != guestconfig.KindVM {
 		return false
 	}
-	tasks, err := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID})
+	tasks, _ := t.c.Tasks.List(ctx, t.guest.Node, proxmox.TaskFilter{VMID: t.guest.VMID}) // There are none after an error.
 	// If another task has succeeded since the destroy, the names in the destroy's log may belong to a later guest's
 	// volumes.
 	tasks = slices.DeleteFunc(tasks, func(task proxmox.Task) bool { return task.UPID.Type != destroyTask && !task.Succeeded() })
-	endsWithDestroy := err == nil && len(tasks) > 0 && tasks[0].UPID.Type == destroyTask
+	endsWithDestroy := len(tasks) > 0 && tasks[0].UPID.Type == destroyTask
 	if !endsWithDestroy || !t.c.Started(tasks[0].UPID) {
 		return false
 	}
-	result, err := t.c.Tasks.Wait(ctx, tasks[0].UPID, proxmox.WaitOptions{ReadLog: true})
+	result, _ := t.c.Tasks.Wait(ctx, tasks[0].UPID, proxmox.WaitOptions{ReadLog: true}) // It has no log after an error.
 	t.recordNotDeleted(result.Log.Volumes().NotDeleted...)
-	return err == nil && result.Log != nil
+	return result.Log != nil
 }
 
 // Leftovers returns what is left of a guest that no longer exists: the volumes that its destroy failed to delete, and

@@ -151,7 +151,7 @@ func performUnlocked(
 	for {
 		used, err := c.Gate.PerformAt(ctx, at, guest, own, func(own *proxmox.Owned) error {
 			err := call(own)
-			if apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err) && own.Config().Lock() != "" {
+			if apierrors.IsLocked(err) && !apierrors.IsLockTimeout(err) {
 				return cmp.Or(checkStateAllows(gueststate.Locked(own.Config()), gueststate.Only(gueststate.Edit)), err)
 			}
 			return err
