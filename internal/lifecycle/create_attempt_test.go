@@ -32,6 +32,15 @@ func TestCreateCloneAfterAFailedAttempt(t *testing.T) {
 	)
 	created, strange := []string{`  Logical volume "vm-10000-disk-0" created.`}, []string{tankDisk1, tankDisk2}
 	unproven := func(exit string) taskEnd { return taskEnd{exit: exit, log: []string{tankTimeout}, leaves: strange} }
+	arrivesLate := func(n *fakeNode, second pvetest.Step) {
+		n.replies[clone] = func(nth int, serve func() pvetest.Step) pvetest.Step {
+			if nth == 1 {
+				return pvetest.On("").Fail(596, "Broken pipe")
+			}
+			serve()
+			return second
+		}
+	}
 	loses := func(n *fakeNode) { n.loseFirstResponse(clone) }
 	for name, test := range map[string]struct {
 		setup func(*fakeNode)
@@ -58,7 +67,7 @@ func TestCreateCloneAfterAFailedAttempt(t *testing.T) {
 		"another clone has the VMID": {
 			end: taskEnd{exit: exists, then: func(n *fakeNode) { n.config = map[string]string{"lock": "clone"} }}, want: taken,
 		},
-		"no worker has started, and no stub is left": {setup: func(n *fakeNode) { n.reject(clone, 500, "got no worker upid", 1) }, isSaved: true},
+		"no worker has started, and no stub is left":   {setup: func(n *fakeNode) { n.reject(clone, 500, "got no worker upid", 1) }, isSaved: true},
 		"the task of a lost request has left its disk": {setup: loses, end: taskEnd{exit: "no space", log: created, leaves: []string{tankDisk0}}, isSaved: true},
 		"an old task is not that of the lost request": {
 			setup: func(n *fakeNode) {
@@ -69,16 +78,10 @@ func TestCreateCloneAfterAFailedAttempt(t *testing.T) {
 			isSaved: true, kept: []string{tankDisk0},
 		},
 		"the lost request arrives before the second is denied": {
-			setup: func(n *fakeNode) {
-				n.replies[clone] = func(nth int, serve func() pvetest.Step) pvetest.Step {
-					if nth == 1 {
-						return pvetest.On("").Fail(596, "Broken pipe")
-					}
-					serve()
-					return pvetest.On("").Fail(403, denied)
-				}
-			},
-			isSaved: true,
+			setup: func(n *fakeNode) { arrivesLate(n, pvetest.On("").Fail(403, denied)) }, isSaved: true,
+		},
+		"the lost request arrives before a proxy rejects the second": {
+			setup: func(n *fakeNode) { arrivesLate(n, proxyPage) }, isSaved: true,
 		},
 		"denied for a free VMID": {setup: func(n *fakeNode) { n.reject(clone, 403, denied) }, want: denied},
 		"denied for a taken one": {setup: func(n *fakeNode) { n.reject(clone, 403, denied); n.withStranger() }, want: taken},
@@ -184,7 +187,7 @@ func TestVMIDWithVolumesIsNotReused(t *testing.T) {
 }
 
 // expiringContext reports its cancellation as a timeout.
-type expiringContext struct{ context.Context } //nolint:containedctx // It is a context itself.
+type expiringContext struct{ context.Context }
 
 func (c expiringContext) Err() error {
 	if c.Context.Err() != nil {
@@ -201,8 +204,8 @@ func TestOnlyATimeoutAtALockedTemplateSuggestsUnlockingIt(t *testing.T) {
 		setup              func(*fakeNode)
 		timesOut, suggests bool
 	}{
-		"a timeout":               {func(n *fakeNode) { n.reject(clone, 500, locked) }, true, true},
-		"an interrupt":            {func(n *fakeNode) { n.reject(clone, 500, locked) }, false, false},
+		"a timeout":                {func(n *fakeNode) { n.reject(clone, 500, locked) }, true, true},
+		"an interrupt":             {func(n *fakeNode) { n.reject(clone, 500, locked) }, false, false},
 		"a timeout without a lock": {func(n *fakeNode) { n.reject(clone, 595, "No route to host") }, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {

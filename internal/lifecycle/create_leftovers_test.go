@@ -19,12 +19,12 @@ func TestCreationFinishesOnlyTheHoldersOfItsGuest(t *testing.T) {
 		// isOurs is set if another resource of this run is creating the guest with the VMID.
 		isOurs, isFinished bool
 	}{
-		"it has the name":               {holder: "web", isFinished: true},
-		"its name is not listed yet":    {holder: "web", setup: func(n *fakeNode) { n.listedName = "VM 10000" }, isFinished: true},
-		"it has the configured VMID":    {holder: "other", vmid: 10000, isFinished: true},
-		"it is of another guest":        {holder: "other", vmid: 10001},
-		"it is outside the range":       {holder: "web", setup: func(n *fakeNode) { n.options.VMIDRange.First = 10001 }},
-		"another resource is using it":  {holder: "web", isOurs: true},
+		"it has the name":              {holder: "web", isFinished: true},
+		"its name is not listed yet":   {holder: "web", setup: func(n *fakeNode) { n.listedName = "VM 10000" }, isFinished: true},
+		"it has the configured VMID":   {holder: "other", vmid: 10000, isFinished: true},
+		"it is of another guest":       {holder: "other", vmid: 10001},
+		"it is outside the range":      {holder: "web", setup: func(n *fakeNode) { n.options.VMIDRange.First = 10001 }},
+		"another resource is using it": {holder: "web", isOurs: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,9 +1,13 @@
 package lifecycle
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
@@ -28,10 +32,10 @@ func TestOnlyTheEmptyVMOfOurFailedRestoreIsRemoved(t *testing.T) {
 		writes  int
 		warning string
 	}{
-		"an empty VM":      {kind: vm, end: taskEnd{exit: "bad archive", then: empty}, writes: 3},
-		"nothing is left":  {kind: vm, end: taskEnd{exit: "bad archive"}, writes: 1},
-		"a locked stub":    {kind: vm, end: taskEnd{exit: "bad archive", then: func(n *fakeNode) { n.config = map[string]string{"lock": "create"} }}, isKept: true, writes: 1},
-		"a clone leaves none": {end: taskEnd{exit: "no space", then: empty}, isKept: true, writes: 1},
+		"an empty VM":          {kind: vm, end: taskEnd{exit: "bad archive", then: empty}, writes: 3},
+		"nothing is left":      {kind: vm, end: taskEnd{exit: "bad archive"}, writes: 1},
+		"a locked stub":        {kind: vm, end: taskEnd{exit: "bad archive", then: func(n *fakeNode) { n.config = map[string]string{"lock": "create"} }}, isKept: true, writes: 1},
+		"a clone leaves none":  {end: taskEnd{exit: "no space", then: empty}, isKept: true, writes: 1},
 		"nor does a container": {kind: container, end: taskEnd{exit: "bad archive", then: hidden}, isKept: true, writes: 1},
 		"the task's end is unknown": {
 			kind: vm, end: taskEnd{then: func(n *fakeNode) { empty(n); n.reject(n.lastTask(), 403, "no") }}, isKept: true, writes: 1,
@@ -68,8 +72,14 @@ func TestDeniedRestoreNamesThePrivilegesOnItsStorages(t *testing.T) {
 	n.reject("POST /nodes/pve1/lxc", 403, "Permission check failed")
 	n.granted = clienttest.Entry{"/": privilegesNamed("VM.Audit")}
 	_, err := Restore(n.ctx, n.client(), RestoreSpec{Kind: guestconfig.KindContainer, Node: "pve1", Archive: restoredArchive, Storage: "tank", UID: pvetest.UIDA})
+	missing, found := errors.AsType[*privileges.MissingError](err)
+	if !found {
+		t.Fatalf("got %v", err)
+	}
 	for _, words := range []string{"/storage/tank", "/storage/backups", "VM.Config.Network"} {
-		wantErrorWith(t, err, words)
+		if !strings.Contains(fmt.Sprint(missing.Lacks), words) {
+			t.Errorf("got %v, want %s among them", missing.Lacks, words)
+		}
 	}
 }
 

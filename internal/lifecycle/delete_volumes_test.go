@@ -39,12 +39,12 @@ func TestDeleteVolumesOfAContainer(t *testing.T) {
 		"another volume has its name": {
 			setup: func(n *fakeNode) { n.config["mp0"] = tankDisk1 + ",mp=/data,size=8G" }, kept: one, want: "the plan did not show its deletion",
 		},
-		"it is still mounted after the write":  {setup: firstWrite(false, replyData(nil), nil), writes: 1, kept: one},
-		"the write fails":                      {setup: firstWrite(false, failure, nil), writes: 1, kept: one, want: "umount failed"},
-		"the write fails after its effect":     {setup: firstWrite(true, failure, nil), writes: 1, kept: one, leftovers: one, want: "did not delete"},
-		"the apply ends with a lost response":  {setup: firstWrite(true, lost, interrupts), writes: 1, kept: one, leftovers: one, want: "could not check"},
-		"the apply ends after a lock timeout":  {setup: firstWrite(false, pvetest.On("").Fail(500, "can't lock file '/x' - got timeout"), interrupts), writes: 1, kept: one, want: "canceled"},
-		"the deletion fails":                   {setup: func(n *fakeNode) { n.reject(callWriteCT, 500, "busy", 2) }, writes: 2, kept: one, leftovers: one, want: "did not delete"},
+		"it is still mounted after the write": {setup: firstWrite(false, replyData(nil), nil), writes: 1, kept: one},
+		"the write fails":                     {setup: firstWrite(false, failure, nil), writes: 1, kept: one, want: "umount failed"},
+		"the write fails after its effect":    {setup: firstWrite(true, failure, nil), writes: 1, kept: one, leftovers: one, want: "did not delete"},
+		"the apply ends with a lost response": {setup: firstWrite(true, lost, interrupts), writes: 1, kept: one, leftovers: one, want: "could not check"},
+		"the apply ends after a lock timeout": {setup: firstWrite(false, pvetest.On("").Fail(500, "can't lock file '/x' - got timeout"), interrupts), writes: 1, kept: one, want: "canceled"},
+		"the deletion fails":                  {setup: func(n *fakeNode) { n.reject(callWriteCT, 500, "busy", 2) }, writes: 2, kept: one, leftovers: one, want: "did not delete"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

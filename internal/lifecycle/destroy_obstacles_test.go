@@ -3,7 +3,9 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -32,10 +34,6 @@ func TestDestroyEndsAtAnObstacleThatStays(t *testing.T) {
 		want   string
 		writes int
 	}{
-		"it was protected while the destroy was queued": {setup: func(n *fakeNode) {
-			n.clock.tick = 2 * queuedAfter
-			n.afterFirst(pvetest.ReadGuest, func() { n.config["protection"] = "1" })
-		}, want: "protected"},
 		"its replication cannot be stopped": {setup: failingJobs, options: DestroyOptions{Replicas: []string{"pve2"}}, want: "bad job list"},
 		"purge drops its replication":       {setup: failingJobs, options: DestroyOptions{Replicas: []string{"pve2"}, Purge: true}, writes: 1},
 		"the token cannot see its job": {
@@ -127,4 +125,33 @@ func TestCheckStoragesAcceptsListedAndPlannedOnes(t *testing.T) {
 	c.Facts.PlanObject(string(proxmox.StoragesPath), "new", nil)
 	pvetest.NoError(t, CheckStorages(n.ctx, c, n.read(c), "images"))
 	n.wantCalls(callTankContent, 0)
+}
+
+// The wait is too short to let the permission expire.
+func TestQueuedDestroyReadsTheGuestAgain(t *testing.T) {
+	t.Parallel()
+
+	n := newFakeNode(t).withVM("scsi0", tankDisk0)
+	n.afterFirst(pvetest.ReadGuest, n.withStranger)
+	n.options.Clock = &laggingClock{IdleClock: n.clock.IdleClock, node: n}
+	result, err := Destroy(n.ctx, n.client(), n.guest(), DestroyOptions{})
+	if err != nil || result.Unmanaged == nil {
+		t.Errorf("got %+v, %v; want the unmanaged guest", result, err)
+	}
+	n.wantWrites(0)
+}
+
+// laggingClock lets a little more than [queuedAfter] pass at each of the first looks after the guest was read.
+type laggingClock struct {
+	*pvetest.IdleClock
+
+	node  *fakeNode
+	looks atomic.Int64
+}
+
+func (c *laggingClock) Now() time.Time {
+	if c.node.count(pvetest.ReadGuest) > 0 && c.looks.Add(1) <= 7 {
+		_ = c.Sleep(context.Background(), queuedAfter+time.Millisecond)
+	}
+	return c.IdleClock.Now()
 }

@@ -1,6 +1,8 @@
 package lifecycle
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
@@ -26,9 +28,9 @@ func TestDestroyLeavesNoVolumeOfTheGuestAndTakesNoOther(t *testing.T) {
 		kept, leftovers []string
 		warning         string
 	}{
-		"all is deleted":               {end: taskEnd{leaves: others}, kept: others},
-		"a disk survives in silence":   {end: taskEnd{leaves: ours}, holders: 1, logs: 1},
-		"a warning names saved memory": {end: taskEnd{exit: "WARNINGS: 1", log: leavesMemory.log, leaves: leavesMemory.leaves}, holders: 1, logs: 1},
+		"all is deleted":                              {end: taskEnd{leaves: others}, kept: others},
+		"a disk survives in silence":                  {end: taskEnd{leaves: ours}, holders: 1, logs: 1},
+		"a warning names saved memory":                {end: taskEnd{exit: "WARNINGS: 1", log: leavesMemory.log, leaves: leavesMemory.leaves}, holders: 1, logs: 1},
 		"only the log names the memory of a snapshot": {setup: func(n *fakeNode) { n.config["parent"] = "before" }, end: leavesMemory, holders: 1, logs: 1},
 		"only the log names an unreferenced disk":     {options: DestroyOptions{DestroyUnreferencedDisks: true}, end: leavesMemory, holders: 1, logs: 1},
 		"unreferenced disks are to be deleted":        {options: DestroyOptions{DestroyUnreferencedDisks: true}, end: taskEnd{leaves: others}, holders: 1, logs: 1},
@@ -122,7 +124,7 @@ func TestDestroyOfAContainerRecreatesOnlyAMissingVolume(t *testing.T) {
 	}{
 		"it is missing":          {func(n *fakeNode) { n.volumes = nil }, 3, ""},
 		"it exists":              {nil, 1, "cannot remove"},
-		"it is only pending": {func(n *fakeNode) { n.withGuest(n.kind).pending["mp0"], n.volumes = tankDisk0, nil }, 1, "cannot remove"},
+		"it is only pending":     {func(n *fakeNode) { n.withGuest(n.kind).pending["mp0"], n.volumes = tankDisk0, nil }, 1, "cannot remove"},
 		"it cannot be recreated": {func(n *fakeNode) { n.volumes = nil; n.reject(recreate, 500, "out of space") }, 2, "cannot remove"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,4 +137,21 @@ func TestDestroyOfAContainerRecreatesOnlyAMissingVolume(t *testing.T) {
 			n.wantWrites(test.writes)
 		})
 	}
+}
+
+func TestDestroyReportsEachLeftoverOnce(t *testing.T) {
+	t.Parallel()
+
+	n := newFakeNode(t).withVM()
+	var end taskEnd
+	for i := range 12 {
+		volid := fmt.Sprint([]string{"tank", "vg"}[i%2], ":vm-10000-disk-", i)
+		n.config[fmt.Sprint("scsi", i)] = volid
+		end.log, end.leaves = append(end.log, logNotDeleted(volid)), append(end.leaves, volid)
+	}
+	n.ends["qmdestroy"] = []taskEnd{end}
+	n.grantThroughPool()
+	n.reject(callCreateVM, 403, "not allowed")
+	_, err := Destroy(n.ctx, n.client(), n.guest(), DestroyOptions{})
+	wantLeftovers(t, err, slices.Sorted(slices.Values(end.leaves)))
 }

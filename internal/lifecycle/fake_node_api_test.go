@@ -19,6 +19,9 @@ import (
 // maxFakeCalls is more calls than any test of a [fakeNode] needs.
 const maxFakeCalls = 250
 
+// proxyPage is the reply with which a reverse proxy rejects a call.
+var proxyPage = pvetest.On("proxy")
+
 func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -29,12 +32,19 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.interrupt()
 	}
 	serve := func() pvetest.Step { return n.serve(call, r.Form) }
-	if reply := n.replies[call]; reply != nil {
-		nth := len(slices.DeleteFunc(slices.Clone(n.calls), func(each string) bool { return each != call }))
-		pvetest.Respond(w, reply(nth, serve))
+	reply := n.replies[call]
+	if reply == nil {
+		pvetest.Respond(w, serve())
 		return
 	}
-	pvetest.Respond(w, serve())
+	nth := len(slices.DeleteFunc(slices.Clone(n.calls), func(each string) bool { return each != call }))
+	if response := reply(nth, serve); response.Call != proxyPage.Call {
+		pvetest.Respond(w, response)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html")
+	w.WriteHeader(http.StatusForbidden)
+	_, _ = w.Write([]byte("<html><title>Forbidden</title></html>"))
 }
 
 func (n *fakeNode) serve(call string, form url.Values) pvetest.Step {
@@ -181,7 +191,9 @@ func (n *fakeNode) addEndedTask(kind string, end taskEnd) string {
 }
 
 // lastTask returns the call that reads the status of the newest task.
-func (n *fakeNode) lastTask() string { return fmt.Sprint(callTasks, "/", n.tasks[0]["upid"], "/status") }
+func (n *fakeNode) lastTask() string {
+	return fmt.Sprint(callTasks, "/", n.tasks[0]["upid"], "/status")
+}
 
 func (n *fakeNode) create(call string, form url.Values) pvetest.Step {
 	if n.config != nil {

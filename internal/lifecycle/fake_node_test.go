@@ -52,8 +52,8 @@ func logNotDeleted(volid string) string {
 // A call that the node does not know fails the test, and so does an operation that does not end.
 type fakeNode struct {
 	t   *testing.T
-	ctx context.Context //nolint:containedctx // It is the context of the test's operation, which the node can end.
-	// interrupt ends ctx.
+	ctx context.Context
+	// interrupt ends ctx, which is the context of the operation under test.
 	interrupt context.CancelFunc
 	options   proxmox.Options
 	clock     *nodeClock
@@ -96,20 +96,17 @@ type taskEnd struct {
 type nodeClock struct {
 	*pvetest.IdleClock
 
+	// mu is the node's mutex.
+	mu      *sync.Mutex
 	pauses  int
 	atPause func(nth int)
-	// tick is how much time each look at the clock takes.
-	tick time.Duration
-}
-
-func (c *nodeClock) Now() time.Time {
-	_ = c.IdleClock.Sleep(context.Background(), c.tick)
-	return c.IdleClock.Now()
 }
 
 func (c *nodeClock) Sleep(ctx context.Context, d time.Duration) error {
+	c.mu.Lock()
 	c.pauses++
 	c.atPause(c.pauses)
+	c.mu.Unlock()
 	return c.IdleClock.Sleep(ctx, d)
 }
 
@@ -123,6 +120,7 @@ func newFakeNode(t *testing.T) *fakeNode {
 		clock:   &nodeClock{IdleClock: pvetest.NewIdleClock(), atPause: func(int) {}},
 		granted: clienttest.Entry{"/": privilegesNamed("Sys.Audit", "VM.Audit", "VM.Allocate", "VM.Config.Disk", "Datastore.Audit", "Datastore.Allocate")},
 	}
+	n.clock.mu = &n.mu
 	n.ctx, n.interrupt = context.WithCancel(t.Context())
 	for _, storage := range [][2]string{{"tank", "zfspool"}, {"thin", "lvmthin"}, {"vg", "lvm"}} {
 		n.storages = append(n.storages, clienttest.Entry{
@@ -163,7 +161,9 @@ func (n *fakeNode) withGuest(kind guestconfig.Kind, pairs ...string) *fakeNode {
 	return n
 }
 
-func (n *fakeNode) withVM(pairs ...string) *fakeNode { return n.withGuest(guestconfig.KindVM, pairs...) }
+func (n *fakeNode) withVM(pairs ...string) *fakeNode {
+	return n.withGuest(guestconfig.KindVM, pairs...)
+}
 
 // withStranger gives the VMID to an unmanaged VM.
 func (n *fakeNode) withStranger() { n.withVM("description", "", "name", "other") }

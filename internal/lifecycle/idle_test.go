@@ -71,13 +71,13 @@ func TestSteadyPowerIsThatAfterTheOperation(t *testing.T) {
 		hidesTasks bool
 		want       PowerState
 	}{
-		"a rollback ends":                         {[]guestPhase{{task: "qmrollback"}, {task: "qmrollback"}, down}, false, PowerStopped},
-		"a backup's lock is removed":              {[]guestPhase{backup, down}, false, PowerStopped},
+		"a rollback ends":                           {[]guestPhase{{task: "qmrollback"}, {task: "qmrollback"}, down}, false, PowerStopped},
+		"a backup's lock is removed":                {[]guestPhase{backup, down}, false, PowerStopped},
 		"a hidden backup starts it after unlocking": {[]guestPhase{backup, down, up}, true, PowerRunning},
-		"a migration fails":                       {[]guestPhase{migration, down}, false, PowerStopped},
-		"a migration from another node starts it": {[]guestPhase{{lock: "migrate"}, down, up}, false, PowerRunning},
-		"the source node starts it on the target": {[]guestPhase{migration, arrived, arrived, {node: "pve2", task: "qmigrate", qemu: "running"}}, false, PowerRunning},
-		"a poll fails":                            {[]guestPhase{backup, {lock: "backup", failure: 500}, down}, false, PowerStopped},
+		"a migration fails":                         {[]guestPhase{migration, down}, false, PowerStopped},
+		"a migration from another node starts it":   {[]guestPhase{{lock: "migrate"}, down, up}, false, PowerRunning},
+		"the source node starts it on the target":   {[]guestPhase{migration, arrived, arrived, {node: "pve2", task: "qmigrate", qemu: "running"}}, false, PowerRunning},
+		"a poll fails":                              {[]guestPhase{backup, {lock: "backup", failure: 500}, down}, false, PowerStopped},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -103,10 +103,12 @@ func TestAwaitIdleEnds(t *testing.T) {
 		setup func(*fakeNode)
 		want  string
 	}{
-		"a stopped guest has migrated": {func(n *fakeNode) { n.goThrough(guestPhase{lock: "migrate", task: "qmigrate"}, guestPhase{node: "pve2"}) }, ""},
-		"its former node is down":      {func(n *fakeNode) { n.node = "pve2"; n.reject(callTasks, 595, "No route to host") }, ""},
-		"its lock is stale":            {func(n *fakeNode) { n.goThrough(backup) }, "its lock stays until you run \"qm unlock 10000\""},
-		"a poll is rejected":           {func(n *fakeNode) { n.goThrough(backup, guestPhase{failure: 400}) }, "no status"},
+		"a stopped guest has migrated": {func(n *fakeNode) {
+			n.goThrough(guestPhase{lock: "migrate", task: "qmigrate"}, guestPhase{node: "pve2"})
+		}, ""},
+		"its former node is down": {func(n *fakeNode) { n.node = "pve2"; n.reject(callTasks, 595, "No route to host") }, ""},
+		"its lock is stale":       {func(n *fakeNode) { n.goThrough(backup) }, "its lock stays until you run \"qm unlock 10000\""},
+		"a poll is rejected":      {func(n *fakeNode) { n.goThrough(backup, guestPhase{failure: 400}) }, "no status"},
 		"it has left its pool with its end": {
 			func(n *fakeNode) { n.config = nil; n.reject(callVMStatus, 403, pvetest.NoAudit) }, "no longer exists",
 		},
@@ -141,11 +143,11 @@ func TestPowerRequestIsSkippedOnlyIfItWouldChangeNothing(t *testing.T) {
 		want      PowerState
 		isSkipped bool
 	}{
-		"it runs":                      {proxmox.Activity{Power: "running"}, PowerRunning, true},
-		"it is paused":                 {proxmox.Activity{Power: "running", Status: paused}, PowerRunning, false},
+		"it runs":                       {proxmox.Activity{Power: "running"}, PowerRunning, true},
+		"it is paused":                  {proxmox.Activity{Power: "running", Status: paused}, PowerRunning, false},
 		"only its backup has a process": {proxmox.Activity{Power: "stopped", Status: paused}, PowerStopped, true},
-		"a backup is restarting it":    {proxmox.Activity{Power: "running", Restarts: true}, PowerRunning, false},
-		"HA has to learn of the state": {proxmox.Activity{Power: "running", Status: proxmox.GuestStatus{HA: proxmox.HAManaged{Managed: true}}}, PowerRunning, false},
+		"a backup is restarting it":     {proxmox.Activity{Power: "running", Restarts: true}, PowerRunning, false},
+		"HA has to learn of the state":  {proxmox.Activity{Power: "running", Status: proxmox.GuestStatus{HA: proxmox.HAManaged{Managed: true}}}, PowerRunning, false},
 	} {
 		if got := hasPower(test.want)(test.activity); got != test.isSkipped {
 			t.Errorf("%s: got %t", name, got)
@@ -169,10 +171,10 @@ func TestRetryWaitsForATaskThatTheLockMayNotShow(t *testing.T) {
 		first              error
 		checksTasks, waits bool
 	}{
-		"the guest was locked":                       {rejection("VM is locked (rollback)"), false, true},
-		"only its lock file was busy":                {rejection("can't lock file '/x' - got timeout"), false, false},
-		"its digest had changed":                     {rejection("detected modified configuration"), true, false},
-		"the response was lost":                      {lost, true, true},
+		"the guest was locked":                      {rejection("VM is locked (rollback)"), false, true},
+		"only its lock file was busy":               {rejection("can't lock file '/x' - got timeout"), false, false},
+		"its digest had changed":                    {rejection("detected modified configuration"), true, false},
+		"the response was lost":                     {lost, true, true},
 		"it was lost, but the change ignores tasks": {lost, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {

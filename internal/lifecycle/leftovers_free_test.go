@@ -48,8 +48,8 @@ func TestCleanUpDeletesOnlyWhatOurTaskHasLeft(t *testing.T) {
 			kept: []string{"tank:vm-10000-cloudinit"}, want: "failed: no",
 		},
 
-		"one timeout and one candidate":  {deletes: []string{vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: one}},
-		"one timeout and two candidates": {deletes: []string{vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: both}, kept: both, want: "among " + tankDisk1 + ", " + tankDisk2},
+		"one timeout and one candidate":         {deletes: []string{vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: one}},
+		"one timeout and two candidates":        {deletes: []string{vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: both}, kept: both, want: "among " + tankDisk1 + ", " + tankDisk2},
 		"a known leftover explains the timeout": {deletes: one, end: taskEnd{log: []string{tankTimeout}, leaves: both}, kept: []string{tankDisk2}},
 		"an unused disk is no candidate": {
 			setup: func(n *fakeNode) { n.config["unused0"] = tankDisk1 }, deletes: []string{vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: one}, kept: one,
@@ -59,7 +59,7 @@ func TestCleanUpDeletesOnlyWhatOurTaskHasLeft(t *testing.T) {
 			setup: func(n *fakeNode) { n.config["vmstate"] = tankDisk1 }, deletes: []string{vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: one}, kept: one,
 		},
 
-		"without a list, the log names a leftover": {setup: blind, deletes: both, end: taskEnd{log: []string{logNotDeleted(tankDisk1)}, leaves: one}},
+		"without a list, the log names a leftover":        {setup: blind, deletes: both, end: taskEnd{log: []string{logNotDeleted(tankDisk1)}, leaves: one}},
 		"without a list, a timeout is of the only volume": {setup: blind, deletes: []string{tankDisk1, vgDisk0}, end: taskEnd{log: []string{tankTimeout}, leaves: one}},
 		"without a list, a timeout is of one of two": {
 			setup: blind, deletes: both, end: taskEnd{log: []string{tankTimeout}, leaves: one}, kept: one, want: "pvesm list tank --vmid 10000",
@@ -76,6 +76,9 @@ func TestCleanUpDeletesOnlyWhatOurTaskHasLeft(t *testing.T) {
 		"the list fails after an error": {
 			setup: func(n *fakeNode) { n.reject(callTankContent, 500, "pool is suspended") }, deletes: one,
 			end: taskEnd{log: []string{"zfs error: no such luck"}, leaves: one}, kept: one, leftovers: one, want: "pool is suspended",
+		},
+		"the list fails, but the volume is still attached": {
+			setup: func(n *fakeNode) { n.reject(callTankContent, 500, "pool is suspended") }, deletes: []string{tankDisk0}, end: taskEnd{log: []string{"zfs error"}},
 		},
 
 		"only what is left is reported": {

@@ -92,11 +92,11 @@ func TestLeftoversTrustOnlyTheLogOfTheLastDestroy(t *testing.T) {
 		later  []later
 		isOurs bool
 	}{
-		"nothing has happened since":          {guestconfig.KindVM, nil, true},
-		"a creation has failed":               {guestconfig.KindVM, []later{{"qmcreate", "no space"}}, true},
-		"a creation has succeeded":            {guestconfig.KindVM, []later{{"qmcreate", "OK"}}, false},
+		"nothing has happened since":             {guestconfig.KindVM, nil, true},
+		"a creation has failed":                  {guestconfig.KindVM, []later{{"qmcreate", "no space"}}, true},
+		"a creation has succeeded":               {guestconfig.KindVM, []later{{"qmcreate", "OK"}}, false},
 		"a creation has succeeded with warnings": {guestconfig.KindVM, []later{{"vzcreate", "WARNINGS: 1"}}, false},
-		"a container is not that VM":          {guestconfig.KindContainer, nil, false},
+		"a container is not that VM":             {guestconfig.KindContainer, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

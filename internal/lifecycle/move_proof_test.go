@@ -27,9 +27,9 @@ func TestMoveNeverLosesTheOnlyGoodCopy(t *testing.T) {
 		// want has words of the error, and never words that it must not have.
 		want, never string
 	}{
-		"a good copy replaces its source":    {target: "thin", attached: thinDisk0, kept: both[1:]},
-		"a mirror needs no proof":            {target: "thin", setup: runsNow, attached: thinDisk0, moveOnly: true, kept: both[1:]},
-		"a damaged copy is deleted":          {target: "thin", end: taskEnd{then: fills}, attached: tankDisk0, kept: both[:1], want: "the guest keeps " + tankDisk0},
+		"a good copy replaces its source": {target: "thin", attached: thinDisk0, kept: both[1:]},
+		"a mirror needs no proof":         {target: "thin", setup: runsNow, attached: thinDisk0, moveOnly: true, kept: both[1:]},
+		"a damaged copy is deleted":       {target: "thin", end: taskEnd{then: fills}, attached: tankDisk0, kept: both[:1], want: "the guest keeps " + tankDisk0},
 		"the VM has started on a damaged copy": {
 			target: "thin", end: taskEnd{then: func(n *fakeNode) { fills(n); runsNow(n) }}, attached: thinDisk0, moveOnly: true, kept: both, want: "running on the copy",
 		},
