@@ -61,3 +61,15 @@ func TestHandWrittenLinesAreReported(t *testing.T) {
 		destroy.Applying.WantContains(t, "post-up nat (now of ")
 	})
 }
+
+func TestLinesOfAnInterfaceWithoutAnAddressStay(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	config := named("vmbr5", o{"bridge": o{}})
+	object := newInterface(t, lab, config)
+	protocol.Must(t, lab.Faults().AddInterfaceLines("pve1", "vmbr5", "post-up true"))
+	wantRun(t, object, config.With(t, "mtu", 1400))
+	if left := interfacesOf(t, lab)["vmbr5"]; left["options"] == nil {
+		t.Errorf("the node has %v, want the line too", left)
+	}
+}
