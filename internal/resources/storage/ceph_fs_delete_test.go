@@ -178,3 +178,73 @@ func TestCephFSStorageWarnsOfItsMount(t *testing.T) {
 		}
 	}
 }
+
+// TestCephFSWithAStorageIsLeftToTheApplyOnlyForItsFiles expects a destroy to count on the same run to delete files, and on nothing else.
+func TestCephFSWithAStorageIsLeftToTheApplyOnlyForItsFiles(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithServers(t)
+		fs := objecttest.Created(t, lab, fsKind, filesConfig)
+		storage := objecttest.Created(t, lab, "proxmox_storage", filesStorage)
+		protocol.Must(t, lab.Faults().WriteToCephPool("files_data", 1))
+		objecttest.PlanOf(t, lab, fs, filesConfig.With(t, "name", "media")).Errors().Single(t, "a file system with data is never destroyed")
+
+		lab.NextRun(t)
+		storage.Save(t, protocol.Step{})
+		fs.Save(t, protocol.Step{}).Planning.Single(t, "WARNING", stopsServers)
+
+		protocol.Must(t, lab.Faults().WriteToCephPool("files_data", 0))
+		protocol.Must(t, lab.Faults().LoseCephGroups("other_data", 1))
+		objecttest.PlanOf(t, lab, fs, nil).Errors().Single(t, "usage is unknown")
+	})
+}
+
+func TestCephFSThatIsGoneNeedsNoDestroy(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithServers(t)
+		fs := objecttest.Created(t, lab, fsKind, filesConfig)
+		second, _ := lab.Import(t, fsKind, "files", nil)
+		destroyFS(t, second)
+		if said := fs.Run(t, protocol.Step{NoRefresh: true}).Diagnostics(); len(said) != 0 {
+			t.Error(said)
+		}
+	})
+}
+
+func TestFailedCephFSDestroyIsNotReportedAsDoneIfAServerStaysStopped(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithServers(t)
+		fs := objecttest.Created(t, lab, fsKind, filesConfig)
+		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "cephdestroyfs", Exit: "no quorum of monitors"})
+		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvstart", Exit: "unit failed"})
+		said := fs.Run(t, protocol.Step{}).Applying
+		if !said.Contains("no quorum of monitors") || said.Contains("is deleted") || fs.State == nil {
+			t.Errorf("the state is %v after: %s", fs.State, said)
+		}
+		said.WantContains(t, "server b may still be stopped")
+	})
+}
+
+// TestCephFSWithALateFileGetsItsServersBackAtOnce expects no wait for a purge, which only a running server can do.
+func TestCephFSWithALateFileGetsItsServersBackAtOnce(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithServers(t)
+		saved := objecttest.Created(t, lab, fsKind, filesConfig).Save(t, protocol.Step{})
+		held := labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvstop", Hold: true})
+		atStop := make(chan pvelab.Count, 1)
+		go func() {
+			defer lab.Faults().Release(held)
+			if lab.Faults().Reached(t.Context(), held) != nil || lab.Faults().WriteToCephPool("files_data", 1) != nil {
+				t.Error("no file was written while the servers stopped")
+			}
+			atStop <- lab.Counters().Snapshot()
+		}()
+		saved.Apply(t).Single(t, "contains 1 objects")
+		if reads := lab.Counters().Snapshot().Sub(<-atStop).Requests["GET /nodes/{node}/ceph/pool/{name}/status"]; reads != 1 {
+			t.Errorf("the usage was read %d times while the servers were stopped", reads)
+		}
+	})
+}

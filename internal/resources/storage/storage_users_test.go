@@ -1,0 +1,133 @@
+package storage_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+var storageOfFiles = o{"name": "extra", "content": []any{"images", "iso"}, "dir": o{"path": "/srv/extra"}}
+
+func TestStorageDeletionSaysWhatItCouldNotCheck(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+	for path, want := range map[string]string{
+		"/pools": "which pools have storage extra", "/cluster/backup": "which backup jobs use storage extra",
+		"/nodes/pve2/storage/extra/content": "whether guests have volumes on storage extra",
+	} {
+		remove := lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: path, Status: http.StatusInternalServerError, Text: "broken", Times: -1})
+		objecttest.PlanOf(t, lab, storage, nil).Warnings().WantContains(t, want)
+		remove()
+	}
+}
+
+// storageWithASeed creates the storage, and a managed VM that has only its seed there.
+func storageWithASeed(t *testing.T) (*protocol.Lab, *protocol.Resource) {
+	t.Helper()
+	lab := objecttest.GuestLab(t)
+	storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+	config := o{
+		"name": "web", "power": "stopped", "disks": o{"scsi0": o{"storage": "local-lvm", "size_gib": 1}},
+		"seed": o{"storage": "extra", "user_data": "#cloud-config\n"},
+	}
+	if failed := lab.Manage(t, "proxmox_vm").Run(t, protocol.Step{Config: config}).Diagnostics().Errors(); len(failed) != 0 {
+		t.Fatal(failed)
+	}
+	return lab, storage
+}
+
+func TestStorageWithTheSeedOfAVMIsDeletedOnlyIfItIsDead(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, storage := storageWithASeed(t)
+		storage.Run(t, protocol.Step{}).Applying.Errors().Single(t, "Cannot delete storage extra", "another seed.storage")
+		objecttest.StoredObject(t, lab, "/storage/extra")
+
+		lab.Faults().StorageAway("extra", true)
+		if failed := storage.Run(t, protocol.Step{}).Diagnostics().Errors(); len(failed) != 0 {
+			t.Error(failed)
+		}
+	})
+}
+
+func TestVolumeThatItsManagedOwnerDoesNotUseGetsOnlyAWarning(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := objecttest.GuestLab(t)
+		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+		lab.Manage(t, "proxmox_vm").Run(t, protocol.Step{Config: o{"name": "web", "template": 9000, "power": "stopped"}})
+		objecttest.Post(t, lab, "/nodes/pve1/storage/extra/content", byhand.Params{"vmid": 20000, "filename": "vm-20000-disk-9.raw", "size": "1G"})
+		storage.Run(t, protocol.Step{}).Diagnostics().Single(t, "WARNING", "have volumes on storage extra: 20000")
+	})
+}
+
+// TestOnlyAManagedGuestsOwnFilesBlockAStorageDeletion leaves the disk and the seed of a managed VM only to others.
+func TestOnlyAManagedGuestsOwnFilesBlockAStorageDeletion(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := objecttest.GuestLab(t)
+		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+		config := o{"name": "web", "power": "stopped", "disks": o{"scsi0": o{"storage": "local-lvm", "size_gib": 1}}}
+		for _, each := range []o{config.With(t, "seed", o{"storage": "extra", "user_data": "#cloud-config\n"}), config.With(t, "name", "db")} {
+			if failed := lab.Manage(t, "proxmox_vm").Run(t, protocol.Step{Config: each}).Diagnostics().Errors(); len(failed) != 0 {
+				t.Fatal(failed)
+			}
+		}
+		// The clone has a copy of its source's marker, and its seed.
+		objecttest.Post(t, lab, "/nodes/pve1/qemu/20000/clone", byhand.Params{"newid": 150, "full": 1, "storage": "extra"})
+		for slot, value := range objecttest.StoredObject(t, lab, "/nodes/pve1/qemu/20000/config") {
+			if drive, _ := value.(string); strings.HasPrefix(drive, "extra:iso/") {
+				objecttest.Put(t, lab, "/nodes/pve1/qemu/20001/config", byhand.Params{slot: drive})
+				objecttest.Put(t, lab, "/nodes/pve1/qemu/20000/config", byhand.Params{"delete": slot})
+			}
+		}
+		said := storage.Run(t, protocol.Step{}).Diagnostics()
+		said.Warnings().WantContains(t, "have volumes on storage extra: 150", "20001")
+		if failed := said.Errors(); len(failed) != 0 {
+			t.Error(failed)
+		}
+	})
+}
+
+func TestStorageWithAManagedGuestsDiskIsReplacedButNotDeleted(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := objecttest.GuestLab(t)
+		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+		lab.Manage(t, "proxmox_vm").Run(t, protocol.Step{Config: o{"name": "web", "power": "stopped", "disks": o{"scsi0": o{"storage": "extra", "size_gib": 1}}}})
+		objecttest.Post(t, lab, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "02:00", "storage": "extra", "all": 1})
+		storage.Run(t, protocol.Step{}).Diagnostics().Errors().Single(t, "Cannot delete storage extra", "20000")
+		objecttest.StoredObject(t, lab, "/storage/extra")
+		said := storage.Run(t, protocol.Step{Config: storageOfFiles.With(t, "dir.path", "/mnt/extra")}).Diagnostics()
+		if len(said.Errors()) != 0 || said.Contains("nightly") {
+			t.Error(said)
+		}
+	})
+}
+
+func TestStorageWithTheSeedOfAVMCanBeReplaced(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, storage := storageWithASeed(t)
+		moved := protocol.Step{Config: storageOfFiles.With(t, "dir.path", "/mnt/extra")}
+		if failed := storage.Run(t, moved).Diagnostics().Errors(); len(failed) != 0 {
+			t.Error(failed)
+		}
+		objecttest.WantSettled(t, lab, storage, moved.Config)
+	})
+}
+
+func TestImageInAnUnmanagedVMBlocksNoStorageDeletion(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+	objecttest.Post(t, lab, "/nodes/pve1/storage/extra/download-url", byhand.Params{"content": "iso", "filename": "a.iso", "url": "https://images.example.com/a.iso"})
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"ide2": "extra:iso/a.iso,media=cdrom"}))
+	storage.Run(t, protocol.Step{}).Diagnostics().Single(t, "WARNING", "without the ISO images", "101")
+}
