@@ -59,11 +59,8 @@ func (s *staging) read(ctx context.Context) error {
 	return nil
 }
 
-// storedSettings returns the settings of an interface, without those that PVE fills in at any write. It is nil for a missing one.
+// storedSettings returns the settings of an interface, without those that PVE fills in at any write. It is empty for a missing one.
 func (l layout) storedSettings(name string, other layout) map[string]string {
-	if l[name] == nil {
-		return nil
-	}
 	filled := map[string]string{"bond_mode": "balance-rr", "bridge_vids": "2-4094"}
 	values := map[string]string{}
 	for _, key := range slices.Concat(writableKeys, strings.Fields(routingKeys+" method method6")) {

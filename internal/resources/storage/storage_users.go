@@ -59,7 +59,7 @@ func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, o
 		Strands: func(config *guestconfig.Config) bool {
 			marker, _ := config.Marker()
 			storages, _ := c.Client.View.Storages(ctx, config.Node) // A storage that cannot be read may be dead.
-			return bool(storages.Usable(name).Active) && marker.VMID == config.VMID && slices.ContainsFunc(imagesOf(config), func(drive codec.Disk) bool {
+			return bool(storages.Usable(name).Active) && slices.ContainsFunc(imagesOf(config), func(drive codec.Disk) bool {
 				seed, isSeed := records.ParseSeed(drive.Volume)
 				return isSeed && seed.UID == marker.UID
 			})
@@ -193,8 +193,8 @@ func isOfManagedGuest(ctx context.Context, client *proxmox.Client, volume proxmo
 	if config == nil {
 		return false
 	}
-	marker, isMarked := config.Marker()
-	return isMarked && marker.VMID == config.VMID && config.RefersTo(volume.VolID)
+	_, isMarked := config.Marker()
+	return isMarked && config.RefersTo(volume.VolID)
 }
 
 // guestsWithoutList returns the guests on some nodes whose configurations refer to a volume on the storage.
