@@ -1,0 +1,106 @@
+package vmreinstall
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
+)
+
+func TestGrowthCountsOnlyReservedSpace(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		storage clienttest.Entry
+		size    string
+		want    Growth
+	}{
+		"LVM":                    {clienttest.Entry{"type": "lvm"}, ",size=2G", Growth{"tank": 6 << 30}},
+		"ZFS":                    {clienttest.Entry{"type": "zfspool"}, ",size=2G", Growth{"tank": 6 << 30}},
+		"sparse ZFS":             {clienttest.Entry{"type": "zfspool", "sparse": 1}, ",size=2G", nil},
+		"LVM-thin":               {clienttest.Entry{"type": "lvmthin"}, ",size=2G", nil},
+		"a disk that is larger":  {clienttest.Entry{"type": "lvm"}, ",size=9G", nil},
+		"a disk of unknown size": {clienttest.Entry{"type": "lvm"}, "", nil},
+	} {
+		cluster := clienttest.NewCluster()
+		maps.Copy(cluster.Find("/storage", "tank"), test.storage)
+		config := vmWith("", bySlot{"sata5": stagedAs(provenDisk, "scsi0") + test.size})
+		if got := GrowthOf(t.Context(), cluster.Client(t), config, func(string) codec.Size { return 8 << 30 }); !maps.Equal(got, test.want) {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+// TestReservationsShareAStorage lets a reinstall on pve1 reserve 6 of 10 free GiB, before a second one asks for room.
+// If the second one waits, the first one ends.
+func TestReservationsShareAStorage(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		node                string
+		size                codec.Size
+		isShared, isUnsized bool
+		// The first one resizes its disks before the second one reads the storage, or while it does.
+		growsBefore, growsMeanwhile bool
+		waits, isRefused            bool
+	}{
+		"both fit":                              {node: "pve1", size: 4},
+		"it fits after the first":               {node: "pve1", size: 6, waits: true},
+		"it does not even fit after the first":  {node: "pve1", size: 11, waits: true, isRefused: true},
+		"another node has its own room":         {node: "pve2", size: 6},
+		"the first frees nothing on that node":  {node: "pve2", size: 11, isRefused: true},
+		"another node shares the storage":       {node: "pve2", size: 6, isShared: true, waits: true},
+		"grown disks are not counted twice":     {node: "pve1", size: 4, growsBefore: true},
+		"the list is older than the first grow": {node: "pve1", size: 6, growsMeanwhile: true, waits: true},
+		"the storage reports no size":           {node: "pve1", size: 11, isUnsized: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var first atomic.Pointer[Reservation]
+			var taken atomic.Int64
+			grow := sync.OnceFunc(func() {
+				taken.Store(6)
+				first.Load().RecordGrown()
+			})
+			list := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				tank := clienttest.Entry{"storage": "tank", "type": "lvm", "content": "images", "enabled": 1, "active": 1, "shared": test.isShared}
+				if !test.isUnsized {
+					tank["total"], tank["avail"] = 100<<30, (10-taken.Load())<<30
+				}
+				if test.growsMeanwhile && first.Load() != nil {
+					grow()
+				}
+				pvetest.Respond(w, pvetest.On("").Data([]clienttest.Entry{tank}))
+			})
+			cluster := clienttest.NewCluster()
+			cluster["/nodes/pve1/storage"], cluster["/nodes/pve2/storage"] = list, list
+			c := cluster.Client(t)
+			own, err := Growth{"tank": 6 << 30}.Reserve(t.Context(), c, "pve1", nil)
+			pvetest.NoError(t, err)
+			first.Store(own)
+			if test.growsBefore {
+				grow()
+			}
+
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			waits := 0
+			_, err = Growth{"tank": test.size << 30}.Reserve(ctx, c, test.node, func() func() {
+				if waits++; waits > 1 {
+					cancel() // No reinstall is left to wait for.
+				}
+				taken.Store(0)
+				own.Release()
+				return func() {}
+			})
+			if errors.Is(err, ErrNoRoom) != test.isRefused || (waits > 0) != test.waits || ctx.Err() != nil {
+				t.Errorf("got %v after %d waits", err, waits)
+			}
+		})
+	}
+}
