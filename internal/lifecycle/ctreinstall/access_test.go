@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
@@ -112,5 +113,82 @@ func TestMakeContainerTemplate(t *testing.T) {
 	}
 	if calls := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/lxc/{vmid}/template"]; calls != 1 {
 		t.Errorf("got %d conversions, want 1", calls)
+	}
+}
+
+// TestFirewallOfAVanishingContainerIsNotCopied checks that the empty firewall of a container that PVE is destroying
+// cannot replace the holder's copy.
+func TestFirewallOfAVanishingContainerIsNotCopied(t *testing.T) {
+	t.Parallel()
+	cluster := clusterWithoutAccess()
+	cluster["/nodes/pve1/lxc/150/pending"] = pvetest.PendingOf(keys{"lock": "destroyed"})
+	if access, err := readAccess(t.Context(), cluster.Client(t), listedGuest); err == nil {
+		t.Errorf("got %v, want an error", access)
+	}
+}
+
+// clusterWithoutAccess returns a cluster in which listedGuest has neither a firewall nor ACL entries.
+func clusterWithoutAccess() clienttest.Cluster {
+	cluster := clienttest.NewCluster()
+	addContainer(cluster, "pve1", 150, "db", keys{"description": markerLine(150)})
+	for _, list := range []string{"rules", "aliases", "ipset"} {
+		cluster["/nodes/pve1/lxc/150/firewall/"+list] = []clienttest.Entry{}
+	}
+	cluster["/nodes/pve1/lxc/150/firewall/options"], cluster["/access/acl"] = clienttest.Entry{}, []clienttest.Entry{}
+	return cluster
+}
+
+// TestCopyOfAFirewallEndsAtItsFirstError checks that a firewall is not enabled without all of its rules.
+func TestCopyOfAFirewallEndsAtItsFirstError(t *testing.T) {
+	t.Parallel()
+	lab := clienttest.StartLab(t, "9.2")
+	c := clienttest.OnLab(t, lab)
+	guest := onZFS(t, c, 20000)
+	labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/firewall/rules", Status: http.StatusInternalServerError, Text: "not now"})
+	if _, err := writeAccess(t.Context(), c, guest, accessNamed("old", 1, "PVEVMUser")); err == nil || !strings.Contains(err.Error(), "not now") {
+		t.Errorf("got %v", err)
+	}
+	if got, err := readAccess(t.Context(), c, guest); err != nil || len(got.rules)+len(got.options) > 0 {
+		t.Errorf("got the rules %v and the options %v, want none: %v", got.rules, got.options, err)
+	}
+}
+
+// TestACLEntryIsGivenUpOnlyIfItIsDenied varies PVE's first response to an ACL entry.
+func TestACLEntryIsGivenUpOnlyIfItIsDenied(t *testing.T) {
+	t.Parallel()
+	accepted, mayModify := pvetest.On("").Data(nil), clienttest.Entry{"/vms/150": clienttest.Entry{"Permissions.Modify": 1}}
+	for name, test := range map[string]struct {
+		response pvetest.Step
+		// permissions replaces those of a token without Permissions.Modify.
+		permissions   any
+		isLost, fails bool
+	}{
+		"it is accepted":                 {response: accepted},
+		"it is forbidden":                {response: pvetest.On("").Fail(http.StatusForbidden, "Permission check failed"), permissions: mayModify, isLost: true},
+		"it is rejected":                 {response: notNow, isLost: true},
+		"it is rejected, but allowed":    {response: notNow, permissions: mayModify, fails: true},
+		"the permissions cannot be read": {response: notNow, permissions: notNow, fails: true},
+		"the ACL is locked":              {response: pvetest.On("").Fail(http.StatusInternalServerError, "cfs-lock 'file-user_cfg' error: got lock request timeout")},
+		"the node is not found":          {response: pvetest.On("").Fail(http.StatusInternalServerError, "hostname lookup 'pve1' failed"), fails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cluster := clusterWithoutAccess()
+			if test.permissions != nil {
+				cluster["/access/permissions"] = test.permissions
+			}
+			var writes atomic.Int32
+			cluster["/access/acl"] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method != http.MethodGet && writes.Add(1) == 1 {
+					pvetest.Respond(w, test.response)
+					return
+				}
+				pvetest.Respond(w, accepted)
+			})
+			warnings, err := writeAccess(t.Context(), cluster.Client(t), listedGuest, guestAccess{acl: []proxmox.ACLEntry{{Type: "group", Principal: "ops", Role: "PVEVMUser"}}})
+			if (len(warnings) > 0) != test.isLost || (err != nil) != test.fails {
+				t.Errorf("got the warnings %q and the error %v", warnings, err)
+			}
+		})
 	}
 }

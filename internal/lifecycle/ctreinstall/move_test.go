@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
@@ -122,4 +123,44 @@ func isMove(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, "/m
 
 func movesOf(lab *pvelab.Lab) int {
 	return lab.Counters().Snapshot().Requests["POST /nodes/{node}/lxc/{vmid}/move_volume"]
+}
+
+func TestMoveVolume_acceptsFinishedMoveToProtectedContainer(t *testing.T) {
+	t.Parallel()
+	cluster := clienttest.NewCluster()
+	addContainer(cluster, "pve1", 151, "holder", keys{"description": markerLine(151)})
+	addContainer(cluster, "pve1", 150, "db", keys{"description": markerLine(150), "protection": "1", "mp0": "tank:subvol-150-disk-1,mp=/data"})
+	holder := listedGuest
+	holder.VMID = 151
+	pvetest.NoError(t, moveVolume(t.Context(), cluster.Client(t), holder, listedGuest, "mp0"))
+}
+
+// TestMoveVolume_awaitsRunningMove has a killed run's move, during which neither container has the volume. The
+// first list of tasks does not have it yet.
+func TestMoveVolume_awaitsRunningMove(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"150-mp0>151-mp0", "151-mp0>150-mp0"} {
+		cluster, holder := clienttest.NewCluster(), listedGuest
+		holder.VMID = 151
+		addContainer(cluster, "pve1", 150, "db", keys{"description": markerLine(150)})
+		target := addContainer(cluster, "pve1", 151, "holder", nil)
+		var polls atomic.Int32
+		cluster["/nodes/pve1/tasks"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			var running []clienttest.Entry
+			if polls.Add(1) > 1 {
+				running = append(running, clienttest.Entry{"upid": pvetest.UPIDOf(taskMove, id), "type": taskMove, "id": id})
+			}
+			pvetest.Respond(w, pvetest.On("").Data(running))
+		})
+		cluster[target] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			settings := keys{"hostname": "holder", "digest": "d1", "description": markerLine(151)}
+			if polls.Load() > 3 {
+				settings["mp0"] = "tank:subvol-151-disk-1,mp=/data"
+			}
+			pvetest.Respond(w, pvetest.On("").Data(pvetest.PendingOf(settings)))
+		})
+		if err := moveVolume(t.Context(), cluster.Client(t), listedGuest, holder, "mp0"); err != nil {
+			t.Errorf("during the task %s: %v", id, err)
+		}
+	}
 }
