@@ -130,12 +130,15 @@ func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, rea
 		}
 		all.Go(func() error {
 			user, err := read(guest)
+			if shared && apierrors.IsNotFound(err) {
+				user, err = readMigrated(ctx, c, guest, read)
+			}
 			if err == nil || apierrors.IsNotFound(err) || apierrors.IsPermission(err) {
 				users[i] = user
 				return nil
 			}
 			err = fmt.Errorf("cannot check whether %s uses %s: %w", guest.Describe(), volid, err)
-			if apierrors.IsUnavailable(err) {
+			if apierrors.IsUnavailable(err) || proxmox.HasOwnership(err, proxmox.Unreachable) {
 				unchecked[i] = &proxmox.UncheckedVMsError{Err: err}
 				return nil
 			}
@@ -148,6 +151,17 @@ func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, rea
 		return u.Guest.VMID == 0 || !refersToVolume
 	})
 	return users, cmp.Or(err, cmp.Or(unchecked...))
+}
+
+// readMigrated calls the function read for a guest that has left the node on which the cached list has it. A guest
+// that no longer exists is no user.
+func readMigrated(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, read func(proxmox.Resource) (VolumeUser, error)) (VolumeUser, error) {
+	config, err := c.ConfigElsewhere(ctx, guest)
+	if err != nil || config == nil {
+		return VolumeUser{}, err
+	}
+	guest.Node = config.Node
+	return read(guest)
 }
 
 // readUser reads a guest and returns it as a VolumeUser. Its Slot is the mount point that contains the volume, if

@@ -141,6 +141,46 @@ func TestWhoUsesAVolume(t *testing.T) {
 	}
 }
 
+// TestUserThatLeavesItsNodeDuringARun changes a container after the run has listed the guests.
+func TestUserThatLeavesItsNodeDuringARun(t *testing.T) {
+	t.Parallel()
+	const path = "/nodes/pve1/lxc/20002"
+	for name, test := range map[string]struct {
+		isInSnapshot, isNodeLost bool
+		change                   []string
+		says                     string
+	}{
+		"it is destroyed":             {change: []string{"DELETE", path}},
+		"it migrates":                 {change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "on pve2 (mp0)"},
+		"its new node is lost":        {isNodeLost: true, change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "cannot check whether"},
+		"it migrates with a snapshot": {isInSnapshot: true, change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "on pve2 (snapshot old)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newVolumeLab(t, "ceph")
+			l.do("POST", "/nodes/pve1/lxc", "vmid", "20002", "ostemplate", pvetest.OldTemplate, "rootfs", "ceph:1", "mp0", l.v.ID()+",mp=/data")
+			if test.isInSnapshot {
+				l.do("POST", path+"/snapshot", "snapname", "old")
+				l.do("PUT", path+"/config", "delete", "mp0")
+			}
+			c := l.run()
+			_, err := c.View.Guests(t.Context())
+			pvetest.NoError(t, err)
+			l.do(test.change[0], test.change[1], test.change[2:]...)
+			attach := test.says
+			if test.isNodeLost {
+				pvetest.NoError(t, l.Faults().NodeOffline("pve2"))
+				attach = ""
+			}
+			wantOutcome(t, CheckVolumeFree(t.Context(), c, l.v, 0), attach)
+			wantOutcome(t, DeleteVolume(t.Context(), c, l.v), test.says)
+			if l.has(l.v.ID()) != (test.says != "") {
+				t.Errorf("the volume exists: %t", l.has(l.v.ID()))
+			}
+		})
+	}
+}
+
 // TestGuestThatLeavesALocalVolumeIsNoUser lets a VM with the volume in a snapshot leave between two reads. On another
 // node, the name means another volume.
 func TestGuestThatLeavesALocalVolumeIsNoUser(t *testing.T) {
