@@ -97,8 +97,8 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 			continue
 		}
 		running, keeps := keepsVolumesOf(guest, config.Description())
-		hasLostNotes := !keeps && !records.HasMarker(config.Description())
-		if hasLostNotes && config.Name() == holderName(guest) && !proxmox.IsStub(proxmox.Guest{}, config) {
+		hasLostMarker := !records.HasMarker(config.Description())
+		if hasLostMarker && config.Name() == holderName(guest) && !proxmox.IsStub(proxmox.Guest{}, config) {
 			doubt = &AmbiguousHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
 		}
 		if marker, marked := config.Marker(); keeps && marked {

@@ -57,6 +57,7 @@ func TestWhichContainerIsAGuestsHolder(t *testing.T) {
 		"a stale name in the list":          {name: "web", isNodeListUnreadable: true},
 		"one that is being created":         {lock: "create"},
 		"one without notes":                 {isAmbiguous: true},
+		"one without its marker":            {notes: keeps, isAmbiguous: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
