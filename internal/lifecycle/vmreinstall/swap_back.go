@@ -69,7 +69,7 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, finge
 	var returned string
 	_, err := lifecycle.Configure(ctx, c, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, _ := SwapOf(config)
-		if returned != "" && swap.Source == returned && swap.Swapped(config) {
+		if swap.Source == returned && swap.Swapped(config) {
 			return proxmox.ConfigUpdate{}, nil // The response to an earlier attempt was lost.
 		}
 		if !swap.CanUndo(config) {

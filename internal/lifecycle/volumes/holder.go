@@ -136,8 +136,8 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	case s.Config() == nil:
 		return HeldVolume{}, fmt.Errorf("cannot read the VM that owns volume %s: %w", volid, c.Gate.Refusal(owner, s))
 	}
-	v, found := FindVolume(s.Config(), volid, "")
-	if !found || v.Name == "" || !HoldsVolumes(s.Config()) {
+	v, _ := FindVolume(s.Config(), volid, "")
+	if v.Name == "" || !HoldsVolumes(s.Config()) {
 		return HeldVolume{}, fmt.Errorf("%s %w: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes. Import it as a proxmox_volume first", volid, ErrNotHeld, owner.VMID)
 	}
 	return v, nil

@@ -133,8 +133,8 @@ func takeOverVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (_ Hel
 		if err != nil || !HoldsVolumes(config) {
 			continue
 		}
-		v, named := FindVolume(config, "", s.Name)
-		if !named || v.user != records.NeverAttached {
+		v, _ := FindVolume(config, "", s.Name)
+		if v.user != records.NeverAttached {
 			continue
 		}
 		marker, _ := config.Marker()
