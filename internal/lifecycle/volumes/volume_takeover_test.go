@@ -227,8 +227,9 @@ func TestDeleteVolumeKeepsTheRestOfItsHolder(t *testing.T) {
 // count as a deleted volume.
 func TestVolumeThatOutlivesItsHolderIsReported(t *testing.T) {
 	t.Parallel()
-	l := newVolumeLab(t, "ceph")
-	pvetest.NoError(t, l.Faults().StopRemovals("ceph", true))
+	l := newVolumeLab(t, "shared-nfs")
+	labtest.InjectStorageLock(t, l.Lab, pvelab.StorageLockFault{Task: "qmdestroy"})
+	labtest.Inject(t, l.Lab, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/qemu", Status: http.StatusInternalServerError, Text: "not now", Times: -1})
 	err := DeleteVolume(t.Context(), l.run(), l.v)
 	if !errors.As(err, new(*lifecycle.LeftoverError)) || errors.As(err, new(*proxmox.OwnershipError)) {
 		t.Errorf("got %v, want only a leftover volume", err)
