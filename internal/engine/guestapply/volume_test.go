@@ -199,18 +199,17 @@ func TestSlotsThatAreDestroyedWithTheGuest(t *testing.T) {
 func TestOnlyTheFirstBootOfAConfiguredVMAdoptsItsDisks(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		outcome        Outcome
-		isRead, adopts bool
+		isNew, isConfigured, isRead, adopts bool
 	}{
-		"a new VM":                   {outcome: Outcome{Unprovisioned: true, Configured: true}, isRead: true, adopts: true},
-		"a provisioned VM":           {outcome: Outcome{Configured: true}, isRead: true},
-		"a VM that lacks some disks": {outcome: Outcome{Unprovisioned: true}, isRead: true},
-		"a VM that was not read":     {outcome: Outcome{Unprovisioned: true, Configured: true}},
+		"a new VM":                   {isNew: true, isConfigured: true, isRead: true, adopts: true},
+		"a provisioned VM":           {isConfigured: true, isRead: true},
+		"a VM that lacks some disks": {isNew: true, isRead: true},
+		"a VM that was not read":     {isNew: true, isConfigured: true},
 	} {
 		cluster := clienttest.NewCluster()
 		cluster[pvetest.VMPath("pve1", 101, "pending")] = markedVMHaving("scsi0", volumeZero)
 		a := volumeApply(cluster.Client(t))
-		a.Unprovisioned, a.Configured = test.outcome.Unprovisioned, test.outcome.Configured
+		a.Unprovisioned, a.Configured = test.isNew, test.isConfigured
 		if test.isRead {
 			_, err := a.Permission.Obtain(proxmox.WithJournal(t.Context(), &a.journal))
 			pvetest.NoError(t, err)

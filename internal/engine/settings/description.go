@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
 
-// NoDefault, as the value of [Setting.Default], omits the sentence "Defaults to …" from the setting's description.
+// NoDefault is the value of [Setting.Default] that omits the sentence "Defaults to …" from the setting's description.
 const NoDefault = "-"
 
 // Description returns the setting's documentation, with its allowed values and its default.
