@@ -46,7 +46,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	a := newApply(begun)
-	a.seed.takeOverLeft()
+	a.seed.inheritLeftoverSeedImages()
 	r.Data.Run().RecordApplying()
 	finished := a.Run(ctx, a.create)
 	if a.Guest.VMID != 0 {

@@ -46,8 +46,8 @@ func deleteSeeds(ctx context.Context, d *guestapply.Deletion, saved vmmodel.Seed
 	}
 }
 
-// takeOverLeft makes a new VM remember the images that the VM it replaces has left.
-func (s *seedWork) takeOverLeft() {
+// inheritLeftoverSeedImages records the seed images that the replaced VM has left as leftovers of the new VM.
+func (s *seedWork) inheritLeftoverSeedImages() {
 	left, _ := leftSeeds.Get(s.Client.Facts, s.Plan.Name())
 	for _, each := range left {
 		s.saved.Defer(each)
