@@ -57,6 +57,36 @@ func TestViewHasNoQuorumIfOnlyALostNodeLists(t *testing.T) {
 	}
 }
 
+// TestFailedCheckDoesNotLiftADoubt gets a slow list from the node that is cut off, after which the cluster's status
+// cannot be read any more.
+func TestFailedCheckDoesNotLiftADoubt(t *testing.T) {
+	t.Parallel()
+	var client *proxmox.Client
+	var hasListed atomic.Bool
+	cluster := balancedCluster()
+	status, _ := cluster["/cluster/status"].(http.HandlerFunc)
+	cluster["/cluster/status"] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if hasListed.Load() {
+			pvetest.Respond(w, pvetest.On("").Fail(596, "Connection timed out"))
+			return
+		}
+		status(w, r)
+	})
+	cluster["/cluster/resources"] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		hasListed.Store(true)
+		_ = client.Clock.Sleep(r.Context(), 10*time.Second) // The client's last check expires.
+		pvetest.Respond(w, pvetest.On("").Data([]clienttest.Entry{
+			{"type": "node", "node": "pve1", "status": "offline"},
+			{"type": "node", "node": "pve2", "status": "offline"},
+			{"type": "node", "node": "pve3", "status": "online"},
+		}))
+	})
+	client = cluster.Client(t)
+	if guests, err := client.Cluster.AllGuests(t.Context()); err == nil || !hasListed.Load() {
+		t.Errorf("got %v and %v, want that the list of pve3 is read and rejected", guests, err)
+	}
+}
+
 // Only the HA status shows that corosync has stopped, so a count of the nodes must not stand in for one that was lost.
 func TestLostHAStatusProvesNoAbsence(t *testing.T) {
 	t.Parallel()

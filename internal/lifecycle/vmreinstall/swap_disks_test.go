@@ -323,3 +323,32 @@ func TestStopIfUpReportsWhetherTheVMWasRunning(t *testing.T) {
 		}
 	}
 }
+
+// TestStopIfUpLeavesAFrozenVMAlone checks that no request is left with HA, which would stop the VM once it is armed again.
+func TestStopIfUpLeavesAFrozenVMAlone(t *testing.T) {
+	t.Parallel()
+	l := newSwapLab(t)
+	clienttest.AsRoot(t, l.Lab, "POST", vmPath+"/status/start")
+	clienttest.AsRoot(t, l.Lab, "POST", "/cluster/ha/resources", "sid", "vm:20000", "state", "started")
+	clienttest.AsRoot(t, l.Lab, "POST", "/cluster/ha/status/disarm-ha", "resource-mode", "freeze")
+	l.wantNoWrite(func() {
+		_, err := StopIfUp(t.Context(), l.c, reinstalledVM, nil, lifecycle.PowerOptions{ForceStop: true})
+		if err == nil || !strings.Contains(err.Error(), "has frozen it") {
+			t.Errorf("got %v, want a refusal because of HA", err)
+		}
+	})
+}
+
+// TestDiscardStagedBeginsNoReinstall discards a disk that a failed attempt has created without writing the swap record.
+func TestDiscardStagedBeginsNoReinstall(t *testing.T) {
+	t.Parallel()
+	l := newSwapLab(t)
+	l.edit("sata5", "local-lvm:2,serial="+records.StagedSerial("scsi0"))
+	before := l.config().Description()
+	_, err := DiscardStaged(t.Context(), l.c, reinstalledVM, nil, "")
+	pvetest.NoError(t, err)
+	l.wantVolumes(bySlot{"scsi0": oldRoot, "scsi1": oldData})
+	if after := l.config().Description(); after != before {
+		t.Errorf("the VM's notes are %q, want %q", after, before)
+	}
+}

@@ -111,3 +111,20 @@ func TestOldDiskWithoutARecordedFingerprint(t *testing.T) {
 		}
 	}
 }
+
+// TestOneFileMakesTheFingerprintsProvisional swaps out a fully allocated file, which only its ctime can prove later, and
+// a dataset, whose fingerprint is final.
+func TestOneFileMakesTheFingerprintsProvisional(t *testing.T) {
+	t.Parallel()
+	const file = "files:20000/vm-20000-disk-0.raw"
+	cluster := diskFacts{size: 8, used: 2}.cluster("zfspool")
+	cluster.Add("/storage", clienttest.Entry{"storage": "files", "type": "dir", "content": "images"})
+	cluster["/nodes/pve1/storage/files/content/"+file] = clienttest.Entry{"size": 8 << 30, "used": 8 << 30}
+	c, config := cluster.Client(t), vmWith("", bySlot{"scsi0": file + ",size=8G", "scsi1": provenDisk + ",size=8G"})
+	for _, slots := range [][]string{{"scsi0", "scsi1"}, {"scsi1", "scsi0"}} {
+		outgoing := ReadOutgoing(t.Context(), c, config, slots)
+		if recorded := outgoing.AfterStop(t.Context()); !outgoing.IsProvisional {
+			t.Errorf("%v: the fingerprints %v count as final", slots, recorded)
+		}
+	}
+}

@@ -101,6 +101,19 @@ func TestSnapshotThatCannotBeReadBackIsAnError(t *testing.T) {
 	}
 }
 
+// TestFailedSnapshotWithoutMemoryDeletesNoSavedMemory has an older volume with the name that the memory would get.
+func TestFailedSnapshotWithoutMemoryDeletesNoSavedMemory(t *testing.T) {
+	t.Parallel()
+	const timeout = "cfs-lock 'storage-shared-nfs' error: got lock request timeout"
+	l := newSnapshotLab(t)
+	l.do("POST", "/nodes/pve1/storage/shared-nfs/content", "vmid", "20001", "filename", "vm-20001-state-monday.raw", "size", "1G")
+	labtest.InjectTask(t, l.Lab, pvelab.TaskFault{Type: "qmsnapshot", Log: []string{timeout}, Exit: "snapshot failed"})
+	wantOutcome(t, l.snapshot("monday"), "snapshot failed")
+	if !slices.ContainsFunc(l.Volumes(), func(v pvelab.Volume) bool { return v.ID == "shared-nfs:20001/vm-20001-state-monday.raw" }) {
+		t.Errorf("the older volume was deleted, which leaves %v", l.Volumes())
+	}
+}
+
 func TestDeleteSnapshotDeletesOnlyTheExpectedOne(t *testing.T) {
 	t.Parallel()
 	l := newSnapshotLab(t)

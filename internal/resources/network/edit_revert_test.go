@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/proxmox/pvetest"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -201,6 +203,39 @@ func TestReloadWithAnUnknownResultIsNotReverted(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestReloadThatHasActivatedNothingIsNotRepeated fails a reload's task while the file is still pending. A second reload
+// would activate the accepted changes of others, in an apply that has failed.
+func TestReloadThatHasActivatedNothingIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		op := newOperation(t, "create")
+		// Each reload of the lab activates the file, so the provider gets the task of an earlier one instead.
+		labtest.InjectTask(t, op.lab.Lab, failedReload)
+		var failedTask string
+		protocol.Must(t, op.lab.Hand.Call(t.Context(), http.MethodPut, objecttest.NetworkPath, nil, &failedTask))
+		time.Sleep(time.Minute)
+		objecttest.PendingManualBridge.Send(t, op.lab)
+		op.object, op.to = op.lab.Manage(t, objecttest.NetworkCourse.Kind), named("vmbr5", o{"bridge": o{}, "apply_waiting": true})
+		saved, reloads := op.save(t), 0
+		op.setHook(func(req *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
+			if !isReload(req) {
+				return send()
+			}
+			if reloads++; reloads > 1 {
+				return send()
+			}
+			response := httptest.NewRecorder()
+			pvetest.Respond(response, pvetest.On("").Data(failedTask))
+			return response.Result(), nil
+		})
+		saved.Apply(t).Errors().Single(t, "ifreload failed", "taken out of the pending configuration")
+		now := interfacesOf(t, op.lab)
+		if isPending := now["vmbr9"] != nil && now["vmbr9"]["active"] == nil; reloads != 1 || !isPending || now["vmbr5"] != nil {
+			t.Errorf("the node has %v after %d reloads, want vmbr9 pending and no vmbr5 after one", now, reloads)
+		}
+	})
 }
 
 func TestLeftoversThatCannotBeDiscardedAreNotActivated(t *testing.T) {

@@ -2,6 +2,7 @@ package storage_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,6 +64,30 @@ func TestCephFSDestroyNamesFurtherPoolsAndStoppedServers(t *testing.T) {
 	said.Without("Further pools").Single(t, "stay stopped", "b on pve2, c on pve2")
 	said.Without("stay stopped").Single(t, "Further pools are deleted", "files: extra.", "rm_data_pool")
 	wantPools(t, lab, "other_data", "other_metadata")
+}
+
+// slowCephReads delays each read of Ceph, so that the provider's cached lists expire during a plan.
+type slowCephReads struct{ nodes http.RoundTripper }
+
+func (s slowCephReads) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.Method == http.MethodGet && strings.Contains(req.URL.Path, "/ceph/") {
+		time.Sleep(16 * time.Second)
+	}
+	return s.nodes.RoundTrip(req)
+}
+
+// TestCephFSDestroyIsNotPlannedWithoutItsFurtherPools fails the second list of the file systems, which alone
+// would announce the deletion of the pool extra.
+func TestCephFSDestroyIsNotPlannedWithoutItsFurtherPools(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithServers(t)
+		fs := objecttest.Created(t, lab, fsKind, filesConfig)
+		protocol.Must(t, lab.Faults().AddCephDataPool("files", "extra"))
+		lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper { return slowCephReads{nodes} })
+		lab.InjectFault(t, pvelab.Fault{Path: "/nodes/[^/]+/ceph/fs", Status: http.StatusBadRequest, Text: "not now", Skip: 1})
+		objecttest.PlanOf(t, lab, fs, nil).Errors().Single(t, "read the pools of Ceph file system files", "not now")
+	})
 }
 
 func TestCephFSDestroyKeepsSystemdsStartLimit(t *testing.T) {
