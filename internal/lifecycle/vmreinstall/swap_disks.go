@@ -236,13 +236,10 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 	return update, err
 }
 
-// checkSwappable rejects a VM whose old disks could not be deleted.
+// checkSwappable rejects a VM whose old disks could not be deleted. A VM without a parent snapshot may still have others.
 func checkSwappable(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) error {
 	if lifecycle.IsProtected(config) {
 		return lifecycle.ErrProtected
-	}
-	if config.Get("parent") == "" {
-		return nil
 	}
 	snapshots, err := c.VMs.Snapshots(ctx, config.Node, config.VMID)
 	if err == nil && len(snapshots) > 0 {

@@ -220,6 +220,12 @@ func TestStagingNeedsOldDisksThatCanBeDeleted(t *testing.T) {
 	}{
 		"protection": {func(l swapLab) { l.edit("protection", "1") }, lifecycle.ErrProtected.Error()},
 		"a snapshot": {snapshot, "delete the snapshots monday first"},
+		"a snapshot that is not the VM's parent": {func(l swapLab) {
+			snapshot(l)
+			clienttest.AsRoot(l.t, l.Lab, "POST", vmPath+"/snapshot", "snapname", "tuesday")
+			clienttest.AsRoot(l.t, l.Lab, "POST", vmPath+"/snapshot/monday/rollback")
+			clienttest.AsRoot(l.t, l.Lab, "DELETE", vmPath+"/snapshot/monday")
+		}, "delete the snapshots tuesday first"},
 		"snapshots that cannot be listed": {func(l swapLab) {
 			snapshot(l)
 			labtest.Inject(l.t, l.Lab, pvelab.Fault{Path: vmPath + "/snapshot", Status: http.StatusInternalServerError, Text: "not now"})
