@@ -107,6 +107,8 @@ func (n *fakeNode) serveGuest(call string, form url.Values) pvetest.Step {
 		status := maps.Clone(n.status)
 		status["lock"] = n.config["lock"]
 		return replyData(responding(status))
+	case "GET snapshot":
+		return replyData([]clienttest.Entry{{"name": "current"}})
 	case "PUT config":
 		n.configure(form)
 		return replyData(nil)

@@ -42,9 +42,6 @@ func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.
 			return false, err
 		}
 	}
-	if config.Get("parent") == "" {
-		return true, nil
-	}
 	// PVE refuses to move a volume with snapshots only if it is asked to delete the original. So for such a volume the
 	// provider does ask for the deletion, in order that PVE refuses the move.
 	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 func TestMoveNeverLosesTheOnlyGoodCopy(t *testing.T) {
@@ -68,6 +70,31 @@ func TestMoveNeverLosesTheOnlyGoodCopy(t *testing.T) {
 				n.wantWrites(1)
 			}
 		})
+	}
+}
+
+// TestDiskOfASnapshotIsNotMovedToAThinPool has a VM without a parent snapshot, as after the deletion of the first of two
+// snapshots, to which it was rolled back.
+func TestDiskOfASnapshotIsNotMovedToAThinPool(t *testing.T) {
+	t.Parallel()
+
+	const vm, source = "/nodes/pve1/qemu/20000", "shared-nfs:20000/vm-20000-disk-0.qcow2"
+	lab, guest := clienttest.StartLab(t, "9.2"), ourGuest()
+	guest.VMID = 20000
+	clienttest.AsRoot(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "20000", "scsi0", "shared-nfs:1,format=qcow2",
+		"description", records.Marker{UID: guest.UID, VMID: guest.VMID}.String())
+	clienttest.AsRoot(t, lab, "POST", vm+"/snapshot", "snapname", "monday")
+	clienttest.AsRoot(t, lab, "POST", vm+"/snapshot", "snapname", "tuesday")
+	clienttest.AsRoot(t, lab, "POST", vm+"/snapshot/monday/rollback")
+	clienttest.AsRoot(t, lab, "DELETE", vm+"/snapshot/monday")
+
+	c := clienttest.OnLab(t, lab)
+	_, err := Move(t.Context(), c, guest, nil, "scsi0", "local-lvm", "", nil)
+	wantErrorWith(t, err, "with snapshots")
+	config, err := c.VMs.Pending(t.Context(), "pve1", guest.VMID)
+	pvetest.NoError(t, err)
+	if left := lab.VolumeSnapshots("pve1", source); config.Volumes()["scsi0"] != source || len(left) != 1 {
+		t.Errorf("the VM has %v, and its first disk the snapshots %v", config.Volumes(), left)
 	}
 }
 
