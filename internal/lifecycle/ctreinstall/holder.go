@@ -59,13 +59,16 @@ type AmbiguousHolderError struct {
 	VMID int
 	// Guest is the guest whose volumes the container may hold.
 	Guest proxmox.Guest
+
+	// marker is a new ownership marker for the container. No state records the uid of a holder container.
+	marker records.Marker
 }
 
 func (e *AmbiguousHolderError) Error() string {
 	name := holderName(e.Guest)
 	return fmt.Sprintf("%s may hold volumes of %s from an unfinished reinstall: it has the name of the temporary container, but its "+
-		"notes no longer identify it as one. Add the line %q and its ownership marker back to its notes, or rename it if it is unrelated",
-		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false))
+		"notes no longer identify it as one. Make sure that its notes have the lines %q and %q, or rename it if it is unrelated",
+		proxmox.NameGuest(guestconfig.KindContainer, e.VMID, name, e.Node), e.Guest, keepsLine(e.Guest, false), e.marker)
 }
 
 // Holders finds the temporary containers, on any node, that hold a guest's volumes for a reinstall. It returns an error
@@ -99,7 +102,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		running, keeps := keepsVolumesOf(guest, config.Description())
 		hasLostMarker := !records.HasMarker(config.Description())
 		if hasLostMarker && config.Name() == holderName(guest) && !proxmox.IsStub(proxmox.Guest{}, config) {
-			doubt = &AmbiguousHolderError{Node: config.Node, VMID: r.VMID, Guest: guest}
+			doubt = &AmbiguousHolderError{Node: config.Node, VMID: r.VMID, Guest: guest, marker: records.Marker{UID: records.NewUID(), VMID: r.VMID}}
 		}
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}

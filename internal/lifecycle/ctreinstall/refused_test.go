@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,7 +149,7 @@ func TestReinstallResumesWithExistingHolder(t *testing.T) {
 }
 
 // TestHolders_reportsHolderWithoutNotes checks that a container with a holder's name whose notes were removed is an
-// error, while a copy of a holder is ignored.
+// error whose remedy works, while a copy of a holder is ignored.
 func TestHolders_reportsHolderWithoutNotes(t *testing.T) {
 	t.Parallel()
 	lab := clienttest.StartLab(t, "9.2")
@@ -170,6 +171,16 @@ func TestHolders_reportsHolderWithoutNotes(t *testing.T) {
 		if got := errors.As(err, &unclear); got != wanted || len(found) != 0 || err != nil && !got {
 			t.Errorf("with the notes %q: %v, %v", text, found, err)
 		}
+	}
+	describe("")
+	_, err := Holders(t.Context(), c, guest)
+	quoted := regexp.MustCompile(`the lines "(.+)" and "(.+)"`).FindStringSubmatch(fmt.Sprint(err))
+	if quoted == nil {
+		t.Fatalf("the error does not quote the lines to add: %v", err)
+	}
+	describe(quoted[1] + "\n" + quoted[2])
+	if found, err := Holders(t.Context(), c, guest); err != nil || len(found) != 1 {
+		t.Errorf("with the lines that the error names: %v, %v", found, err)
 	}
 }
 
