@@ -147,6 +147,7 @@ func realNode(t *testing.T) *Target {
 	target.Proxy.ExcludeRetries()
 	target.translator = namesOf(t, target)
 	target.takeIDs(t, required(t, "PROXMOX_VMID_RANGE"))
+	t.Logf("running on the node %s, with the VMIDs %d to %d", target.Node, target.First, target.Last)
 	t.Cleanup(func() { target.sweep(t) })
 
 	return target
