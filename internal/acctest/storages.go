@@ -17,6 +17,17 @@ func (target *Target) StorageType(t *testing.T, storage string) string {
 	return config.Type
 }
 
+// SnapshotFormat returns the format of a disk that can have snapshots on the storage that stands for
+// one of the lab's.
+func (target *Target) SnapshotFormat(t *testing.T, storage string) string {
+	t.Helper()
+	if slices.Contains([]string{"dir", "nfs", "cifs"}, target.StorageType(t, storage)) {
+		return "qcow2"
+	}
+
+	return "raw"
+}
+
 // Volumes returns the sorted IDs of the volumes of the test's VMIDs on a storage, as the target's
 // node sees it.
 func (target *Target) Volumes(t *testing.T, storage string) (volids []string) {

@@ -276,12 +276,14 @@ func required(t *testing.T, name string) string {
 }
 
 // VMWithSnapshot configures a small stopped VM, proxmox_vm.db, with proxmox_snapshot.before.
-func (target *Target) VMWithSnapshot(name string) string {
+func (target *Target) VMWithSnapshot(t *testing.T, name string) string {
+	t.Helper()
+
 	return fmt.Sprintf(`
 resource "proxmox_vm" "db" {
   name       = %q
   node       = %q
-  disks      = { scsi0 = { storage = "shared-nfs", size_gib = 1, format = "qcow2" } }
+  disks      = { scsi0 = { storage = "shared-nfs", size_gib = 1, format = %q } }
   network    = { net0 = { bridge = "vmbr0" } }
   boot_order = ["net0"]
   power      = "stopped"
@@ -293,5 +295,5 @@ resource "proxmox_snapshot" "before" {
   name        = "before"
   description = "as it was made"
 }
-`, name, target.Node)
+`, name, target.Node, target.SnapshotFormat(t, "shared-nfs"))
 }

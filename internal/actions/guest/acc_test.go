@@ -23,7 +23,7 @@ func TestAccActions(t *testing.T) {
 	target := acctest.New(t)
 	ctx, workspace := context.Background(), target.Workspace(t)
 	acctest.NeedActions(t, workspace)
-	acctest.Must(t, workspace.Write(target.Translate(target.Provider()+target.VMWithSnapshot("acc-actions")+fmt.Sprintf(`
+	acctest.Must(t, workspace.Write(target.Translate(target.Provider()+target.VMWithSnapshot(t, "acc-actions")+fmt.Sprintf(`
 resource "proxmox_container" "web" {
   hostname    = "acc-actions-ct"
   node        = %[1]q
@@ -77,7 +77,7 @@ func TestAccRollbackToNamesake(t *testing.T) {
 	target := acctest.OnlyLab(t, "it moves the clock")
 	ctx, workspace := t.Context(), target.Workspace(t)
 	acctest.NeedActions(t, workspace)
-	acctest.Must(t, workspace.Write(target.Provider()+target.VMWithSnapshot("acc-namesake")+`
+	acctest.Must(t, workspace.Write(target.Provider()+target.VMWithSnapshot(t, "acc-namesake")+`
 action "proxmox_rollback" "db" {
   config {
     vmid             = proxmox_vm.db.vmid

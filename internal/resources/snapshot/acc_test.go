@@ -15,7 +15,7 @@ func TestAccSnapshot(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Translate(target.Provider()+target.VMWithSnapshot("acc-snapshot"))))
+	acctest.Must(t, workspace.Write(target.Translate(target.Provider()+target.VMWithSnapshot(t, "acc-snapshot"))))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.EmptyPlan(t, workspace)
 	if output := acctest.MustRun(t, workspace, "destroy", "-auto-approve"); strings.Contains(output, "has snapshots, which are deleted with it") {

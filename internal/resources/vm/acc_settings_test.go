@@ -115,6 +115,11 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 	with := func(disks string) string {
 		return settingsConfig(target, name, "agent = { enabled = true }\nwait_for = \"agent\"\ndisks = {\n  scsi0 = {}\n"+disks+"\n}")
 	}
+	format := target.SnapshotFormat(t, "shared-nfs")
+	grown := ",size=2G"
+	if format == "qcow2" {
+		grown = ".qcow2" + grown
+	}
 	nothingWaits := []statecheck.StateCheck{
 		statecheck.ExpectKnownValue(address, tfjsonpath.New("reboot_required"), knownvalue.SetSizeExact(0)),
 		statecheck.ExpectKnownValue(address, tfjsonpath.New("status"), knownvalue.StringExact("running")),
@@ -130,9 +135,9 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 				Check:             target.CheckConfig(address, map[string]acctest.Want{"scsi1": acctest.HasPrefix(target.Translate("local-lvm:")), "scsi2": acctest.HasPrefix(target.Translate("local-lvm:"))}),
 			},
 			{
-				Config:            with(`scsi1 = { size_gib = 2, storage = "shared-nfs", format = "qcow2" }, scsi2 = { size_gib = 1, on_removal = "destroy" }`),
+				Config:            with(`scsi1 = { size_gib = 2, storage = "shared-nfs", format = "` + format + `" }, scsi2 = { size_gib = 1, on_removal = "destroy" }`),
 				ConfigStateChecks: nothingWaits,
-				Check:             target.CheckConfig(address, map[string]acctest.Want{"scsi1": acctest.Contains("qcow2,size=2G"), "unused0": acctest.Absent}),
+				Check:             target.CheckConfig(address, map[string]acctest.Want{"scsi1": acctest.Contains(grown), "unused0": acctest.Absent}),
 			},
 			{
 				Config:            with(""),
