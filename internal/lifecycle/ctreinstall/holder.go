@@ -297,6 +297,9 @@ func (r *reinstallation) createHolder(ctx context.Context) error {
 	}
 	spec.Description += records.OldConfigLine(r.spec.OldConfig, len(spec.Description))
 	spec.Settings = map[string]string{rootSlot: root, "memory": "16", "swap": "0"}
+	if system := r.spec.New.Settings["ostype"]; system == "unmanaged" {
+		spec.Settings["ostype"] = system // Otherwise PVE detects the template's system, and rejects one that it does not support.
+	}
 	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
 	var begun *lifecycle.UnfinishedError
 	if errors.As(err, &begun) {

@@ -349,3 +349,17 @@ func TestAnotherGuestsVolumeDisplacesNoMountPoint(t *testing.T) {
 		t.Errorf("mp2 is %s, want %s", got, operators)
 	}
 }
+
+// TestHolderOfAnUnmanagedSystemIsUnmanaged checks that PVE is not asked to recognize the template's system. It fails for
+// one that it does not support.
+func TestHolderOfAnUnmanagedSystemIsUnmanaged(t *testing.T) {
+	t.Parallel()
+	l := newReinstallLab(t)
+	l.spec.Keep, l.spec.ChangesTemplate, l.spec.New.Settings["ostype"] = nil, true, "unmanaged"
+	l.failBeforeDestroy()
+	holder, err := l.c.Containers.Pending(t.Context(), "pve1", 20001)
+	pvetest.NoError(t, err)
+	if got := holder.Get("ostype"); got != "unmanaged" {
+		t.Errorf("the holder has the ostype %q", got)
+	}
+}
