@@ -31,9 +31,8 @@ func mirrorNoticesErrors(config *guestconfig.Config, slot string) bool {
 	return config.Kind == guestconfig.KindVM && !slices.Contains(strings.Split(config.Get(slot), ","), "cache=unsafe")
 }
 
-// mustKeepSource reports whether a move to the target storage must keep the source volume until the copy has been
-// checked for damage.
-func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slot, target string) (bool, error) {
+// mustCheckMove reports whether the copy that a move makes on the target storage has to be checked for damage.
+func mustCheckMove(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, slot, target string) (bool, error) {
 	if !c.View.MayDropWrites(ctx, target) {
 		return false, nil
 	}
@@ -46,6 +45,16 @@ func mustKeepSource(ctx context.Context, c *proxmox.Client, config *guestconfig.
 	// provider does ask for the deletion, in order that PVE refuses the move.
 	snapshots, err := c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
 	return len(snapshots[codec.VolumeIn(config.Get(slot))]) == 0, err
+}
+
+// mayDeleteSource reports whether the token could delete the source of a move after keeping it. PVE's own move needs no
+// privilege on the source's storage, but the deletion of a VM's unused disk does.
+func mayDeleteSource(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, storage string) bool {
+	if kind != guestconfig.KindVM {
+		return true
+	}
+	granted, err := c.View.Permissions(ctx)
+	return err != nil || granted.Holds("/storage/"+storage, "Datastore.AllocateSpace")
 }
 
 // settle deletes the source volume if the copy is intact. Otherwise it attaches the source again and deletes the

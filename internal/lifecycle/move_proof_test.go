@@ -55,6 +55,7 @@ func TestMoveNeverLosesTheOnlyGoodCopy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newFakeNode(t).withVM("scsi0", tankDisk0+",size=1G")
+			n.granted["/storage"] = privilegesNamed("Datastore.Audit", "Datastore.Allocate", "Datastore.AllocateSpace")
 			n.setUpWith(test.setup)
 			n.ends["qmmove"] = []taskEnd{test.end}
 			_, err := Move(n.ctx, n.client(), n.guest(), nil, "scsi0", test.target, "", nil)

@@ -142,6 +142,19 @@ func TestDamagedMoveKeepsTheSourceInItsSlot(t *testing.T) {
 	story(t, container, movedRoot, fails, guestHas("rootfs", "local-zfs:"), set("root_volume.storage", "local-zfs"), apply, isSettled)
 }
 
+// PVE's move needs no privilege on the storage of its source, but the deletion of an unused disk does.
+func TestMoveFromAStorageThatTheTokenOnlyReads(t *testing.T) {
+	t.Parallel()
+	onlyReadsSource := func(u *user) {
+		u.lab.Restrict(u.t, map[string]string{
+			"/":                    "Sys.Audit SDN.Use Datastore.Audit VM.Audit VM.Config.Disk VM.Config.Options",
+			"/storage/" + thinPool: "Datastore.Audit Datastore.AllocateSpace",
+		})
+	}
+	story(t, vm, movedVM, onlyReadsSource, apply, isSettled, guestHas("scsi0", thinPool))
+	story(t, vm, movedVM, onlyReadsSource, poolHasFree("pve1", tooFewMiB), failsInApply("has deleted the old volume"))
+}
+
 // putSourceBack follows an error's advice on a stopped VM, and deletes the copy.
 var putSourceBack = do(
 	inPVE(http.MethodPut, "/nodes/pve1/qemu/20000/config", params{"scsi0": "local-zfs:vm-20000-disk-0"}),
