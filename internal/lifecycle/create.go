@@ -171,6 +171,8 @@ type ContainerSpec struct {
 	Stopped bool
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
+	// IsOptional is set for a temporary container that the run can do without: see [proxmox.Allocator.TakeSpare].
+	IsOptional bool
 	// Password and SSHKeys are for root in the container. PVE stores neither.
 	Password   string
 	SSHKeys    []string
@@ -184,7 +186,7 @@ type ContainerSpec struct {
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := createRequest{
 		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
-		uid: s.UID, source: s.Source, stopped: s.Stopped, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
+		uid: s.UID, source: s.Source, stopped: s.Stopped, vmid: s.VMID, isOptional: s.IsOptional, pool: s.Pool, progress: s.Progress,
 		operation: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{}, filled: StoragesOfVolumes,
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			settings := maps.Clone(s.Settings)
@@ -233,6 +235,8 @@ type createRequest struct {
 	filled func(*guestconfig.Config) []string
 	// restores is set if the guest is restored from a backup.
 	restores bool
+	// isOptional is set if the guest may only get a spare VMID.
+	isOptional bool
 	// vmid is the VMID to use, or 0 to allocate one.
 	vmid     int
 	progress func(line string)

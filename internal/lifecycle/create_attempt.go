@@ -87,7 +87,7 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 func (k *creator) takeVMID(ctx context.Context) (int, error) {
 	var strays []string
 	for {
-		vmid, err := k.c.IDs.Take(ctx, k.vmid, &k.inventory, k.conflict != nil)
+		vmid, err := k.nextVMID(ctx)
 		if exhausted, ok := errors.AsType[*proxmox.ExhaustedError](err); ok {
 			exhausted.Strays = strays
 		}
@@ -101,6 +101,13 @@ func (k *creator) takeVMID(ctx context.Context) (int, error) {
 		strays = append(strays, found...)
 		k.c.IDs.MarkRejected(vmid, nil)
 	}
+}
+
+func (k *creator) nextVMID(ctx context.Context) (int, error) {
+	if k.isOptional {
+		return k.c.IDs.TakeSpare(ctx, &k.inventory, k.conflict != nil)
+	}
+	return k.c.IDs.Take(ctx, k.vmid, &k.inventory, k.conflict != nil)
 }
 
 // likelyStorages returns the storages that the create request names. If the request leaves the choice to its template

@@ -62,6 +62,11 @@ func (a *Allocator) Take(ctx context.Context, vmid int, found *Inventory, unseen
 	return a.Allocator.Take(ctx, vmid, &found.inUse, unseen)
 }
 
+// TakeSpare is [vmids.Allocator.TakeSpare] for the VMIDs of an inventory.
+func (a *Allocator) TakeSpare(ctx context.Context, found *Inventory, unseen bool) (int, error) {
+	return a.Allocator.TakeSpare(ctx, &found.inUse, unseen)
+}
+
 // allocationCalls is the client as a [vmids.Cluster].
 type allocationCalls struct{ c *Client }
 

@@ -220,6 +220,7 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 		if !isNeeded && !r.spec.ChangesTemplate {
 			return nil
 		}
+		r.isTrial = !isNeeded
 		err := r.createHolder(ctx)
 		if !isNeeded && proxmox.IsOutOfVMIDs(err) {
 			r.created.Warnings = append(r.created.Warnings, "The new template was not tried before the old container was destroyed: "+err.Error())
@@ -287,6 +288,7 @@ func (r *reinstallation) createHolder(ctx context.Context) error {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, records.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
+	spec.IsOptional = r.isTrial
 	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n",
 		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
 	for _, job := range r.replicas {

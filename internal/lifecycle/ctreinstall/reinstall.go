@@ -51,7 +51,7 @@ type ReinstallSpec struct {
 	ForceHolder bool
 	// ChangesTemplate is set if the new container uses another OS template. A holder container is then created in any
 	// case, because creating it from that template proves that PVE can unpack the new template. If that is the holder's
-	// only purpose and no VMID is left for it, the reinstall goes on with a warning.
+	// only purpose and no VMID can be spared for it, the reinstall goes on with a warning.
 	ChangesTemplate bool
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
@@ -102,6 +102,8 @@ type reinstallation struct {
 	recordsStopped bool
 	// holdsAccess is set once the holder container has a complete copy of the firewall and the ACL.
 	holdsAccess bool
+	// isTrial is set if this run needs a holder container only to try the new template.
+	isTrial bool
 	// savedConfig is the old container's PVE configuration, as saved in the holder container's notes.
 	savedConfig map[string]string
 	// replicas are the old container's replication jobs, as saved in the holder container's notes.

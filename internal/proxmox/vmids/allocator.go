@@ -38,6 +38,8 @@ type InUse struct {
 	Guests, Reserved []int
 	// allowsReuse is the result of [Allocator.allowsReuse].
 	allowsReuse bool
+	// needsSpare is set by [Allocator.TakeSpare].
+	needsSpare bool
 }
 
 func (u InUse) has(vmid int) bool {
@@ -80,6 +82,9 @@ type Allocator struct {
 	counted    []int
 	countedFor map[int]bool
 
+	// sparing is held from the check for a spare VMID until that VMID is taken.
+	sparing sync.Mutex
+
 	mu sync.Mutex
 	// mark is the highest VMID allocated.
 	mark int
@@ -121,9 +126,15 @@ type ExhaustedError struct {
 	IsFull bool
 	// Strays are the volumes because of which VMIDs without a guest were passed over.
 	Strays []string
+	// LacksSpare is set if the VMIDs that are left, if any, are too few for [Allocator.TakeSpare].
+	LacksSpare bool
 }
 
 func (e *ExhaustedError) Error() string {
+	if e.LacksSpare {
+		return fmt.Sprintf("the VMID range %s has no VMID to spare, because each guest in it may need another one for its replacement; "+
+			"raise the upper end of the range", e.Range)
+	}
 	if len(e.Strays) > 0 {
 		return fmt.Sprintf("the VMID range %s is exhausted: a VMID is not reused while volumes of a former guest have it; "+
 			"if nothing needs their data, delete these with pvesm free: %s", e.Range, strings.Join(e.Strays, ", "))
@@ -253,6 +264,13 @@ func (a *Allocator) usage(found InUse) (used, mark int) {
 
 // next reserves the next VMID above all that are in use.
 func (a *Allocator) next(found InUse) (int, error) {
+	if found.needsSpare {
+		a.sparing.Lock()
+		defer a.sparing.Unlock()
+		if err := a.checkSpare(found); err != nil {
+			return 0, err
+		}
+	}
 	used, mark := a.usage(found)
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -59,11 +59,15 @@ func (a *Allocator) Outlook(ctx context.Context) (Outlook, error) {
 	if err != nil {
 		return Outlook{}, err
 	}
+	return a.outlook(found), nil
+}
+
+func (a *Allocator) outlook(found InUse) Outlook {
 	a.mu.Lock()
 	kept := slices.Sorted(maps.Keys(a.kept))
 	a.mu.Unlock()
 	if found.allowsReuse {
-		return Outlook{Left: a.countReusable(found, kept...), Reuses: true}, nil
+		return Outlook{Left: a.countReusable(found, kept...), Reuses: true}
 	}
 	bounds := a.options.Range
 	used, mark := a.usage(found)
@@ -77,5 +81,5 @@ func (a *Allocator) Outlook(ctx context.Context) (Outlook, error) {
 	}
 	o.Left = bounds.above(o.Highest)
 	o.Skipped = bounds.Size() - o.Left - used
-	return o, nil
+	return o
 }

@@ -93,3 +93,15 @@ func TestReinstallWithoutASpareVMIDWarns(t *testing.T) {
 		r.WantSettled(s.t, step{Config: onNewTemplate})
 	})
 }
+
+// A pool keeps the VMID of a holder reserved for good, so no later guest could get it.
+func TestTrialOfATemplateLeavesAVMIDForEachGuest(t *testing.T) {
+	t.Parallel()
+	withEachToken(t, func(s scene, r *protocol.Resource) {
+		s.Reconfigure(s.t, object{"vmid_range": object{"first": 20000, "last": 20001}})
+		saved := run(s.t, r, step{Config: onNewTemplate})
+		run(s.t, s.Manage(s.t, container.resource), step{Config: with(onNewTemplate, object{"hostname": "other"})})
+		saved.Planning.WantContains(s.t, "cannot try the new template first", "no VMID to spare")
+		r.WantSettled(s.t, step{Config: onNewTemplate})
+	})
+}

@@ -198,7 +198,7 @@ func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.
 // warnOfUntriedTemplate warns if no VMID is left for the holder that would try the new template.
 func warnOfUntriedTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	ctx = proxmox.IgnoringNewGuests(ctx)
-	if err := cmp.Or(c.Client.IDs.CheckAvailable(ctx), c.Client.IDs.CheckAllowed(ctx)); proxmox.IsOutOfVMIDs(err) {
+	if err := cmp.Or(c.Client.IDs.CheckSpare(ctx), c.Client.IDs.CheckAllowed(ctx)); proxmox.IsOutOfVMIDs(err) {
 		f.AddAttributeWarning(settings.At("template"), "A reinstall cannot try the new template first",
 			fmt.Sprintf("No VMID is left for a temporary container. If Proxmox VE rejects the template, %s is already destroyed. %s",
 				ctmodel.Kind.Describe(c.State), explain.Sentence(err.Error())))
