@@ -220,13 +220,10 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 		if !isNeeded && !r.spec.ChangesTemplate {
 			return nil
 		}
-		r.isTrial = !isNeeded
-		err := r.createHolder(ctx)
-		if !isNeeded && proxmox.IsOutOfVMIDs(err) {
-			r.created.Warnings = append(r.created.Warnings, "The new template was not tried before the old container was destroyed: "+err.Error())
-			return nil
+		if !isNeeded {
+			return r.tryTemplate(ctx)
 		}
-		if err != nil {
+		if err := r.createHolder(ctx); err != nil {
 			return err
 		}
 	}

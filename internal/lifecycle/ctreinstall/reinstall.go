@@ -51,7 +51,7 @@ type ReinstallSpec struct {
 	ForceHolder bool
 	// ChangesTemplate is set if the new container uses another OS template. A holder container is then created in any
 	// case, because creating it from that template proves that PVE can unpack the new template. If that is the holder's
-	// only purpose and no VMID can be spared for it, the reinstall goes on with a warning.
+	// only purpose and no VMID or room can be spared for it, the reinstall goes on with a warning.
 	ChangesTemplate bool
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
@@ -204,7 +204,13 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
 	}
-	if err := r.requireRoom(ctx, config, !hadHolder && r.holder.VMID != 0); err != nil {
+	hasNewHolder := !hadHolder && r.holder.VMID != 0
+	err = r.requireRoom(ctx, config, hasNewHolder)
+	isTrialUndone := r.isTrial && hasNewHolder && r.holder.VMID == 0
+	if isTrialUndone { // The new volumes may fit now that the holder container is gone.
+		err = r.requireRoom(ctx, config, false)
+	}
+	if err != nil {
 		return err
 	}
 	if err := r.recordRunning(ctx); err != nil {

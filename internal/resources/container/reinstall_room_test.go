@@ -88,3 +88,42 @@ func TestReinstallOnAThinStorageMeasuresTheHolder(t *testing.T) {
 	apply(t, guest, next)
 	wantRebuilt(t, lab, before)
 }
+
+// The holder that only tries a new template must not cost the room that the reinstall has without it.
+func TestNewTemplateNeedsNoRoomForItsTrial(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		storage        string
+		oldGiB, newGiB int
+		isTried        bool
+	}{
+		"the holder does not fit":                {storage: "lvm", oldGiB: 399, newGiB: 399},
+		"the new volume does not fit beside it":  {storage: "lvm", oldGiB: 300, newGiB: 399, isTried: true},
+		"the holder would fill up the thin pool": {storage: "lvmthin", oldGiB: 500, newGiB: 500},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := labWithVersion(t, "9.2")
+			storage := lab.DiskStorage(test.storage)
+			guest := lab.Manage(t, "proxmox_container")
+			old := object{"node": "pve1", "template": oldTemplate, "reinstall": object{"trigger": "a"}, "root_volume": object{"storage": storage, "size_gib": test.oldGiB}}
+			apply(t, guest, old)
+			if test.storage == "lvmthin" {
+				var status struct{ Avail int64 }
+				protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/storage/"+storage+"/status", nil, &status))
+				protocol.Must(t, lab.FillVolume("pve1", storage+":vm-20000-disk-0", status.Avail-100<<20))
+			}
+			lab.NextRun(t)
+
+			next := old.With(t, "template", newTemplate).With(t, "root_volume.size_gib", test.newGiB)
+			said := guest.Run(t, protocol.Step{Config: next}).Applying
+			if len(said.Errors()) > 0 || said.Contains("was not tried") == test.isTried {
+				t.Fatalf("the apply reports: %s", said)
+			}
+			if ids := vmids(t, lab); ids != "[{20000}]" {
+				t.Errorf("got containers %s, want no holder", ids)
+			}
+			guest.WantSettled(t, protocol.Step{Config: next})
+		})
+	}
+}
