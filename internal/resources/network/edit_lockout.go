@@ -129,7 +129,8 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after n
 	remedy := "Choose another VLAN, or correct the other interface."
 	if len(all) == 0 {
 		left := guestBridges(before, guests)
-		all = after.With(left).With(guestBridges(after, guests)).BlockedSince(before.With(left))
+		after = after.With(left).With(guestBridges(after, guests))
+		all = after.BlockedSince(before.With(left))
 		remedy = "That bridge stays until the node reboots, so give these guests a VLAN-aware bridge, and reboot the node before it uses that VLAN."
 	}
 	for _, blocked := range all {
@@ -137,6 +138,7 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after n
 		link, isVital := linkOn(after[blocked.Name], vital)
 		cause := "No traffic reaches " + blocked.Name + " from the switch, because " + blocked.Obstacle + ". " + remedy
 		switch {
+		case !isVital && e.data.Run().Await(ctx, func() bool { return e.isUnblockedByOthers(after, blocked.Name) }):
 		case !isVital:
 			e.diags.AddWarning("An address of a node does not reach the switch", "On node "+e.node+": "+cause)
 		case e.allowsLockout:
@@ -145,6 +147,13 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after n
 			e.diags.AddError(link.risk(e.node), blocked.Name+" has "+link.why+". "+cause+"\n\nIf the node does not need the address, set allow_lockout = true.")
 		}
 	}
+}
+
+// isUnblockedByOthers reports whether the run's other resources delete a blocked interface, or let its VLAN through.
+func (e *networkEdit) isUnblockedByOthers(after netmodel.Network, name string) bool {
+	isDeleted := !e.planned[name].Exists() && e.data.Run().IsDestroyed(e.idOf(name))
+	others := netmodel.Network(e.data.Client.View.PlannedInterfaces(e.node))
+	return isDeleted || others.With(after).PathOf(name).Obstacle == ""
 }
 
 // warnOfTypos warns of the new settings that PVE accepts although they can hardly work.

@@ -149,6 +149,30 @@ func TestBlockedAddressThatTheNodeDoesNotNeed(t *testing.T) {
 	planOf(t, lab, lab.Manage(t, nodeNetwork), config).Single(t, "WARNING", "does not reach the switch", "vlans of vmbr5 lack VLAN 10")
 }
 
+func TestAddressComesAndGoesWithItsVLANInOneRun(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	trunk := func(vlans ...any) o {
+		return named("vmbr5", o{"bridge": o{"ports": []any{"eth1"}, "vlan_aware": true, "vlans": vlans}})
+	}
+	address := named("vmbr5.10", o{"vlan": o{"interface": "vmbr5", "id": 10}, "ipv4": o{"address": "10.5.0.1/24"}})
+	bridge, device := newInterface(t, lab, trunk("20")), lab.Manage(t, objecttest.NetworkCourse.Kind)
+	planOf(t, lab, bridge, trunk("20", "30"))
+	device.Save(t, protocol.Step{Config: address}).Planning.Single(t, "vlans of vmbr5 lack VLAN 10")
+	planOf(t, lab, bridge, trunk("10", "20"))
+	if said := device.Save(t, protocol.Step{Config: address}).Planning; len(said) != 0 {
+		t.Errorf("the run adds the VLAN, but the plan says: %s", said)
+	}
+
+	wantRun(t, bridge, trunk("10", "20"))
+	wantRun(t, device, address)
+	planOf(t, lab, bridge, trunk("20")).Single(t, "vlans of vmbr5 lack VLAN 10")
+	planOf(t, lab, device, nil)
+	if said := bridge.Save(t, protocol.Step{Config: trunk("20")}).Planning; len(said) != 0 {
+		t.Errorf("the run removes the address, but the plan says: %s", said)
+	}
+}
+
 func TestPendingRemovalOfTheNodesAddressDoesNotLiftTheGuard(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
