@@ -84,7 +84,8 @@ func (e *networkEdit) checkRules(ctx context.Context, current, final layout) {
 // mayBeRepaired reports whether another resource of the run may repair a broken rule before this edit is applied.
 func (e *networkEdit) mayBeRepaired(final layout, broken violation) bool {
 	view, own := e.data.Client.View, e.names()
-	return slices.ContainsFunc(broken.between[:], func(name string) bool {
+	parent, _, _ := strings.Cut(broken.between[1], ".") // A port such as bond0.10 needs no stanza, and then has the MTU of its parent.
+	return slices.ContainsFunc(append(broken.between[:], parent), func(name string) bool {
 		other := view.PlannedInterfaces(e.node)[name]
 		switch {
 		case slices.Contains(own, name):

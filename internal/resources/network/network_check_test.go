@@ -133,6 +133,19 @@ func TestSecondDefaultGateway(t *testing.T) {
 	}
 }
 
+func TestBridgeOnAVLANOfAPlannedBond(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	bond, bridge := lab.Manage(t, objecttest.NetworkCourse.Kind), lab.Manage(t, objecttest.NetworkCourse.Kind)
+	jumbo := named("vmbr5", bridgeOn("bond1.20").With(t, "mtu", 9000))
+	planOf(t, lab, bond, named("bond1", o{"bond": o{}}))
+	bridge.Save(t, protocol.Step{Config: jumbo}).Planning.Single(t, "changes first", "MTU of vmbr5")
+	planOf(t, lab, bond, named("bond1", o{"bond": o{}, "mtu": 9000}))
+	if said := bridge.Save(t, protocol.Step{Config: jumbo}).Planning; len(said) != 0 {
+		t.Errorf("the run creates the bond with that MTU, but the plan says: %s", said)
+	}
+}
+
 func TestCorosyncLinkIsGuarded(t *testing.T) {
 	t.Parallel()
 	for _, link := range []string{"fd00:0::11", "pve1-ring1"} {
