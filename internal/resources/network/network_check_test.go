@@ -62,7 +62,12 @@ func TestOVSBridgePorts(t *testing.T) {
 		objecttest.WantSettled(t, lab, object, internal)
 	}
 	objecttest.PlanOf(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{"ports": []any{"mgmt"}}})).Single(t, "mgmt is not a physical port")
-	objecttest.PlanOf(t, lab, bridge, nil).Single(t, "lose their settings with a deleted bridge", "mgmt")
+	bridge.Run(t, protocol.Step{}).Diagnostics().Single(t, "lose their settings with a deleted bridge", "mgmt")
+	if left := interfacesOf(t, lab); left["vmbr6"] != nil || left["mgmt"] != nil {
+		t.Errorf("the node has %v, want neither the bridge nor its port", left)
+	}
+	objecttest.Settle(t, lab, bridge, named("vmbr6", o{"ovs_bridge": o{}}))
+	wantRun(t, object, internal)
 }
 
 // TestInterfaceWrittenNotApplied starts from the pending changes of a run that was killed before
