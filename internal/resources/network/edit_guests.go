@@ -34,7 +34,11 @@ type guestDevice struct {
 func (e *networkEdit) readGuests(ctx context.Context, current, final layout) []guestDevice {
 	var touched, bridges []string
 	for _, name := range e.edited() {
-		if final[name] != nil && e.affectsTraffic(name, current) {
+		switch {
+		case final[name] == nil || !e.affectsTraffic(name, current):
+		case final.model().IsVLANAware(parentOf(final[name])): // A VLAN device on such a bridge takes nothing from its guests.
+			touched = append(touched, name)
+		default:
 			touched = append(touched, final.model().Below(name)...)
 		}
 	}

@@ -134,6 +134,19 @@ func TestBridgeEditNamesItsGuests(t *testing.T) {
 	planOf(t, lab, object, with("bridge", o{"ports": []any{"eth1"}})).Single(t, "cannot start any more: 102 (db).")
 }
 
+func TestVLANDeviceOnAVLANAwareBridgeReadsNoGuest(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	protocol.Must(t, lab.Faults().MakeVLANAware("pve1"))
+	runGuest(t, lab, 101, "bridge=vmbr0,tag=50")
+	before := lab.Counters().Snapshot()
+	config := named("vmbr0.50", o{"vlan": o{"interface": "vmbr0", "id": 50}, "ipv4": o{"address": "10.50.0.1/24"}})
+	wantRun(t, lab.Manage(t, objecttest.NetworkCourse.Kind), config)
+	if reads := lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/qemu/{vmid}/pending"]; reads != 0 {
+		t.Errorf("the run has read guests %d times", reads)
+	}
+}
+
 func TestGuestVLANOutsideTheList(t *testing.T) {
 	t.Parallel()
 	lab := labWithCards(t)
