@@ -179,6 +179,27 @@ func TestDefaultThatPVEFillsInIsNobodysChange(t *testing.T) {
 	})
 }
 
+// TestLineThatPVEDropsIsNobodysChange has hand-written lines without effect, which the first write of the file removes.
+func TestLineThatPVEDropsIsNobodysChange(t *testing.T) {
+	t.Parallel()
+	for _, line := range []struct{ name, key, value string }{
+		{"bond7", "bond_xmit_hash_policy", "layer2+3"}, {"bond7", "bond-primary", "eth1"}, {"vmbr0", "bridge_vids", "10 20"},
+	} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			op := newOperation(t, "create")
+			objecttest.Post(t, op.lab, objecttest.NetworkPath, byhand.Params{"iface": "bond7", "type": "bond", "slaves": "eth1", "bond_mode": "balance-alb"})
+			objecttest.Reload.Send(t, op.lab)
+			before := op.lab.Counters().Snapshot()
+			op.editListed(t, line.name, func(listed o) {
+				if op.lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/network"] == 0 {
+					listed[line.key] = line.value
+				}
+			})
+			wantReloads(t, op.lab, op.object, op.to, 1)
+		})
+	}
+}
+
 func TestEditedCardStaysInItsOVSBridge(t *testing.T) {
 	t.Parallel()
 	lab := labWithCards(t)

@@ -59,7 +59,7 @@ func (s *staging) read(ctx context.Context) error {
 	return nil
 }
 
-// storedSettings returns the settings of an interface, without those that PVE fills in at any write. It is empty for a missing one.
+// storedSettings returns the settings of an interface, without those that PVE fills in or drops at any write. It is empty for a missing one.
 func (l layout) storedSettings(name string, other layout) map[string]string {
 	filled := map[string]string{"bond_mode": "balance-rr", "bridge_vids": "2-4094"}
 	values := map[string]string{}
@@ -70,6 +70,15 @@ func (l layout) storedSettings(name string, other layout) map[string]string {
 	}
 	if l.startsWithOwner(name) || other.startsWithOwner(name) {
 		delete(values, "autostart")
+	}
+	if values["bond_mode"] != "balance-xor" && values["bond_mode"] != "802.3ad" {
+		delete(values, "bond_xmit_hash_policy")
+	}
+	if values["bond_mode"] != "active-backup" {
+		delete(values, "bond-primary")
+	}
+	if !l.model().IsVLANAware(name) {
+		delete(values, "bridge_vids")
 	}
 	return values
 }
