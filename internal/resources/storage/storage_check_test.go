@@ -198,6 +198,17 @@ func TestStorageDeletionNamesAnUnmanagedGuest(t *testing.T) {
 	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "cannot start or be destroyed")
 }
 
+func TestDeletionOfABackupStorageNeedsNoGuest(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	object := objecttest.Created(t, lab, "proxmox_storage", o{"name": "dumps", "content": []any{"backup"}, "dir": o{"path": "/srv/dumps"}})
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 101, byhand.Params{"scsi0": "local-lvm:1"}))
+	protocol.Must(t, lab.Faults().NodeOffline("pve2"))
+	if said := objecttest.PlanOf(t, lab, object, nil); len(said) != 0 {
+		t.Error(said)
+	}
+}
+
 func TestStorageDeletionWarnsOfGuestsThatNoListShows(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)

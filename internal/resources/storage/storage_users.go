@@ -143,7 +143,7 @@ func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected fun
 			guests = append(guests, owner)
 		}
 	}
-	if c.Deletes && err == nil && len(unlistedOn) > 0 {
+	if c.Deletes && err == nil && len(unlistedOn) > 0 && holdsGuestVolumes(ctx, c) {
 		guests = append(guests, guestsWithoutList(ctx, c, unlistedOn)...)
 	}
 	return guests
@@ -195,6 +195,13 @@ func isOfManagedGuest(ctx context.Context, client *proxmox.Client, volume proxmo
 	}
 	_, isMarked := config.Marker()
 	return isMarked && config.RefersTo(volume.VolID)
+}
+
+// holdsGuestVolumes reports whether the storage's content types allow the disks of VMs or the volumes of containers.
+func holdsGuestVolumes(ctx context.Context, c *objects.Change) bool {
+	found, _ := c.Current(ctx) // The deletion reports an error.
+	content := strings.Split(found["content"], ",")
+	return proxmox.AllowsContent(content, "images") || proxmox.AllowsContent(content, "rootdir")
 }
 
 // guestsWithoutList returns the guests on some nodes whose configurations refer to a volume on the storage.
