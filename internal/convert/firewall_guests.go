@@ -55,6 +55,9 @@ func (r *resource) kindOfGuest() string {
 	if vmid == nil || isNull(vmid.Expr) {
 		return "container"
 	}
+	if r.servesBothKinds(vmid.Expr) {
+		return "vm"
+	}
 	if kind := r.kindByOrigin(vmid.Expr); kind != "" {
 		return kind
 	}
@@ -62,6 +65,28 @@ func (r *resource) kindOfGuest() string {
 		return kindOfType(guest.block.Labels[0])
 	}
 	return r.kindByState()
+}
+
+// servesBothKinds reports whether a module has parts for the case that a VMID is a container's, each with a count or
+// for_each. Its parts with vm_id are then those for a VM.
+func (r *resource) servesBothKinds(vmid hclsyntax.Expression) bool {
+	guest, _ := r.guestIn(vmid)
+	namesOneGuest := guest != nil || len(vmid.Variables()) == 0
+	if namesOneGuest || usesInstance(vmid) {
+		return false
+	}
+	hasOptionalPart := false
+	for _, part := range r.module.resources {
+		container := part.block.Body.Attributes["container_id"]
+		if container == nil || part.scopeText(container.Expr) != r.scopeText(vmid) {
+			continue
+		}
+		if !part.repeats() {
+			return false
+		}
+		hasOptionalPart = true
+	}
+	return hasOptionalPart
 }
 
 // kindByOrigin returns the kind of the guests that a VMID is read from. A variable counts as what it gets today.

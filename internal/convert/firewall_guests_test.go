@@ -11,6 +11,10 @@ func TestFirewallGetsTheKindOfItsGuest(t *testing.T) {
 	ofContainer, ofVM, undecided := []string{"scope = { container =", "!" + toDo}, []string{"scope = { vm =", "!" + toDo}, []string{"scope = { vm =", toDo}
 	many := block("@container", "many", `for_each = toset(["1", "2"]); vm_id = each.key`)
 	variable := "variable \"id\" {}\n"
+	either := func(typ, body string) string {
+		return variable + block(typ, "vm", "count = var.is_vm ? 1 : 0; vm_id = var.id; "+body) + block(typ, "ct", "count = var.is_vm ? 0 : 1; container_id = var.id; "+body)
+	}
+	ofEither := []string{"scope = { vm = var.id }", "scope = { container = var.id }", "!" + toDo}
 	checkAll(t, map[string]conversion{
 		"container":     {text: guests + rules("vm_id = @container.dns.vm_id"), want: ofContainer},
 		"its id":        {text: guests + rules("vm_id = @container.dns.id"), want: ofContainer},
@@ -25,6 +29,19 @@ func TestFirewallGetsTheKindOfItsGuest(t *testing.T) {
 		"state": {
 			variable + guests + rules("vm_id = var.id"),
 			stateOf("bpg/proxmox", `@container.dns {"id": "100", "vm_id": 100}`, `@firewall_rules.f {"vm_id": 100}`), ofContainer,
+		},
+		"rules for either kind": {
+			text: either("@firewall_rules", `rule { action = "ACCEPT" }`),
+			want: append([]string{"!stays with"}, ofEither...),
+		},
+		"options for either kind": {text: either("@firewall_options", "enabled = true"), want: ofEither},
+		"optional part of a container": {
+			text: guests + rules("count = var.on ? 1 : 0; container_id = @container.dns.id") + block("@firewall_options", "o", "vm_id = @container.dns.id"),
+			want: append([]string{`!resource "proxmox_firewall" "o"`}, ofContainer...),
+		},
+		"variable in both arguments": {
+			text: variable + rules("container_id = var.id") + block("@firewall_options", "o", "vm_id = var.id"),
+			want: append([]string{`!resource "proxmox_firewall" "o"`}, ofContainer...),
 		},
 		"parts with both arguments": {
 			text: guests + rules("container_id = @container.dns.id") + block("@firewall_options", "o", "vm_id = @container.dns.id"),

@@ -193,8 +193,10 @@ func (r *resource) firewallKey() (key firewallKey, perInstance bool) {
 		if attribute == nil {
 			continue
 		}
-		text := r.file.source(expr.Unwrap(attribute.Expr).Range())
-		key.scope = strings.Replace(name, "container_id", "vm_id", 1) + "=" + strings.TrimSuffix(strings.TrimSuffix(text, ".id"), ".vm_id")
+		if name == "container_id" && !r.servesBothKinds(attribute.Expr) {
+			name = "vm_id"
+		}
+		key.scope = name + "=" + r.scopeText(attribute.Expr)
 		if perInstance = usesInstance(attribute.Expr); perInstance {
 			key.scope += " " + r.repetitionText()
 		}
@@ -204,6 +206,12 @@ func (r *resource) firewallKey() (key firewallKey, perInstance bool) {
 		break
 	}
 	return key, perInstance
+}
+
+// scopeText is equal for arguments that name the same guest, node or security group.
+func (r *resource) scopeText(argument hclsyntax.Expression) string {
+	text := r.file.source(expr.Unwrap(argument).Range())
+	return strings.TrimSuffix(strings.TrimSuffix(text, ".id"), ".vm_id")
 }
 
 const mergeByHand = ": merge the parts into one proxmox_firewall, and write removed blocks"
