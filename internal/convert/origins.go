@@ -290,7 +290,9 @@ func (f *frame) reference(root string, path []string) []expr.Origin {
 		}
 	}
 	switch {
-	case len(path) == 0 || root == "module" || root == "each":
+	case len(path) == 0 || root == "each":
+	case root == "module":
+		return []expr.Origin{{Value: cty.DynamicVal, Block: f.module.blockBehindOutput(path)}}
 	case root == "count":
 		return computed(cty.Number, nil, anyValue)
 	case root == "var" || root == "local":
@@ -312,6 +314,23 @@ func attributeOf(root string, path []string) []expr.Origin {
 		origins[0].Block = path[0]
 	}
 	return origins
+}
+
+// blockBehindOutput returns the type of the resource that the output of a local module plainly refers to, or "".
+func (m *module) blockBehindOutput(path []string) string {
+	var steps []step
+	for _, name := range path {
+		steps = append(steps, step{name: name})
+	}
+	child, output, _ := m.outputOf(steps)
+	if child == nil || child.outputs[output].node == nil {
+		return ""
+	}
+	base, _ := flatten(expr.Unwrap(child.outputs[output].node.Body.Attributes["value"].Expr))
+	if reference, ok := base.(*hclsyntax.ScopeTraversalExpr); ok && child.resourceOf(reference.Traversal) != nil {
+		return rootOf(base)
+	}
+	return ""
 }
 
 // element traces a path within the elements of a loop's collection.
