@@ -39,7 +39,9 @@ func (l *Lab) checkProcessor(g *guest, t *task) error {
 	cpu := guestconf.ParseProps(g.conf["cpu"], "cputype")
 	model := cpu["cputype"]
 	takesNodeWidth := model == "host" || model == "max" || cpu["phys-bits"] == "host"
-	if bits := parseCount(cpu["phys-bits"]); bits != 0 && (bits < 32 || bits > 52) && !takesNodeWidth {
+	bits := parseCount(cpu["phys-bits"])
+	isTooWide := bits > 52 && g.conf["kvm"] != "0"
+	if bits != 0 && (bits < 32 || isTooWide) && !takesNodeWidth {
 		t.logf("kvm: phys-bits should be between 32 and 52 (but is %d)", bits)
 		return fail(qemuExited)
 	}
