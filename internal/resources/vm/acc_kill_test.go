@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -229,6 +230,13 @@ func finishedButUnsaved(t *testing.T, target *acctest.Target, workspace *cli.Wor
 	if !strings.Contains(config["description"], "terraform-proxmox-uid=") || strings.Contains(config["description"], " creating") {
 		return 0
 	}
+	// For up to ten seconds, the cluster lists a reused VMID with its former name, which hides the VM from the plan.
+	acctest.Eventually(t, "the cluster no longer lists a former name", func() bool {
+		listed, err := target.Hand.Guests(ctx)
+		return err == nil && !slices.ContainsFunc(listed, func(guest byhand.Guest) bool {
+			return guest.VMID == found[0].VMID && guest.Name != "" && guest.Name != name
+		})
+	})
 
 	return found[0].VMID
 }
