@@ -35,7 +35,7 @@ func (f cephFileSystems) planDeletion(ctx context.Context, c *objects.Change, fs
 	if err != nil {
 		return err
 	}
-	err = f.checkNoFiles(ctx, c.Client, fs)
+	err = awaitUsage(ctx, c.Client, func() error { return f.checkNoFiles(ctx, c.Client, fs) })
 	mayLoseFilesFirst := len(storages) > 0 && !c.Plan.Exists() && errors.As(err, new(*poolDataError))
 	if err != nil && !mayLoseFilesFirst {
 		return err

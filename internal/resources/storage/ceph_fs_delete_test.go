@@ -48,6 +48,29 @@ func TestCephFSIsCheckedAgainAfterItsServersStop(t *testing.T) {
 	}
 }
 
+// The placement groups of a new pool, and those that the autoscaler splits, are unknown for some seconds.
+func TestPlanOfADestroyWaitsForNewPlacementGroups(t *testing.T) {
+	t.Parallel()
+	for kind, config := range map[string]protocol.Object{fsKind: filesConfig, "proxmox_ceph_pool": {"name": "fast", "pg_num": 8}} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := labWithServers(t)
+			object := objecttest.Created(t, lab, kind, config)
+			protocol.Must(t, lab.Faults().LoseCephGroups("other_data", 1))
+			secondRead, err := lab.Faults().Add(pvelab.Fault{Path: "/nodes/[^/]+/ceph/status", Skip: 1, Hold: true})
+			protocol.Must(t, err)
+			go func() {
+				defer lab.Faults().Release(secondRead)
+				if lab.Faults().Reached(t.Context(), secondRead) == nil {
+					_ = lab.Faults().LoseCephGroups("other_data", 0)
+				}
+			}()
+			if errors := object.Run(t, protocol.Step{}).Diagnostics().Errors(); len(errors) > 0 {
+				t.Errorf("%s: %s", kind, errors)
+			}
+		})
+	}
+}
+
 func TestCephFSDestroyNamesFurtherPoolsAndStoppedServers(t *testing.T) {
 	t.Parallel()
 	lab := labWithServers(t)

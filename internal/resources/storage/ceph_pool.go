@@ -262,7 +262,7 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 	if err == nil {
 		parts := pools.partsOf(pools.find(c.State))
 		pools.warnOfRules(parts, c.Diags)
-		err = pools.checkEmpty(ctx, c.Client, parts)
+		err = awaitUsage(ctx, c.Client, func() error { return pools.checkEmpty(ctx, c.Client, parts) })
 	}
 	var used *poolDataError
 	if errors.As(err, &used) && !c.Plan.Exists() {

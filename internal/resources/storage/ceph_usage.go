@@ -68,6 +68,16 @@ func awaitEmpty(ctx context.Context, client *proxmox.Client, isWorthWaiting func
 	})
 }
 
+// awaitUsage repeats the check of a plan for up to [usageDelay] while the usage is unknown. It is for some seconds
+// after any pool was created, or after the autoscaler has split its placement groups.
+func awaitUsage(ctx context.Context, client *proxmox.Client, check func() error) error {
+	start := client.Clock.Now()
+	return client.Retry(ctx, func() (again bool, err error) {
+		err = check()
+		return isUsageUnknown(err) && client.Clock.Now().Sub(start) < client.Paced(usageDelay), err
+	})
+}
+
 // checkEmpty fails unless Ceph reports that the pools are empty, and its manager is running. PVE itself checks only the
 // volumes of the storages that are still configured.
 func (p *cephPools) checkEmpty(ctx context.Context, client *proxmox.Client, names []string) error {
