@@ -41,6 +41,13 @@ func newBench(t *testing.T, target *acctest.Target) *bench {
 	t.Helper()
 	b := &bench{T: t, Target: target, Workspace: target.Workspace(t), name: fmt.Sprintf("acc-%d", target.First)}
 	b.url = target.Serve(t, map[string]string{"one.raw": disk(one), "two.raw": disk(two)})
+	if target.Lab == nil { // The next test with these VMIDs uses the same names.
+		t.Cleanup(func() {
+			for _, volid := range b.files() {
+				acctest.Must(t, b.Hand.DeleteImage(context.Background(), b.Node, volid))
+			}
+		})
+	}
 	return b
 }
 
@@ -80,18 +87,28 @@ func (b *bench) unchanged() {
 	}
 }
 
-// wantFiles checks which of the test's files are on the storage.
-func (b *bench) wantFiles(want ...string) {
+// files returns the volume IDs of the test's files on the storage.
+func (b *bench) files() (volids []string) {
 	b.Helper()
 	var listed []struct {
 		VolID string `json:"volid"`
 	}
 	acctest.Must(b.T, b.Hand.List(context.Background(), "/nodes/"+b.Node+"/storage/local/content", nil, &listed))
-	var found []string
 	for _, each := range listed {
-		if _, name, _ := strings.Cut(each.VolID, "/"); strings.HasPrefix(name, b.name) {
-			found = append(found, strings.TrimPrefix(name, b.name))
+		if strings.Contains(each.VolID, "/"+b.name) {
+			volids = append(volids, each.VolID)
 		}
+	}
+	return volids
+}
+
+// wantFiles checks which of the test's files are on the storage.
+func (b *bench) wantFiles(want ...string) {
+	b.Helper()
+	var found []string
+	for _, volid := range b.files() {
+		_, suffix, _ := strings.Cut(volid, "/"+b.name)
+		found = append(found, suffix)
 	}
 	if len(found) != len(want) || len(want) > 0 && found[0] != want[0] {
 		b.Errorf("the files are %v, want %v", found, want)
