@@ -48,6 +48,13 @@ func (a guestAccess) isEmpty() bool {
 	return len(a.options)+len(a.aliases)+len(a.sets)+len(a.rules)+len(a.acl) == 0
 }
 
+// HasAccessToKeep reports whether a container has a firewall or ACL entries, for which its reinstall needs a holder
+// container. It is false if they cannot be read.
+func HasAccessToKeep(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) bool {
+	access, err := readAccess(ctx, c, guest)
+	return err == nil && !access.isEmpty()
+}
+
 func firewallOf(guest proxmox.Guest) proxmox.FirewallScope {
 	return proxmox.FirewallScope{Kind: proxmox.FirewallContainer, VMID: guest.VMID, Node: guest.Node}
 }

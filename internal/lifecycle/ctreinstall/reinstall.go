@@ -49,9 +49,9 @@ type ReinstallSpec struct {
 	// ForceHolder creates the temporary holder container even if there is nothing to keep, so that the container's
 	// VMID stays in the state after a killed run. HA rules and replication jobs refer to that VMID.
 	ForceHolder bool
-	// ChangesTemplate is set if the new container uses another OS template. A holder container is then created in any
-	// case, because creating it from that template proves that PVE can unpack the new template. If that is the holder's
-	// only purpose and no VMID or room can be spared for it, the reinstall goes on with a warning.
+	// ChangesTemplate is set if the new container uses another OS template. Creating a holder container from that
+	// template proves that PVE can unpack it. A reinstall that needs no holder otherwise shares that proof with the
+	// run's other reinstalls, and goes on with a warning if no VMID or room can be spared for it.
 	ChangesTemplate bool
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
@@ -204,6 +204,11 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
 	}
+	release, err := r.claimRoom(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer release()
 	hasNewHolder := !hadHolder && r.holder.VMID != 0
 	err = r.requireRoom(ctx, config, hasNewHolder)
 	isTrialUndone := r.isTrial && hasNewHolder && r.holder.VMID == 0

@@ -4,39 +4,88 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+
+	"golang.org/x/sync/semaphore"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// tryTemplate creates a holder container only to prove that PVE can unpack the new template. If there is no VMID or no
-// room for it, the reinstall goes on with a warning.
+// A run tries a new template once for all containers whose holder container would be the same.
+var trials runfacts.Map[trialKey, *trial]
+
+type trialKey struct{ node, template, root, system string }
+
+type trial struct {
+	// done is closed once the other fields are set.
+	done chan struct{}
+	// skipped says why there was no trial, and failure why the holder container could not be created.
+	skipped, failure error
+}
+
+// tryTemplate proves that PVE can unpack the new template, by creating a holder container unless another reinstall of
+// the run does. If there is no VMID or no room for it, the reinstall goes on with a warning.
 func (r *reinstallation) tryTemplate(ctx context.Context) error {
+	root, err := r.holderRoot(ctx)
+	if err != nil {
+		return err
+	}
+	key := trialKey{node: r.guest.Node, template: r.spec.New.Template, root: root, system: r.spec.New.Settings["ostype"]}
+	shared, isFirst := trials.Claim(r.c.Facts, key, &trial{done: make(chan struct{})})
+	if isFirst {
+		shared.skipped, shared.failure = r.runTrial(ctx)
+		close(shared.done)
+	}
+	select {
+	case <-shared.done:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if shared.skipped != nil {
+		r.created.Warnings = append(r.created.Warnings, "The new template was not tried in advance: "+shared.skipped.Error())
+	}
+	return shared.failure
+}
+
+func (r *reinstallation) runTrial(ctx context.Context) (skipped, failure error) {
 	r.isTrial = true
 	root := codec.ParseMount(r.spec.New.Settings[rootSlot])
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to lack room.
 	storage := storages.Named(root.Storage())
 	if r.mayFillThinStorage(ctx, storage, root) {
-		r.skipTrial(fmt.Errorf("storage %s may have no room for a temporary container beside the old one", storage.Storage))
-		return nil
+		return fmt.Errorf("storage %s may have no room for a temporary container beside the old one", storage.Storage), nil
+	}
+	if storage.Features().Thick {
+		release, err := r.claimRoom(ctx, allClaims)
+		if err != nil {
+			return nil, err
+		}
+		defer release()
 	}
 	err := r.createHolder(ctx)
 	// On such a storage, requireRoom still checks that the new container fits.
 	cannotReserve := storage.Features().Thick && apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err)
 	switch {
 	case cannotReserve:
-		r.skipTrial(fmt.Errorf("storage %s has no room for a temporary container beside the old one", storage.Storage))
+		return fmt.Errorf("storage %s has no room for a temporary container beside the old one", storage.Storage), nil
 	case proxmox.IsOutOfVMIDs(err):
-		r.skipTrial(errors.Unwrap(err))
-	default:
-		return err
+		return errors.Unwrap(err), nil
 	}
-	return nil
+	return nil, err
 }
 
-func (r *reinstallation) skipTrial(cause error) {
-	r.created.Warnings = append(r.created.Warnings, "The new template was not tried in advance: "+cause.Error())
+// roomClaims keeps a trial from taking the room that the destroy of another container has just freed for its new
+// volumes. Each reinstall has one claim from its check of the room until its end, and a trial needs all.
+var roomClaims runfacts.Map[struct{}, *semaphore.Weighted]
+
+const allClaims = math.MaxInt32
+
+func (r *reinstallation) claimRoom(ctx context.Context, count int64) (release func(), err error) {
+	claims, _ := roomClaims.Claim(r.c.Facts, struct{}{}, semaphore.NewWeighted(allClaims))
+	return func() { claims.Release(count) }, claims.Acquire(ctx, count)
 }
 
 // mayFillThinStorage reports whether a holder container may fill a thin-provisioned storage, on which the destroy of

@@ -50,7 +50,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: kept, New: made, Power: a.Power.Options(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:      a.Power.RunsAfterReinstall(),
-		ForceHolder:     !settings.IsNull(a.Plan.Values["ha"]) || !settings.IsNull(a.Plan.Values["replication"]) || a.Turn.IsMember(),
+		ForceHolder:     ctmodel.ForcesHolder(a.Plan),
 		ChangesTemplate: ctmodel.ChangesTemplate(a.Plan, a.State),
 		Tag:             a.Turn.TagHolderOrNewContainer,
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {

@@ -1,9 +1,12 @@
 package container_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
@@ -87,6 +90,70 @@ func TestReinstallOnAThinStorageMeasuresTheHolder(t *testing.T) {
 	before := lab.Contents(20000)
 	apply(t, guest, next)
 	wantRebuilt(t, lab, before)
+}
+
+func TestFleetTriesItsNewTemplateOnce(t *testing.T) {
+	t.Parallel()
+	lab := labWithVersion(t, "9.2")
+	old := object{"node": "pve1", "template": oldTemplate, "reinstall": object{}, "root_volume": object{"storage": lab.DiskStorage("lvm"), "size_gib": 8}}
+	var fleet []*protocol.Resource
+	for i := range 3 {
+		fleet = append(fleet, lab.Manage(t, "proxmox_container"))
+		apply(t, fleet[i], old.With(t, "hostname", fmt.Sprint("web-", i)))
+	}
+	lab.NextRun(t)
+
+	var saved []*protocol.Saved
+	for i, guest := range fleet {
+		saved = append(saved, guest.Save(t, protocol.Step{Config: old.With(t, "hostname", fmt.Sprint("web-", i)).With(t, "template", newTemplate)}))
+	}
+	before := lab.Counters().Snapshot()
+	for _, each := range saved {
+		if said := each.Apply(t); len(said.Errors()) > 0 || said.Contains("was not tried") {
+			t.Fatalf("the apply reports: %s", said)
+		}
+	}
+	if created := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/lxc"]; created != len(fleet)+1 {
+		t.Errorf("%d containers were created, want the fleet and one holder", created)
+	}
+}
+
+func TestTrialDoesNotTakeTheRoomThatADestroyHasFreed(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithVersion(t, "9.2")
+		storage := lab.DiskStorage("lvm")
+		sized := func(name string, gib int) object {
+			return object{"hostname": name, "node": "pve1", "template": oldTemplate, "reinstall": object{"trigger": "a"}, "root_volume": object{"storage": storage, "size_gib": gib}}
+		}
+		large, small := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
+		apply(t, large, sized("large", 392))
+		apply(t, small, sized("small", 8))
+		lab.NextRun(t)
+		rebuild := large.Save(t, protocol.Step{Config: sized("large", 392).With(t, "reinstall.trigger", "b")})
+		upgrade := small.Save(t, protocol.Step{Config: sized("small", 8).With(t, "template", newTemplate)})
+
+		// Each reinstall pauses after its destroy. So the small container starts while the large one is gone, and
+		// a holder that it creates then is still there when the large one is created.
+		var applies sync.WaitGroup
+		var destroys []int
+		for i, saved := range []*protocol.Saved{rebuild, upgrade} {
+			destroy, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodDelete, Path: fmt.Sprint("/nodes/pve1/lxc/", 20000+i), Times: 1, Hold: true})
+			protocol.Must(t, err)
+			destroys = append(destroys, destroy)
+			applies.Go(func() { saved.Apply(t) })
+			time.Sleep(time.Second)
+		}
+		for _, destroy := range destroys {
+			protocol.Must(t, lab.Faults().Reached(t.Context(), destroy))
+			lab.Faults().Release(destroy)
+			time.Sleep(time.Second)
+		}
+		applies.Wait()
+		if failures := append(rebuild.Applying, upgrade.Applying...).Errors(); len(failures) > 0 {
+			t.Errorf("the apply reports: %s", failures)
+		}
+	})
 }
 
 // The holder that only tries a new template must not cost the room that the reinstall has without it.

@@ -1,8 +1,10 @@
 package destroying
 
 import (
+	"net/http"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
@@ -91,6 +93,19 @@ func TestReinstallWithoutASpareVMIDWarns(t *testing.T) {
 		saved.Applying.WantContains(s.t, "was not tried")
 		s.wantOnlyTheContainer()
 		r.WantSettled(s.t, step{Config: onNewTemplate})
+	})
+}
+
+func TestHolderThatIsNeededAnywayNeedsNoSpareVMID(t *testing.T) {
+	t.Parallel()
+	inScene(t, "firewall", "full", func(s scene) {
+		r := applied(s.t, s.Lab, container.resource, keepsNothing)
+		rule := byhand.Params{"type": "in", "action": "ACCEPT"}
+		protocol.Must(s.t, s.Hand.Call(s.t.Context(), http.MethodPost, "/nodes/pve1/lxc/20000/firewall/rules", rule, nil))
+		s.Reconfigure(s.t, object{"vmid_range": object{"first": 20000, "last": 20001}})
+		if said := run(s.t, r, step{Config: onNewTemplate}).Diagnostics(); said.Contains("cannot try") || said.Contains("was not tried") {
+			s.t.Errorf("the provider reports: %s", said)
+		}
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -21,6 +22,13 @@ func SourceDigest(d settings.Document) string {
 // ChangesTemplate reports whether a plan has, or may have, another OS template than the state.
 func ChangesTemplate(plan, state settings.Document) bool {
 	return plan.Text("template") != state.Text("template")
+}
+
+// ForcesHolder reports whether a reinstall needs a holder container even if it keeps no volume, because HA,
+// replication or a rolling update refers to the container's VMID.
+func ForcesHolder(plan settings.Document) bool {
+	hasServices := !settings.IsNull(plan.Values["ha"]) || !settings.IsNull(plan.Values["replication"])
+	return hasServices || guests.PolicyOf(plan).Group != ""
 }
 
 // KeptSlots returns the sorted mount points that a reinstall keeps.

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -195,12 +196,18 @@ func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.
 	}
 }
 
-// warnOfUntriedTemplate warns if no VMID is left for the holder that would try the new template.
+// warnOfUntriedTemplate warns if no VMID can be spared for the holder that would try the new template. A holder that
+// is needed anyway takes any VMID that is left.
 func warnOfUntriedTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	ctx = proxmox.IgnoringNewGuests(ctx)
-	if err := cmp.Or(c.Client.IDs.CheckSpare(ctx), c.Client.IDs.CheckAllowed(ctx)); proxmox.IsOutOfVMIDs(err) {
+	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: c.State.VMID(), Node: c.State.Node(), UID: c.State.UID()}
+	err := c.Client.IDs.CheckSpare(ctx)
+	if err != nil && (ctmodel.ForcesHolder(c.Plan) || ctreinstall.HasAccessToKeep(ctx, c.Client, guest)) {
+		err = c.Client.IDs.CheckAvailable(ctx)
+	}
+	if err = cmp.Or(err, c.Client.IDs.CheckAllowed(ctx)); proxmox.IsOutOfVMIDs(err) {
 		f.AddAttributeWarning(settings.At("template"), "A reinstall cannot try the new template first",
-			fmt.Sprintf("No VMID is left for a temporary container. If Proxmox VE rejects the template, %s is already destroyed. %s",
+			fmt.Sprintf("No VMID can be spared for a temporary container. If Proxmox VE rejects the template, %s is already destroyed. %s",
 				ctmodel.Kind.Describe(c.State), explain.Sentence(err.Error())))
 	}
 }
