@@ -143,7 +143,8 @@ func (e *networkEdit) changesOf(current layout) layout {
 			changes[name] = encodeEntry(entry, current[name])
 		}
 	}
-	// PVE erases the bonds and ports of a deleted Open vSwitch bridge. The plan of a single interface warns of that.
+	// PVE erases the bonds and ports of a deleted Open vSwitch bridge. The plan of a single interface warns of that,
+	// unless -replace hides the warning.
 	for name, each := range current {
 		if e.isSingle && isOVSBondOrPort(each) && slices.Contains(e.deleted(), each["ovs_bridge"]) {
 			changes[name] = nil
