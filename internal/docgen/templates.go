@@ -90,8 +90,8 @@ func sectionsOf(dir, name, description, examples string) (map[string]string, err
 	return map[string]string{
 		subcategoryHere: subcategory,
 		summaryHere:     fmt.Sprintf(`{{ %q | plainmarkdown | trimspace | prefixlines "  " }}`, opening),
-		openingHere:     verbatim(opening + simulatedNote(dir+"/"+name)),
-		exampleHere:     verbatim(shown[0]),
+		openingHere:     verbatim(opening),
+		exampleHere:     verbatim(shown[0] + simulatedNote(dir+"/"+name)),
 		moreHere:        more,
 		howItWorksHere:  details,
 		detailsHere:     "",
