@@ -106,7 +106,7 @@ func TestTemplates(t *testing.T) {
 	}
 	for file, want := range map[string][]string{
 		"resources/vm.md.tmpl":             {"VM.GuestAgent.Audit` (8: `VM.Monitor`)", "`30m` for `create`", "### Clone a template", "if `cpu` is configured"},
-		"resources/firewall.md.tmpl":       {"## The order of a change", "VE](../guides/real-proxmox-ve.md", "`Sys.Modify` | `/nodes/{node}`", "Set with the provider's `timeouts`", `subcategory: "Network and firewall"`},
+		"resources/firewall.md.tmpl":       {"## The order of a change", "own code](../guides/real-proxmox-ve.md", "`Sys.Modify` | `/nodes/{node}`", "Set with the provider's `timeouts`", `subcategory: "Network and firewall"`},
 		"data-sources/storage.md.tmpl":     {"`Datastore.Audit`"},
 		"data-sources/guest_probe.md.tmpl": {"`timeout` limits the probe"},
 		"actions/vm_power.md.tmpl":         {"`VM.PowerMgmt`", "Terraform 1.14", "defaults to `10m"},
