@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +83,10 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 		}
 		stubs = true
 	}
+	isRebooting := func(guest byhand.Guest) bool { return target.isBetweenRebootAndStart(t, guest) }
+	if slices.ContainsFunc(guests, isRebooting) {
+		return false
+	}
 	for _, node := range target.Nodes(t) {
 		var tasks []struct {
 			ID   string `json:"id"`
@@ -99,6 +105,19 @@ func (target *Target) idle(t *testing.T, late bool) bool {
 	}
 
 	return true
+}
+
+// isBetweenRebootAndStart reports whether PVE is about to start a VM of the test. A reboot's task only shuts the VM
+// down, and the start is another task, which begins seconds later.
+func (target *Target) isBetweenRebootAndStart(t *testing.T, guest byhand.Guest) bool {
+	t.Helper()
+	if !target.InRange(guest.VMID) || guest.Status != "stopped" {
+		return false
+	}
+	var tasks []struct{ Type, Status string }
+	latest := byhand.Params{"vmid": strconv.Itoa(guest.VMID), "source": "all", "limit": "1"}
+	Must(t, target.Hand.Call(context.Background(), http.MethodGet, "/nodes/"+guest.Node+"/tasks", latest, &tasks))
+	return len(tasks) > 0 && tasks[0].Type == "qmreboot" && tasks[0].Status == "OK"
 }
 
 // InRange reports whether a VMID is in the test's range.
