@@ -296,10 +296,6 @@ func (t *Turn) HaltGroup(reason string) {
 	}
 }
 
-// IsMember reports whether the guest is in a rolling update group. A stopped member takes no turn, but counts as
-// unavailable.
-func (t *Turn) IsMember() bool { return t.member != nil }
-
 // IsNotReady reports whether the guest is a member of a rolling update group that is tagged as not ready.
 func (t *Turn) IsNotReady() bool { return t.notReady }
 

@@ -77,7 +77,7 @@ func (t *Turn) retagging(config *guestconfig.Config, change func(*records.GroupT
 // temporary holder container that keeps its volumes, or to the new container. The group then knows of this member even
 // while the container itself does not exist.
 func (t *Turn) TagHolderOrNewContainer(ctx context.Context, guest proxmox.Guest) error {
-	if !t.IsMember() {
+	if t.member == nil {
 		return nil
 	}
 	_, err := lifecycle.Configure(ctx, t.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
