@@ -28,7 +28,7 @@ func (l *Lab) addFixtures() error {
 		l.appliances = append(l.appliances, armAppliance)
 	}
 	for _, n := range l.nodes {
-		n.addBridge("vmbr1", "eno9")
+		n.addBridge("vmbr1", "enlab0")
 	}
 	if err := l.addDefaultFiles(); err != nil {
 		return err
