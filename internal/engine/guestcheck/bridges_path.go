@@ -17,8 +17,8 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// checkVLANPath rejects a network device whose VLAN would make an IP address of the node unreachable. It warns of a new
-// or changed device whose VLANs do not reach the switch.
+// checkVLANPath rejects a network device whose VLAN would cut the node off from the provider or its cluster. It warns if
+// the node loses another address, and of a new or changed device whose VLANs do not reach the switch.
 func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, port guestnet.Port, isUnchanged bool) {
 	network := plannedNetwork(ctx, c, port.Bridge)
 	at := settings.At("network").AtMapKey(slot)
@@ -27,11 +27,15 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	blocked := network.With(network.GuestBridges(port.Bridge, vlan)).BlockedSince(network)
 	isSamePort := func(device string) bool { return guestnet.PortOf(device) == port }
 	if len(blocked) > 0 && !slices.ContainsFunc(runningDevices(ctx, c), isSamePort) {
+		lost, isVital := worstLoss(ctx, c, network, blocked)
 		detail := fmt.Sprintf("%s, which is not VLAN-aware. When the guest runs, the node loses its address on %s, because %s. "+
-			"Choose another vlan, or first make %s VLAN-aware and give the node its address on %[4]s.%d.", subject, blocked[0].Name, blocked[0].Obstacle, port.Bridge, vlan)
-		if c.After().Up == predict.No {
+			"Choose another vlan, or first make %s VLAN-aware and give the node its address on %[4]s.%d.", subject, lost.Name, lost.Obstacle, port.Bridge, vlan)
+		switch {
+		case !isVital:
+			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN takes an address from its node", detail)
+		case c.After().Up == predict.No:
 			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN cuts its node off when the guest starts", detail)
-		} else {
+		default:
 			f.Forecast(forecast.Bridge.Finds(at.AtName("vlan"), "The vlan of "+slot+" would cut node "+c.Node+" off", detail))
 		}
 		return
@@ -46,6 +50,18 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 			return
 		}
 	}
+}
+
+// worstLoss returns a blocked interface through which the provider or corosync reaches the node, or else the first. If
+// the token cannot read which those are, the first may be one.
+func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Network, blocked []netmodel.Blocked) (_ netmodel.Blocked, mayBeVital bool) {
+	vital, err := netmodel.VitalAddresses(ctx, c.Client, c.Node)
+	for _, each := range blocked {
+		if _, isVital := netmodel.LinkOn(network[each.Name], vital); isVital {
+			return each, true
+		}
+	}
+	return blocked[0], err != nil
 }
 
 // plannedNetwork returns the network of the guest's node with the changes that the run has planned so far. It is empty

@@ -54,6 +54,26 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	}
 }
 
+// KeptVLANs rejects a guest that keeps running with its VLAN on a bridge whose vlan_aware the same run turns off.
+func KeptVLANs(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Client == nil || !c.UpdatesInPlace() || c.Moves() {
+		return
+	}
+	before, after := c.Before(), c.After()
+	if before.Up != predict.Yes || after.GoesDown != predict.No {
+		return
+	}
+	for _, slot := range before.Current.Keys(guestconfig.NetworkSlots) {
+		port := pluggedPort(c, before.Current.Get(slot))
+		keepsVLAN := port.VLAN != "" && port.VLAN != "1" && port == pluggedPort(c, after.Current.Get(slot))
+		guest := guestnet.TaggedGuest{VMID: before.VMID, Bridge: port.Bridge}
+		if keepsVLAN && guest.RecordUnchanged(c.Client.Facts) {
+			summary, detail := guestnet.ExposureError(before.Node, port.Bridge, plannedName(c))
+			f.AddAttributeError(settings.At("network").AtMapKey(slot), summary, detail)
+		}
+	}
+}
+
 // pluggedPort returns the known bridge and VLANs of a network device. They are empty for a container's interface whose
 // link is or may be down, because PVE does not connect such an interface.
 func pluggedPort(c *guestplan.Change, device predict.Value) guestnet.Port {

@@ -7,6 +7,8 @@
 //   - The ports of a VLAN-aware bridge carry only the VLANs in its list.
 //   - For a guest's VLAN on any other Linux bridge, PVE builds a second bridge on VLAN devices of the ports. These
 //     stay until the node reboots, and the API does not list them.
+//
+// [VitalAddresses] reads the addresses whose loss cuts a node off from the provider or from its cluster.
 package netmodel
 
 import (

@@ -104,20 +104,31 @@ func (e *networkEdit) staying(guests []objects.User) []string {
 	return networkInterface.ChangeOf(e.data, settings.Document{}, settings.Document{}, e.diags).Staying(guests)
 }
 
-// refuseUntaggedGuests rejects the end of VLAN filtering under a running guest with a VLAN. Its port stays in the bridge.
+// losesVLAN reports whether the device's bridge stops filtering its VLAN. A running guest's port stays in the bridge.
+func (d guestDevice) losesVLAN(before, after netmodel.Network) bool {
+	return d.vlan > 1 && before.IsVLANAware(d.bridge) && after.IsPlainBridge(d.bridge)
+}
+
+// mayChangeInRun reports whether this run may yet change or stop the guest of a device that loses its VLAN. If the
+// guest's plan comes later and does neither, that plan fails.
+func (e *networkEdit) mayChangeInRun(device guestDevice) bool {
+	_, isMarked := device.guest.Marker()
+	isUnchanged := guestnet.TaggedGuest{VMID: device.guest.VMID, Bridge: device.bridge}.RecordEndOfFiltering(e.data.Client.Facts)
+	return isMarked && e.data.VMIDRange.Contains(device.guest.VMID) && !isUnchanged
+}
+
+// refuseUntaggedGuests rejects the end of VLAN filtering under a running guest with a VLAN.
 func (e *networkEdit) refuseUntaggedGuests(ctx context.Context, before, after netmodel.Network, devices []guestDevice) {
 	exposed := map[string][]objects.User{}
 	for _, device := range devices {
-		losesVLAN := device.vlan > 1 && before.IsVLANAware(device.bridge) && after.IsPlainBridge(device.bridge)
-		if losesVLAN && e.isConnected(ctx, device) {
+		if device.losesVLAN(before, after) && e.isConnected(ctx, device) && !e.mayChangeInRun(device) {
 			exposed[device.bridge] = append(exposed[device.bridge], inuse.UserOf(device.guest))
 		}
 	}
 	for _, bridge := range slices.Sorted(maps.Keys(exposed)) {
 		if !e.data.Run().Await(ctx, func() bool { return len(e.staying(exposed[bridge])) == 0 }) {
-			e.diags.AddAttributeError(e.pathOf(bridge), "Running guests would land in the untagged network of "+bridge,
-				fmt.Sprintf("Without vlan_aware, %s of node %s ignores the VLAN of the guests that are connected to it: %s. Keep vlan_aware = true, or change these guests in an "+
-					`earlier apply: remove their VLAN, or stop them with power = "stopped". They get their VLAN again when they start.`, bridge, e.node, objects.JoinNames(e.staying(exposed[bridge]))))
+			summary, detail := guestnet.ExposureError(e.node, bridge, objects.JoinNames(e.staying(exposed[bridge])))
+			e.diags.AddAttributeError(e.pathOf(bridge), summary, detail)
 		}
 	}
 }
@@ -134,6 +145,7 @@ type guestEffect struct {
 const (
 	guestsAreCutOff   = "Guests lose their network on a changed bridge"
 	guestsNeedRestart = "Guests need a restart after the change of their bridge"
+	guestsAreUntagged = "Running guests land in the untagged network of a changed bridge"
 )
 
 // warnOfGuests names the guests that the edit affects, with what they need afterwards.
@@ -148,7 +160,10 @@ func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.N
 	var order []group
 	affected := map[group][]objects.User{}
 	for _, device := range devices {
-		for _, effect := range []guestEffect{device.effectOnPath(before, after), device.effectOnVLANDevice(before, after), device.effectOnMTU(before, after)} {
+		effects := []guestEffect{
+			device.effectOnPath(before, after), device.effectOnFiltering(before, after), device.effectOnVLANDevice(before, after), device.effectOnMTU(before, after),
+		}
+		for _, effect := range effects {
 			if effect.summary == "" {
 				continue
 			}
@@ -203,6 +218,18 @@ func vlanName(vlan int) string {
 		return "the untagged network"
 	}
 	return "VLAN " + strconv.Itoa(vlan)
+}
+
+// effectOnFiltering reports the guests that [networkEdit.refuseUntaggedGuests] has left to their own plans, which the
+// run may lack.
+func (d guestDevice) effectOnFiltering(before, after netmodel.Network) guestEffect {
+	if !d.losesVLAN(before, after) {
+		return guestEffect{}
+	}
+	return guestEffect{
+		summary: guestsAreUntagged, what: "lose their VLAN with the reload, until their network device is changed or they are stopped",
+		remedy: "To avoid that, remove their VLAN or stop them in an earlier apply.", onlyIfConnected: true,
+	}
 }
 
 // effectOnVLANDevice reports that the VLAN device which PVE has created for a guest no longer fits. A stop does not remove it.

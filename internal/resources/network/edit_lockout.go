@@ -69,9 +69,9 @@ func (e *networkEdit) losesDHCP(name string, current layout) bool {
 	return isWritten && (loses(current[name]["method"], "ipv4") || loses(current[name]["method6"], "ipv6"))
 }
 
-func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
-	detail := lead + link.why + ".\n\n"
-	if link.corosync {
+func (e *networkEdit) refuseFor(name string, link netmodel.VitalLink, lead string) {
+	detail := lead + link.Why + ".\n\n"
+	if link.IsCorosync {
 		detail += "A node without a corosync link loses quorum, and with HA active it resets itself, which stops all its guests. "
 	}
 	detail += "If the planned network keeps that address reachable, or the node does not need it, set allow_lockout = true, and have the node's console at hand."
@@ -83,12 +83,12 @@ func (e *networkEdit) refuseFor(name string, link vitalLink, lead string) {
 		detail += ` To leave the interface on the node instead, set on_removal = "keep" in its entry. Apply that before you remove the entry, ` +
 			"and either setting before a destroy."
 	}
-	e.diags.AddAttributeError(e.pathOf(name), link.risk(e.node), detail)
+	e.diags.AddAttributeError(e.pathOf(name), riskOf(link, e.node), detail)
 }
 
 // warnOfLostAddresses warns if allow_lockout lets the final network lose an address that the node depends on.
 func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.NetworkConfig, final layout) {
-	vital, _ := vitalAddresses(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
+	vital, _ := netmodel.VitalAddresses(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
 	current, active := layoutOf(network), withActiveAddresses(network)
 	moved := final.model().PortsMovedSince(current.model())
 	isMoved := func(port string) bool { return slices.Contains(moved, port) }
@@ -117,9 +117,9 @@ func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.N
 	}
 }
 
-func (e *networkEdit) warnOfLoss(link vitalLink, cause string) {
+func (e *networkEdit) warnOfLoss(link netmodel.VitalLink, cause string) {
 	e.diags.AddWarning("The apply removes a management address of node "+e.node,
-		"Node "+e.node+" loses "+link.why+". "+cause+" The provider cannot revert a change that cuts it off. "+
+		"Node "+e.node+" loses "+link.Why+". "+cause+" The provider cannot revert a change that cuts it off. "+
 			"Unless the node stays reachable in another way, correct the configuration.")
 }
 
@@ -134,8 +134,8 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after n
 		remedy = "That bridge stays until the node reboots, so give these guests a VLAN-aware bridge, and reboot the node before it uses that VLAN."
 	}
 	for _, blocked := range all {
-		vital, _ := vitalAddresses(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
-		link, isVital := linkOn(after[blocked.Name], vital)
+		vital, _ := netmodel.VitalAddresses(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
+		link, isVital := netmodel.LinkOn(after[blocked.Name], vital)
 		cause := "No traffic reaches " + blocked.Name + " from the switch, because " + blocked.Obstacle + ". " + remedy
 		switch {
 		case !isVital && e.data.Run().Await(ctx, func() bool { return e.isUnblockedByOthers(after, blocked.Name) }):
@@ -144,7 +144,7 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after n
 		case e.allowsLockout:
 			e.warnOfLoss(link, cause)
 		default:
-			e.diags.AddError(link.risk(e.node), blocked.Name+" has "+link.why+". "+cause+"\n\nIf the node does not need the address, set allow_lockout = true.")
+			e.diags.AddError(riskOf(link, e.node), blocked.Name+" has "+link.Why+". "+cause+"\n\nIf the node does not need the address, set allow_lockout = true.")
 		}
 	}
 }

@@ -82,6 +82,78 @@ func TestGuestThatTakesTheNodesVLAN(t *testing.T) {
 	}
 }
 
+// taggedGuests returns the configuration of a running guest with VLAN 20 on a bridge, by resource type.
+func taggedGuests(bridge string) map[string]o {
+	return map[string]o{
+		"proxmox_vm": {"name": "web", "node": "pve1", "template": 9000, "network": o{"net0": o{"bridge": bridge, "vlan": 20}}},
+		"proxmox_container": {
+			"hostname": "web", "node": "pve1", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst",
+			"root_volume": o{"storage": "local-lvm", "size_gib": 1}, "network": o{"net0": o{"name": "eth0", "bridge": bridge, "vlan": 20}},
+		},
+	}
+}
+
+func TestGuestThatTakesTheVLANOfAnotherAddress(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
+	spare := o{"vlan": o{"interface": "eth1", "id": 20}, "ipv4": o{"address": "10.20.0.11/24"}}
+	objecttest.Created(t, lab, nodeNetwork, networkOf(o{"vmbr5": bridgeOn("eth1"), "eth1.20": spare}))
+	for kind, config := range taggedGuests("vmbr5") {
+		said := planOf(t, lab, lab.Manage(t, kind), config)
+		said.Warnings().WantContains(t, "takes an address from its node", "address on eth1.20")
+		if len(said.Errors()) != 0 {
+			t.Error(said)
+		}
+	}
+}
+
+func TestVLANAwarenessEndsInTheRunThatChangesItsGuest(t *testing.T) {
+	t.Parallel()
+	for kind, tagged := range taggedGuests("vmbr5") {
+		for name, changed := range map[string]o{"untagged": tagged.With(t, `network["net0"].vlan`, 0), "stopped": tagged.With(t, "power", "stopped")} {
+			t.Run(kind+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				lab := labWithCards(t)
+				lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
+				plain := networkOf(o{"vmbr5": bridgeOn("eth1")})
+				bridge := objecttest.Created(t, lab, nodeNetwork, plain.With(t, `interfaces["vmbr5"].bridge.vlan_aware`, true))
+				guest := objecttest.Created(t, lab, kind, tagged)
+
+				// The later of the two plans fails if the guest is not changed.
+				const refusal = "would land in the untagged network of vmbr5"
+				planOf(t, lab, bridge, plain).Warnings().Single(t, "land in the untagged network", "(web)")
+				guest.Save(t, protocol.Step{Config: tagged}).Planning.Errors().Single(t, refusal, `"web"`)
+				planOf(t, lab, guest, tagged)
+				bridge.Save(t, protocol.Step{Config: plain}).Planning.Errors().Single(t, refusal, "(web)")
+
+				lab.Restart(t)
+				plans := []*protocol.Saved{bridge.Save(t, protocol.Step{Config: plain}), guest.Save(t, protocol.Step{Config: changed})}
+				lab.Restart(t)
+				for _, plan := range plans {
+					if plan.Verb == protocol.Refused || len(plan.Apply(t).Errors()) != 0 {
+						t.Fatal(plan.Diagnostics())
+					}
+				}
+				bridge.WantSettled(t, protocol.Step{Config: plain})
+				guest.WantSettled(t, protocol.Step{Config: changed})
+			})
+		}
+	}
+}
+
+func TestVLANAwarenessUnderAGuestOfAnotherRange(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
+	plain := networkOf(o{"vmbr5": bridgeOn("eth1")})
+	bridge := objecttest.Created(t, lab, nodeNetwork, plain.With(t, `interfaces["vmbr5"].bridge.vlan_aware`, true))
+	objecttest.Created(t, lab, "proxmox_vm", taggedGuests("vmbr5")["proxmox_vm"])
+	runGuest(t, lab, 21000, "bridge=vmbr5,tag=20")
+	lab.Reconfigure(t, o{"vmid_range": o{"first": 21000, "last": 21999}})
+	wantRefusal(t, bridge, plain, "would land in the untagged network", "20000 (web), 21000 (db).")
+}
+
 func TestMoveIntoTheVLANOfAGuest(t *testing.T) {
 	t.Parallel()
 	m := managementOn(t, objecttest.NewLab(t))

@@ -14,6 +14,7 @@ var checks = guestplan.Checks{
 		guestcheck.RefilledSlots,
 		guestcheck.ReplacedImages,
 		guestcheck.SharedAddresses,
+		guestcheck.KeptVLANs,
 		guestcheck.Groups,
 		guestcheck.FailoverProblemsFromRefresh,
 	},

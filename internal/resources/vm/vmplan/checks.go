@@ -28,6 +28,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			v.warnOfUnsentSeed,
 			warnOfSecondDrive,
 			guestcheck.SharedAddresses,
+			guestcheck.KeptVLANs,
 			guestcheck.Groups,
 			guestcheck.FailoverProblemsFromRefresh,
 		},
