@@ -17,13 +17,23 @@ import (
 // A run tries a new template once for all containers whose holder container would be the same.
 var trials runfacts.Map[trialKey, *trial]
 
-type trialKey struct{ node, template, root, system string }
+type trialKey struct {
+	node, template, root, system string
+	// An unprivileged container cannot unpack a template that has device files.
+	isPrivileged bool
+}
 
 type trial struct {
 	// done is closed once the other fields are set.
 	done chan struct{}
 	// skipped says why there was no trial, and failure why the holder container could not be created.
 	skipped, failure error
+}
+
+// isConclusive reports whether the trial's result holds for other containers. A timeout or a missing privilege is that
+// of the one container.
+func (t *trial) isConclusive() bool {
+	return t.failure == nil || errors.As(t.failure, new(*apierrors.TaskError))
 }
 
 // tryTemplate proves that PVE can unpack the new template, by creating a holder container unless another reinstall of
@@ -33,16 +43,24 @@ func (r *reinstallation) tryTemplate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key := trialKey{node: r.guest.Node, template: r.spec.New.Template, root: root, system: r.spec.New.Settings["ostype"]}
+	spec := r.spec.New
+	key := trialKey{node: r.guest.Node, template: spec.Template, root: root, system: spec.Settings["ostype"], isPrivileged: spec.Privileged}
 	shared, isFirst := trials.Claim(r.c.Facts, key, &trial{done: make(chan struct{})})
 	if isFirst {
 		shared.skipped, shared.failure = r.runTrial(ctx)
+		if !shared.isConclusive() {
+			trials.Delete(r.c.Facts, key)
+		}
 		close(shared.done)
-	}
-	select {
-	case <-shared.done:
-	case <-ctx.Done():
-		return ctx.Err()
+	} else {
+		select {
+		case <-shared.done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if !shared.isConclusive() {
+			return r.tryTemplate(ctx)
+		}
 	}
 	if shared.skipped != nil {
 		r.created.Warnings = append(r.created.Warnings, "The new template was not tried in advance: "+shared.skipped.Error())

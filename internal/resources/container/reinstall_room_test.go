@@ -92,30 +92,58 @@ func TestReinstallOnAThinStorageMeasuresTheHolder(t *testing.T) {
 	wantRebuilt(t, lab, before)
 }
 
-func TestFleetTriesItsNewTemplateOnce(t *testing.T) {
-	t.Parallel()
-	lab := labWithVersion(t, "9.2")
+// fleetOnNewTemplate creates a container for each value of privileged, and returns their plans for a new template.
+func fleetOnNewTemplate(t *testing.T, lab *protocol.Lab, privileged ...bool) (saved []*protocol.Saved) {
+	t.Helper()
 	old := object{"node": "pve1", "template": oldTemplate, "reinstall": object{}, "root_volume": object{"storage": lab.DiskStorage("lvm"), "size_gib": 8}}
+	config := func(i int) object {
+		return old.With(t, "hostname", fmt.Sprint("web-", i)).With(t, "unprivileged", !privileged[i])
+	}
 	var fleet []*protocol.Resource
-	for i := range 3 {
+	for i := range privileged {
 		fleet = append(fleet, lab.Manage(t, "proxmox_container"))
-		apply(t, fleet[i], old.With(t, "hostname", fmt.Sprint("web-", i)))
+		apply(t, fleet[i], config(i))
 	}
 	lab.NextRun(t)
-
-	var saved []*protocol.Saved
 	for i, guest := range fleet {
-		saved = append(saved, guest.Save(t, protocol.Step{Config: old.With(t, "hostname", fmt.Sprint("web-", i)).With(t, "template", newTemplate)}))
+		saved = append(saved, guest.Save(t, protocol.Step{Config: config(i).With(t, "template", newTemplate)}))
 	}
+	return saved
+}
+
+// wantHolders applies plans that reinstall containers, and expects that many holder containers beside them.
+func wantHolders(t *testing.T, lab *protocol.Lab, saved []*protocol.Saved, want int) {
+	t.Helper()
 	before := lab.Counters().Snapshot()
 	for _, each := range saved {
 		if said := each.Apply(t); len(said.Errors()) > 0 || said.Contains("was not tried") {
 			t.Fatalf("the apply reports: %s", said)
 		}
 	}
-	if created := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/lxc"]; created != len(fleet)+1 {
-		t.Errorf("%d containers were created, want the fleet and one holder", created)
+	if holders := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/lxc"] - len(saved); holders != want {
+		t.Errorf("%d holder containers were created, want %d", holders, want)
 	}
+}
+
+func TestFleetTriesItsNewTemplateOnce(t *testing.T) {
+	t.Parallel()
+	lab := labWithVersion(t, "9.2")
+	wantHolders(t, lab, fleetOnNewTemplate(t, lab, false, false, false), 1)
+}
+
+func TestTrialOfAPrivilegedContainerProvesNothingForOthers(t *testing.T) {
+	t.Parallel()
+	lab := labWithVersion(t, "9.2")
+	wantHolders(t, lab, fleetOnNewTemplate(t, lab, true, false, false), 2)
+}
+
+func TestRejectedTrialFailsOnlyItsOwnContainer(t *testing.T) {
+	t.Parallel()
+	lab := labWithVersion(t, "9.2")
+	saved := fleetOnNewTemplate(t, lab, false, false, false)
+	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Times: 1, Status: http.StatusBadRequest, Text: "not this one"})
+	saved[0].Apply(t).Errors().Single(t, "was not stopped", "not this one")
+	wantHolders(t, lab, saved[1:], 1)
 }
 
 func TestTrialDoesNotTakeTheRoomThatADestroyHasFreed(t *testing.T) {
