@@ -227,8 +227,8 @@ func (d guestDevice) effectOnFiltering(before, after netmodel.Network) guestEffe
 		return guestEffect{}
 	}
 	return guestEffect{
-		summary: guestsAreUntagged, what: "lose their VLAN with the reload, until their network device is changed or they are stopped",
-		remedy: "To avoid that, remove their VLAN or stop them in an earlier apply.", onlyIfConnected: true,
+		summary: guestsAreUntagged, what: "lose their VLAN with the reload", onlyIfConnected: true,
+		remedy: "A guest that needs a VLAN has to start, or get its new VLAN, after the reload: name this resource in its depends_on, or stop it in an earlier apply.",
 	}
 }
 
