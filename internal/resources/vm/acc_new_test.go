@@ -48,7 +48,11 @@ func TestAccVM_createFromImage(t *testing.T) {
 	count := counted(t, target, workspace, "apply", "create.plan")
 	waits := count.Requests["POST /nodes/{node}/qemu/{vmid}/agent/ping"]
 	// Three of the calls check the template that owns the image: one read, and two for the quorum.
-	within(t, "create from an image", count.ExcludingPolls()-waits, 14, count)
+	budget := 14
+	if target.StorageType(t, target.Facts(t).Storage) == "lvmthin" {
+		budget++ // The provider checks that the copy has not filled the thin pool.
+	}
+	within(t, "create from an image", count.ExcludingPolls()-waits, budget, count)
 	acctest.EmptyPlan(t, workspace)
 	vm := acctest.Resource(t, workspace, address)
 	if vm.Values["status"] != "running" || vm.Values["provisioned"] != true || vm.Values["template"] != nil {

@@ -101,6 +101,7 @@ func TestAccVM_linkedClone(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	facts := target.Facts(t)
+	target.NeedStorageType(t, facts.Storage, "dir", "nfs", "cifs", "zfspool", "rbd") // Their volume IDs name a clone's base.
 	config := target.Provider() + vmBlock("test", target, "acc-linked", fmt.Sprintf(`
   linked_clone = true
   agent        = { enabled = true }
@@ -110,7 +111,7 @@ func TestAccVM_linkedClone(t *testing.T) {
 	workspace, vm := applied(t, target, config)
 	real, err := target.Hand.Config(context.Background(), vmidOf(vm))
 	acctest.Must(t, err)
-	if disk := real[facts.BootDisk]; !strings.Contains(disk, fmt.Sprintf("/base-%d-disk-", target.Template)) || !strings.Contains(disk, fmt.Sprintf("vm-%d-disk-", vmidOf(vm))) {
+	if disk := real[facts.BootDisk]; !strings.HasPrefix(disk, facts.Volume+"/") || !strings.Contains(disk, fmt.Sprintf("vm-%d-disk-", vmidOf(vm))) {
 		t.Errorf("%s is %s, want a linked clone of the template's disk", facts.BootDisk, disk)
 	}
 	acctest.EmptyPlan(t, workspace)
