@@ -2,12 +2,14 @@ package container_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -134,7 +136,15 @@ func TestFleetTriesItsNewTemplateOnce(t *testing.T) {
 func TestTrialOfAPrivilegedContainerProvesNothingForOthers(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
-	wantHolders(t, lab, fleetOnNewTemplate(t, lab, true, false, false), 2)
+	saved := fleetOnNewTemplate(t, lab, true, false)
+	wantHolders(t, lab, saved[:1], 1)
+
+	before := lab.Contents(20001)
+	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "vzcreate", Exit: "the template has device files"})
+	saved[1].Apply(t).Errors().Single(t, "was not stopped", "the template has device files")
+	if after := lab.Contents(20001); len(before) == 0 || !maps.Equal(before, after) {
+		t.Errorf("the unprivileged container has the contents %v, want %v", after, before)
+	}
 }
 
 func TestRejectedTrialFailsOnlyItsOwnContainer(t *testing.T) {

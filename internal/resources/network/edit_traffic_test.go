@@ -142,6 +142,37 @@ func TestVLANAwarenessEndsInTheRunThatChangesItsGuest(t *testing.T) {
 	}
 }
 
+// The CLI plans a guest as unchanged before it follows -replace, but not a tainted guest.
+func TestVLANAwarenessEndsInTheRunThatReplacesItsGuest(t *testing.T) {
+	t.Parallel()
+	for kind, tagged := range taggedGuests("vmbr5") {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			lab := labWithCards(t)
+			lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
+			plain := networkOf(o{"vmbr5": bridgeOn("eth1")})
+			bridge := objecttest.Created(t, lab, nodeNetwork, plain.With(t, `interfaces["vmbr5"].bridge.vlan_aware`, true))
+			guest := objecttest.Created(t, lab, kind, tagged)
+
+			guest.Tainted = true
+			lab.Restart(t)
+			reload := bridge.Save(t, protocol.Step{Config: plain})
+			replacement := guest.Save(t, protocol.Step{Config: tagged})
+			if reload.Verb != protocol.Update || replacement.Verb != protocol.Replace {
+				t.Fatal(reload.Planning, replacement.Planning)
+			}
+
+			// This is the CLI's order for a guest that depends on the bridge.
+			lab.Restart(t)
+			if !replacement.ApplyDestroy(t) || len(reload.Apply(t).Errors()) != 0 || !replacement.ApplyChange(t, tagged) {
+				t.Fatal(reload.Applying, replacement.Applying)
+			}
+			bridge.WantSettled(t, protocol.Step{Config: plain})
+			guest.WantSettled(t, protocol.Step{Config: tagged})
+		})
+	}
+}
+
 func TestVLANAwarenessUnderAGuestOfAnotherRange(t *testing.T) {
 	t.Parallel()
 	lab := labWithCards(t)
