@@ -51,10 +51,8 @@ func requestedSize(mount codec.Mount) codec.Size {
 	return codec.Size(size * gib)
 }
 
-// requireRoom returns an error if a storage would have no room for the new container's volumes even after the old
-// volumes are destroyed. In that case it also destroys the holder container if this run has created it, since it is
-// still empty. A size that cannot be read does not stop the reinstall.
-func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Config, hasNewHolder bool) error {
+// requestedRoom returns the total size of the new container's volumes, by storage.
+func (r *reinstallation) requestedRoom() map[string]codec.Size {
 	requested := map[string]codec.Size{}
 	for slot, value := range r.spec.New.Settings {
 		if guestconfig.IsMount(slot) {
@@ -62,6 +60,14 @@ func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Confi
 			requested[mount.Storage()] += requestedSize(mount)
 		}
 	}
+	return requested
+}
+
+// requireRoom returns an error if a storage would have no room for the new container's volumes even after the old
+// volumes are destroyed. In that case it also destroys the holder container if this run has created it, since it is
+// still empty. A size that cannot be read does not stop the reinstall.
+func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Config, hasNewHolder bool) error {
+	requested := r.requestedRoom()
 	storages, _ := r.c.View.FreshStorages(ctx, r.guest.Node)
 	for _, name := range slices.Sorted(maps.Keys(requested)) {
 		err := r.checkRoom(ctx, old, storages.Named(name), requested[name])

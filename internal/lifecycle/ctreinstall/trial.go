@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-
-	"golang.org/x/sync/semaphore"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -76,14 +73,12 @@ func (r *reinstallation) runTrial(ctx context.Context) (skipped, failure error) 
 	if r.mayFillThinStorage(ctx, storage, root) {
 		return fmt.Errorf("storage %s may have no room for a temporary container beside the old one", storage.Storage), nil
 	}
-	if storage.Features().Thick {
-		release, err := r.claimRoom(ctx, allClaims)
-		if err != nil {
-			return nil, err
-		}
-		defer release()
+	release, err := r.claimRoom(ctx, allClaims, storage.Storage)
+	if err != nil {
+		return nil, err
 	}
-	err := r.createHolder(ctx)
+	defer release()
+	err = r.createHolder(ctx)
 	// On such a storage, requireRoom still checks that the new container fits.
 	cannotReserve := storage.Features().Thick && apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err)
 	switch {
@@ -91,19 +86,10 @@ func (r *reinstallation) runTrial(ctx context.Context) (skipped, failure error) 
 		return fmt.Errorf("storage %s has no room for a temporary container beside the old one", storage.Storage), nil
 	case proxmox.IsOutOfVMIDs(err):
 		return errors.Unwrap(err), nil
+	case err == nil && storage.Features().Thick: // On other storages, requireRoom measures the holder container.
+		return nil, r.destroyHolder(ctx)
 	}
 	return nil, err
-}
-
-// roomClaims keeps a trial from taking the room that the destroy of another container has just freed for its new
-// volumes. Each reinstall has one claim from its check of the room until its end, and a trial needs all.
-var roomClaims runfacts.Map[struct{}, *semaphore.Weighted]
-
-const allClaims = math.MaxInt32
-
-func (r *reinstallation) claimRoom(ctx context.Context, count int64) (release func(), err error) {
-	claims, _ := roomClaims.Claim(r.c.Facts, struct{}{}, semaphore.NewWeighted(allClaims))
-	return func() { claims.Release(count) }, claims.Acquire(ctx, count)
 }
 
 // mayFillThinStorage reports whether a holder container may fill a thin-provisioned storage, on which the destroy of

@@ -194,6 +194,50 @@ func TestTrialDoesNotTakeTheRoomThatADestroyHasFreed(t *testing.T) {
 	})
 }
 
+func TestReinstallsDuringASlowShutdown(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		slowStorage, storage, node string
+		// The other container grows to this size, of the 400 GiB of its storage.
+		newGiB   int
+		template string
+	}{
+		"a trial on another storage":           {slowStorage: "lvmthin", storage: "lvm", node: "pve1", newGiB: 8, template: newTemplate},
+		"a trial on another node":              {slowStorage: "lvm", storage: "lvm", node: "pve2", newGiB: 8, template: newTemplate},
+		"a volume that needs the trial's room": {slowStorage: "lvm", storage: "lvm", node: "pve1", newGiB: 392, template: oldTemplate},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := labWithVersion(t, "9.2")
+				on := func(name, node, storage string) object {
+					root := object{"storage": lab.DiskStorage(storage), "size_gib": 8}
+					return object{"hostname": name, "node": node, "template": oldTemplate, "reinstall": object{"trigger": "a"}, "root_volume": root}
+				}
+				slow, other := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
+				slowConfig, otherConfig := on("slow", "pve1", test.slowStorage), on("other", test.node, test.storage)
+				apply(t, slow, slowConfig)
+				apply(t, other, otherConfig)
+				lab.NextRun(t)
+				upgrade := slow.Save(t, protocol.Step{Config: slowConfig.With(t, "template", newTemplate)})
+				otherConfig = otherConfig.With(t, "reinstall.trigger", "b").With(t, "template", test.template).With(t, "root_volume.size_gib", test.newGiB)
+				rebuild := other.Save(t, protocol.Step{Config: otherConfig})
+
+				shutdown := lab.Hold(t, pvelab.TaskFault{Type: "vzshutdown", ID: "20000"})
+				var upgrading sync.WaitGroup
+				upgrading.Go(func() { upgrade.Apply(t) })
+				protocol.Must(t, lab.Faults().Reached(t.Context(), shutdown))
+				rebuild.Apply(t)
+				lab.Faults().Release(shutdown)
+				upgrading.Wait()
+				if said := append(upgrade.Applying, rebuild.Applying...); len(said.Errors()) > 0 || said.Contains("was not tried") {
+					t.Errorf("the apply reports: %s", said)
+				}
+			})
+		})
+	}
+}
+
 // The holder that only tries a new template must not cost the room that the reinstall has without it.
 func TestNewTemplateNeedsNoRoomForItsTrial(t *testing.T) {
 	t.Parallel()
