@@ -27,11 +27,14 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	blocked := network.With(network.GuestBridges(port.Bridge, vlan)).BlockedSince(network)
 	isSamePort := func(device string) bool { return guestnet.PortOf(device) == port }
 	if len(blocked) > 0 && !slices.ContainsFunc(runningDevices(ctx, c), isSamePort) {
-		lost, isVital := worstLoss(ctx, c, network, blocked)
+		lost, isVital, err := worstLoss(ctx, c, network, blocked)
 		detail := fmt.Sprintf("%s, which is not VLAN-aware. When the guest runs, the node loses its address on %s, because %s. "+
 			"Choose another vlan, or first make %s VLAN-aware and give the node its address on %[4]s.%d.", subject, lost.Name, lost.Obstacle, port.Bridge, vlan)
+		if err != nil {
+			detail += " The node may need that address: the provider cannot read how it and the cluster reach the node, which needs Sys.Audit on /. " + err.Error()
+		}
 		switch {
-		case !isVital:
+		case !isVital && err == nil:
 			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN takes an address from its node", detail)
 		case c.After().Up == predict.No:
 			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN cuts its node off when the guest starts", detail)
@@ -52,16 +55,16 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 }
 
-// worstLoss returns a blocked interface through which the provider or corosync reaches the node, or else the first. If
-// the token cannot read which those are, the first may be one.
-func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Network, blocked []netmodel.Blocked) (_ netmodel.Blocked, mayBeVital bool) {
+// worstLoss returns a blocked interface through which the provider or corosync reaches the node, or else the first.
+// With an error, the first may be such an interface.
+func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Network, blocked []netmodel.Blocked) (_ netmodel.Blocked, isVital bool, _ error) {
 	vital, err := netmodel.VitalAddresses(ctx, c.Client, c.Node)
 	for _, each := range blocked {
 		if _, isVital := netmodel.LinkOn(network[each.Name], vital); isVital {
-			return each, true
+			return each, true, nil
 		}
 	}
-	return blocked[0], err != nil
+	return blocked[0], false, err
 }
 
 // plannedNetwork returns the network of the guest's node with the changes that the run has planned so far. It is empty

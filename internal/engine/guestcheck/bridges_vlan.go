@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -55,7 +56,7 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 }
 
 // KeptVLANs rejects a guest that keeps running with its VLAN on a bridge whose vlan_aware the same run turns off.
-func KeptVLANs(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+func KeptVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.UpdatesInPlace() || c.Moves() {
 		return
 	}
@@ -65,13 +66,27 @@ func KeptVLANs(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 	for _, slot := range before.Current.Keys(guestconfig.NetworkSlots) {
 		port := pluggedPort(c, before.Current.Get(slot))
-		keepsVLAN := port.VLAN != "" && port.VLAN != "1" && port == pluggedPort(c, after.Current.Get(slot))
+		keepsVLAN := port.VLAN != "" && port.VLAN != "1" && staysPlugged(c, before.Current.Get(slot), after.Current.Get(slot))
 		guest := guestnet.TaggedGuest{VMID: before.VMID, Bridge: port.Bridge}
-		if keepsVLAN && guest.RecordUnchanged(c.Client.Facts) {
-			summary, detail := guestnet.ExposureError(before.Node, port.Bridge, plannedName(c))
-			f.AddAttributeError(settings.At("network").AtMapKey(slot), summary, detail)
+		if !keepsVLAN || !guest.RecordUnchanged(c.Client.Facts) {
+			continue
 		}
+		summary, detail := guestnet.ExposureError(before.Node, port.Bridge, plannedName(c))
+		// Unknown values can hide from the plan that the guest stays, so the apply may have changed the bridge by now.
+		if network, err := c.Client.View.NetworkConfig(ctx, before.Node); err == nil && netmodel.Of(network).IsPlainBridge(port.Bridge) {
+			summary = "A running guest is in the untagged network of " + port.Bridge
+			detail = fmt.Sprintf("%s of node %s is no longer VLAN-aware, so it ignores the VLAN of %s. Stop and start the guest, "+
+				"which gives it its VLAN again, and then repeat the apply.", port.Bridge, before.Node, plannedName(c))
+		}
+		f.AddAttributeError(settings.At("network").AtMapKey(slot), summary, detail)
 	}
+}
+
+// staysPlugged reports whether a network device keeps the settings for whose change PVE connects it to its bridge again.
+func staysPlugged(c *guestplan.Change, before, after predict.Value) bool {
+	hadFirewall, _ := before.Property("firewall")
+	hasFirewall, _ := after.Property("firewall")
+	return pluggedPort(c, before) == pluggedPort(c, after) && (hadFirewall == "1") == (hasFirewall == "1")
 }
 
 // pluggedPort returns the known bridge and VLANs of a network device. They are empty for a container's interface whose

@@ -33,8 +33,9 @@ func (g TaggedGuest) RecordUnchanged(facts *runfacts.Store) (isExposed bool) {
 // ExposureError returns the summary and the detail of the error for guests that would land in the untagged network.
 func ExposureError(node, bridge, guests string) (summary, detail string) {
 	summary = "Running guests would land in the untagged network of " + bridge
-	detail = fmt.Sprintf("Without vlan_aware, %s of node %s ignores the VLAN of the guests that are connected to it: %s. Keep vlan_aware = true, or change these guests: "+
-		`remove their VLAN, or stop them with power = "stopped". They get their VLAN again when they start. `+
+	detail = fmt.Sprintf("Without vlan_aware, %s of node %s ignores the VLAN of the guests that are connected to it: %s. Keep vlan_aware = true, or stop these guests "+
+		`with power = "stopped". They get their VLAN again when they start. If they belong in the untagged network, remove their VLAN. `+
+		"To replace a guest in this apply, run `terraform taint` on it, because the CLI hides -replace and replace_triggered_by from this check. "+
 		"Change a guest first if this configuration does not manage it.", bridge, node, guests)
 	return summary, detail
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/netreload"
@@ -114,16 +113,10 @@ func (e *networkEdit) recheck(found proxmox.NetworkConfig) {
 
 // recheckTraffic repeats the guards with the active network, which pending changes may have hidden from the plan.
 func (e *networkEdit) recheckTraffic(ctx context.Context, active proxmox.NetworkConfig, final layout) {
-	current := layoutOf(active)
 	if !e.allowsLockout {
 		e.refuseLockout(ctx, active)
 	}
-	losesVLANs := func(bridge string) bool {
-		return current.model().IsVLANAware(bridge) && final.model().IsPlainBridge(bridge)
-	}
-	if slices.ContainsFunc(final.names(), losesVLANs) {
-		e.refuseUntaggedGuests(ctx, current.model(), final.model(), e.readGuests(ctx, current, final))
-	}
+	e.checkEndOfFiltering(ctx, layoutOf(active), final)
 }
 
 // refuseLateUsers fails if a deleted bridge has a guest or an SDN zone that the plan did not show.

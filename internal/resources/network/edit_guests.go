@@ -117,6 +117,20 @@ func (e *networkEdit) mayChangeInRun(device guestDevice) bool {
 	return isMarked && e.data.VMIDRange.Contains(device.guest.VMID) && !isUnchanged
 }
 
+// checkEndOfFiltering calls [networkEdit.refuseUntaggedGuests] for the bridges whose vlan_aware is known to be turned off.
+func (e *networkEdit) checkEndOfFiltering(ctx context.Context, current, final layout) {
+	before, after := current.model(), final.model()
+	losesVLANs := func(bridge string) bool {
+		isUnknown := settings.IsUnknown(settings.Field(e.planned[bridge].Values["bridge"], "vlan_aware"))
+		return !isUnknown && before.IsVLANAware(bridge) && after.IsPlainBridge(bridge)
+	}
+	if !slices.ContainsFunc(final.names(), losesVLANs) {
+		return
+	}
+	devices := slices.DeleteFunc(e.readGuests(ctx, current, final), func(device guestDevice) bool { return !losesVLANs(device.bridge) })
+	e.refuseUntaggedGuests(ctx, before, after, devices)
+}
+
 // refuseUntaggedGuests rejects the end of VLAN filtering under a running guest with a VLAN.
 func (e *networkEdit) refuseUntaggedGuests(ctx context.Context, before, after netmodel.Network, devices []guestDevice) {
 	exposed := map[string][]objects.User{}

@@ -33,7 +33,11 @@ func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkC
 	if !e.allowsLockout && !e.diags.HasError() {
 		e.refuseLockout(ctx, network)
 	}
-	if !e.isKnown() || e.diags.HasError() {
+	if e.diags.HasError() {
+		return
+	}
+	if !e.isKnown() {
+		e.checkEndOfFiltering(ctx, current, final) // The apply does not plan a guest again that stays as it is.
 		return
 	}
 	if e.allowsLockout {

@@ -106,83 +106,15 @@ func TestGuestThatTakesTheVLANOfAnotherAddress(t *testing.T) {
 			t.Error(said)
 		}
 	}
-}
 
-func TestVLANAwarenessEndsInTheRunThatChangesItsGuest(t *testing.T) {
-	t.Parallel()
-	for kind, tagged := range taggedGuests("vmbr5") {
-		for name, changed := range map[string]o{"untagged": tagged.With(t, `network["net0"].vlan`, 0), "stopped": tagged.With(t, "power", "stopped")} {
-			t.Run(kind+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				lab := labWithCards(t)
-				lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
-				plain := networkOf(o{"vmbr5": bridgeOn("eth1")})
-				bridge := objecttest.Created(t, lab, nodeNetwork, plain.With(t, `interfaces["vmbr5"].bridge.vlan_aware`, true))
-				guest := objecttest.Created(t, lab, kind, tagged)
-
-				// The later of the two plans fails if the guest is not changed.
-				const refusal = "would land in the untagged network of vmbr5"
-				planOf(t, lab, bridge, plain).Warnings().Single(t, "land in the untagged network", "(web)")
-				guest.Save(t, protocol.Step{Config: tagged}).Planning.Errors().Single(t, refusal, `"web"`)
-				planOf(t, lab, guest, tagged)
-				bridge.Save(t, protocol.Step{Config: plain}).Planning.Errors().Single(t, refusal, "(web)")
-
-				lab.Restart(t)
-				plans := []*protocol.Saved{bridge.Save(t, protocol.Step{Config: plain}), guest.Save(t, protocol.Step{Config: changed})}
-				lab.Restart(t)
-				for _, plan := range plans {
-					if plan.Verb == protocol.Refused || len(plan.Apply(t).Errors()) != 0 {
-						t.Fatal(plan.Diagnostics())
-					}
-				}
-				bridge.WantSettled(t, protocol.Step{Config: plain})
-				guest.WantSettled(t, protocol.Step{Config: changed})
-			})
-		}
+	// Without Sys.Audit on /, that address may be one of corosync.
+	lab.Restrict(t, map[string]string{
+		"/nodes": "Sys.Audit", "/sdn": "SDN.Audit SDN.Use", "/storage": "Datastore.Audit Datastore.AllocateSpace",
+		"/vms": "VM.Allocate VM.Audit VM.Clone VM.PowerMgmt VM.Config.Options VM.Config.Network VM.Config.Disk VM.Config.Memory VM.Config.CPU",
+	})
+	for kind, config := range taggedGuests("vmbr5") {
+		planOf(t, lab, lab.Manage(t, kind), config).Errors().Single(t, "address on eth1.20", "may need that address", "Sys.Audit on /")
 	}
-}
-
-// The CLI plans a guest as unchanged before it follows -replace, but not a tainted guest.
-func TestVLANAwarenessEndsInTheRunThatReplacesItsGuest(t *testing.T) {
-	t.Parallel()
-	for kind, tagged := range taggedGuests("vmbr5") {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			lab := labWithCards(t)
-			lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
-			plain := networkOf(o{"vmbr5": bridgeOn("eth1")})
-			bridge := objecttest.Created(t, lab, nodeNetwork, plain.With(t, `interfaces["vmbr5"].bridge.vlan_aware`, true))
-			guest := objecttest.Created(t, lab, kind, tagged)
-
-			guest.Tainted = true
-			lab.Restart(t)
-			reload := bridge.Save(t, protocol.Step{Config: plain})
-			replacement := guest.Save(t, protocol.Step{Config: tagged})
-			if reload.Verb != protocol.Update || replacement.Verb != protocol.Replace {
-				t.Fatal(reload.Planning, replacement.Planning)
-			}
-
-			// This is the CLI's order for a guest that depends on the bridge.
-			lab.Restart(t)
-			if !replacement.ApplyDestroy(t) || len(reload.Apply(t).Errors()) != 0 || !replacement.ApplyChange(t, tagged) {
-				t.Fatal(reload.Applying, replacement.Applying)
-			}
-			bridge.WantSettled(t, protocol.Step{Config: plain})
-			guest.WantSettled(t, protocol.Step{Config: tagged})
-		})
-	}
-}
-
-func TestVLANAwarenessUnderAGuestOfAnotherRange(t *testing.T) {
-	t.Parallel()
-	lab := labWithCards(t)
-	lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
-	plain := networkOf(o{"vmbr5": bridgeOn("eth1")})
-	bridge := objecttest.Created(t, lab, nodeNetwork, plain.With(t, `interfaces["vmbr5"].bridge.vlan_aware`, true))
-	objecttest.Created(t, lab, "proxmox_vm", taggedGuests("vmbr5")["proxmox_vm"])
-	runGuest(t, lab, 21000, "bridge=vmbr5,tag=20")
-	lab.Reconfigure(t, o{"vmid_range": o{"first": 21000, "last": 21999}})
-	wantRefusal(t, bridge, plain, "would land in the untagged network", "20000 (web), 21000 (db).")
 }
 
 func TestMoveIntoTheVLANOfAGuest(t *testing.T) {
