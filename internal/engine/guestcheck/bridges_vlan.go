@@ -82,11 +82,12 @@ func KeptVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 }
 
-// staysPlugged reports whether a network device keeps the settings for whose change PVE connects it to its bridge again.
+// staysPlugged reports whether a network device is known to keep the settings whose change makes PVE connect it again.
 func staysPlugged(c *guestplan.Change, before, after predict.Value) bool {
 	hadFirewall, _ := before.Property("firewall")
-	hasFirewall, _ := after.Property("firewall")
-	return pluggedPort(c, before) == pluggedPort(c, after) && (hadFirewall == "1") == (hasFirewall == "1")
+	hasFirewall, isKnown := after.Property("firewall")
+	keepsFirewall := isKnown && (hadFirewall == "1") == (hasFirewall == "1")
+	return keepsFirewall && pluggedPort(c, before) == pluggedPort(c, after)
 }
 
 // pluggedPort returns the known bridge and VLANs of a network device. They are empty for a container's interface whose

@@ -91,6 +91,9 @@ func TestVLANAwarenessEndsInTheRunThatChangesItsGuest(t *testing.T) {
 			eachFiltered(t, func(t *testing.T, f filtered) {
 				changed := f.tagged.With(t, attribute, value)
 				plans := []*protocol.Saved{f.bridge.Save(t, protocol.Step{Config: f.plain}), f.guest.Save(t, protocol.Step{Config: changed})}
+				if unknown := f.guest.Save(t, protocol.Step{Config: changed, Unknown: []string{attribute}}); unknown.Verb == protocol.Refused {
+					t.Errorf("with an unknown value: %s", unknown.Planning)
+				}
 				f.lab.Restart(t)
 				for _, plan := range plans {
 					if plan.Verb == protocol.Refused || len(plan.Apply(t).Errors()) != 0 {
