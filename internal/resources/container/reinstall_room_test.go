@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -230,7 +231,7 @@ func TestReinstallsDuringASlowShutdown(t *testing.T) {
 				rebuild.Apply(t)
 				lab.Faults().Release(shutdown)
 				upgrading.Wait()
-				if said := append(upgrade.Applying, rebuild.Applying...); len(said.Errors()) > 0 || said.Contains("was not tried") {
+				if said := slices.Concat(upgrade.Applying, rebuild.Applying); len(said.Errors()) > 0 || said.Contains("was not tried") {
 					t.Errorf("the apply reports: %s", said)
 				}
 			})
