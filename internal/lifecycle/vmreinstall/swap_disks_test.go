@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/acctest/labtest"
@@ -337,6 +338,14 @@ func TestStopIfUpLeavesAFrozenVMAlone(t *testing.T) {
 	clienttest.AsRoot(t, l.Lab, "POST", vmPath+"/status/start")
 	clienttest.AsRoot(t, l.Lab, "POST", "/cluster/ha/resources", "sid", "vm:20000", "state", "started")
 	clienttest.AsRoot(t, l.Lab, "POST", "/cluster/ha/status/disarm-ha", "resource-mode", "freeze")
+	for { // The manager follows that command in its next round.
+		status, err := l.c.HA.FullStatus(t.Context())
+		pvetest.NoError(t, err)
+		if status.Disarmed {
+			break
+		}
+		time.Sleep(time.Millisecond)
+	}
 	l.wantNoWrite(func() {
 		_, err := StopIfUp(t.Context(), l.c, reinstalledVM, nil, lifecycle.PowerOptions{ForceStop: true})
 		if err == nil || !strings.Contains(err.Error(), "has frozen it") {

@@ -124,6 +124,7 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	connection := fmt.Sprintf("endpoint = %q\ntoken_id = \"root@pam!rotated\"\ntoken_secret_file = %q", target.Endpoint, file)
 
 	issue()
+	t.Cleanup(revoke)
 	a := startTwenty(t, target, connection)
 	// Pause, so that no call arrives while there is no token.
 	target.Proxy.Paused(func() {
