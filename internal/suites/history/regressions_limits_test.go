@@ -154,7 +154,7 @@ func TestContainerWhoseDestroyHangsIsNotCalledStopped(t *testing.T) {
 	const ct = "proxmox_container.c"
 	replay(t, history{Version: "9.2", Storage: "local-thick", Steps: []step{
 		{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reinstall.trigger", "first")}, Want: succeeded},
-		{Edits: []edit{set(ct, "template", archives[1])}, Troubles: []trouble{{Is: taskHangs, After: 2}}, Want: failed + "Cannot update container: timed out"},
+		{Edits: []edit{set(ct, "template", archives[1])}, Troubles: []trouble{{Is: taskHangs, After: 3}}, Want: failed + "Cannot update container: timed out"},
 		{Want: succeeded},
 	}}).mustTell(t, "The guest may be gone")
 }
