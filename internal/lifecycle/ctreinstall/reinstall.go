@@ -204,7 +204,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
 	}
-	release, err := r.claimRoom(ctx, 1, slices.Collect(maps.Keys(r.requestedRoom()))...)
+	release, err := r.claimRoom(ctx, r.requestedRoom(), false)
 	if err != nil {
 		return err
 	}

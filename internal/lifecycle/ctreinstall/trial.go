@@ -44,7 +44,7 @@ func (r *reinstallation) tryTemplate(ctx context.Context) error {
 	key := trialKey{node: r.guest.Node, template: spec.Template, root: root, system: spec.Settings["ostype"], isPrivileged: spec.Privileged}
 	shared, isFirst := trials.Claim(r.c.Facts, key, &trial{done: make(chan struct{})})
 	if isFirst {
-		shared.skipped, shared.failure = r.runTrial(ctx)
+		shared.skipped, shared.failure = r.runTrial(ctx, requestedSize(codec.ParseMount(root)))
 		if !shared.isConclusive() {
 			trials.Delete(r.c.Facts, key)
 		}
@@ -65,7 +65,7 @@ func (r *reinstallation) tryTemplate(ctx context.Context) error {
 	return shared.failure
 }
 
-func (r *reinstallation) runTrial(ctx context.Context) (skipped, failure error) {
+func (r *reinstallation) runTrial(ctx context.Context, holderSize codec.Size) (skipped, failure error) {
 	r.isTrial = true
 	root := codec.ParseMount(r.spec.New.Settings[rootSlot])
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to lack room.
@@ -73,7 +73,7 @@ func (r *reinstallation) runTrial(ctx context.Context) (skipped, failure error) 
 	if r.mayFillThinStorage(ctx, storage, root) {
 		return fmt.Errorf("storage %s may have no room for a temporary container beside the old one", storage.Storage), nil
 	}
-	release, err := r.claimRoom(ctx, allClaims, storage.Storage)
+	release, err := r.claimRoom(ctx, map[string]codec.Size{storage.Storage: holderSize}, true)
 	if err != nil {
 		return nil, err
 	}

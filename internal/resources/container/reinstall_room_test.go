@@ -137,6 +137,9 @@ func TestFleetTriesItsNewTemplateOnce(t *testing.T) {
 func TestTrialOfAPrivilegedContainerProvesNothingForOthers(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
+	wantHolders(t, lab, fleetOnNewTemplate(t, lab, true, false, false), 2)
+
+	lab = labWithVersion(t, "9.2")
 	saved := fleetOnNewTemplate(t, lab, true, false)
 	wantHolders(t, lab, saved[:1], 1)
 
@@ -157,39 +160,72 @@ func TestRejectedTrialFailsOnlyItsOwnContainer(t *testing.T) {
 	wantHolders(t, lab, saved[1:], 1)
 }
 
+// thick returns a container whose root volume is on a thick storage of 400 GiB.
+func thick(lab *protocol.Lab, name string, gib int) object {
+	root := object{"storage": lab.DiskStorage("lvm"), "size_gib": gib}
+	return object{"hostname": name, "node": "pve1", "template": oldTemplate, "reinstall": object{"trigger": "a"}, "root_volume": root}
+}
+
+// holdResponse withholds the response to the next such request, and returns the ID with which to release it.
+func holdResponse(t *testing.T, lab *protocol.Lab, method, path string) int {
+	t.Helper()
+	id, err := lab.Faults().Add(pvelab.Fault{Method: method, Path: path, Times: 1, Hold: true})
+	protocol.Must(t, err)
+	return id
+}
+
 func TestTrialDoesNotTakeTheRoomThatADestroyHasFreed(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := labWithVersion(t, "9.2")
-		storage := lab.DiskStorage("lvm")
-		sized := func(name string, gib int) object {
-			return object{"hostname": name, "node": "pve1", "template": oldTemplate, "reinstall": object{"trigger": "a"}, "root_volume": object{"storage": storage, "size_gib": gib}}
-		}
 		large, small := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
-		apply(t, large, sized("large", 392))
-		apply(t, small, sized("small", 8))
+		apply(t, large, thick(lab, "large", 392))
+		apply(t, small, thick(lab, "small", 8))
 		lab.NextRun(t)
-		rebuild := large.Save(t, protocol.Step{Config: sized("large", 392).With(t, "reinstall.trigger", "b")})
-		upgrade := small.Save(t, protocol.Step{Config: sized("small", 8).With(t, "template", newTemplate)})
+		rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 392).With(t, "reinstall.trigger", "b")})
+		upgrade := small.Save(t, protocol.Step{Config: thick(lab, "small", 8).With(t, "template", newTemplate)})
 
-		// Each reinstall pauses after its destroy. So the small container starts while the large one is gone, and
-		// a holder that it creates then is still there when the large one is created.
+		// The small container starts while the large one is gone. A holder that it creates then is still there when
+		// the large one is created.
+		destroy := holdResponse(t, lab, http.MethodDelete, "/nodes/pve1/lxc/20000")
+		create := holdResponse(t, lab, http.MethodPost, "/nodes/pve1/lxc")
 		var applies sync.WaitGroup
-		var destroys []int
-		for i, saved := range []*protocol.Saved{rebuild, upgrade} {
-			destroy, err := lab.Faults().Add(pvelab.Fault{Method: http.MethodDelete, Path: fmt.Sprint("/nodes/pve1/lxc/", 20000+i), Times: 1, Hold: true})
-			protocol.Must(t, err)
-			destroys = append(destroys, destroy)
+		for _, saved := range []*protocol.Saved{rebuild, upgrade} {
 			applies.Go(func() { saved.Apply(t) })
 			time.Sleep(time.Second)
 		}
-		for _, destroy := range destroys {
-			protocol.Must(t, lab.Faults().Reached(t.Context(), destroy))
-			lab.Faults().Release(destroy)
+		for _, held := range []int{destroy, create} {
+			protocol.Must(t, lab.Faults().Reached(t.Context(), held))
+			lab.Faults().Release(held)
 			time.Sleep(time.Second)
 		}
 		applies.Wait()
 		if failures := append(rebuild.Applying, upgrade.Applying...).Errors(); len(failures) > 0 {
+			t.Errorf("the apply reports: %s", failures)
+		}
+	})
+}
+
+func TestReinstallWaitsForTheRoomOfATrial(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithVersion(t, "9.2")
+		large, small := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
+		apply(t, large, thick(lab, "large", 8))
+		apply(t, small, thick(lab, "small", 8))
+		lab.NextRun(t)
+		rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 392).With(t, "reinstall.trigger", "b")})
+		upgrade := small.Save(t, protocol.Step{Config: thick(lab, "small", 8).With(t, "template", newTemplate)})
+
+		holder := holdResponse(t, lab, http.MethodPost, "/nodes/pve1/lxc")
+		var applies sync.WaitGroup
+		applies.Go(func() { upgrade.Apply(t) })
+		protocol.Must(t, lab.Faults().Reached(t.Context(), holder))
+		applies.Go(func() { rebuild.Apply(t) })
+		time.Sleep(time.Second)
+		lab.Faults().Release(holder)
+		applies.Wait()
+		if failures := slices.Concat(rebuild.Applying, upgrade.Applying).Errors(); len(failures) > 0 {
 			t.Errorf("the apply reports: %s", failures)
 		}
 	})
@@ -203,6 +239,7 @@ func TestReinstallsDuringASlowShutdown(t *testing.T) {
 		newGiB   int
 		template string
 	}{
+		"a trial on a storage with room":       {slowStorage: "lvm", storage: "lvm", node: "pve1", newGiB: 2, template: newTemplate},
 		"a trial on another storage":           {slowStorage: "lvmthin", storage: "lvm", node: "pve1", newGiB: 8, template: newTemplate},
 		"a trial on another node":              {slowStorage: "lvm", storage: "lvm", node: "pve2", newGiB: 8, template: newTemplate},
 		"a volume that needs the trial's room": {slowStorage: "lvm", storage: "lvm", node: "pve1", newGiB: 392, template: oldTemplate},
