@@ -31,10 +31,10 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 		detail := fmt.Sprintf("%s, which is not VLAN-aware. When the guest runs, the node loses its address on %s, because %s. "+
 			"Choose another vlan, or first make %s VLAN-aware and give the node its address on %[4]s.%d.", subject, lost.Name, lost.Obstacle, port.Bridge, vlan)
 		if err != nil {
-			detail += " The node may need that address: the provider cannot read how it and the cluster reach the node, which needs Sys.Audit on /. " + err.Error()
+			detail += " The node may need that address, but the provider cannot read how the cluster reaches the node: " + err.Error()
 		}
 		switch {
-		case !isVital && err == nil:
+		case !isVital:
 			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN takes an address from its node", detail)
 		case c.After().Up == predict.No:
 			f.AddAttributeWarning(at.AtName("vlan"), "A guest's VLAN cuts its node off when the guest starts", detail)
@@ -56,11 +56,13 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 }
 
 // worstLoss returns a blocked interface through which the provider or corosync reaches the node, or else the first.
-// With an error, the first may be such an interface.
+// If the cluster cannot be read, the interface with the gateway counts as such, and the first may be a corosync link.
 func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Network, blocked []netmodel.Blocked) (_ netmodel.Blocked, isVital bool, _ error) {
 	vital, err := netmodel.VitalAddresses(ctx, c.Client, c.Node)
 	for _, each := range blocked {
-		if _, isVital := netmodel.LinkOn(network[each.Name], vital); isVital {
+		_, isVital := netmodel.LinkOn(network[each.Name], vital)
+		hasGateway := network[each.Name]["gateway"] != "" || network[each.Name]["gateway6"] != ""
+		if isVital || (err != nil && hasGateway) {
 			return each, true, nil
 		}
 	}

@@ -1,6 +1,7 @@
 package netmodel
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -32,15 +33,13 @@ func LinkOn(each proxmox.Object, addresses map[netip.Addr]VitalLink) (link Vital
 }
 
 // VitalAddresses returns the endpoint's address, the one that the node's name resolves to, and
-// those of its corosync links. /cluster/status reports the second, which need not be a link.
+// those of its corosync links. /cluster/status reports the second, which need not be a link. With an
+// error, it returns those that it could read.
 func VitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]VitalLink, error) {
-	addresses, err := corosyncLinks(ctx, client, node)
-	if err != nil {
-		return nil, err
-	}
+	addresses, linksErr := corosyncLinks(ctx, client, node)
 	endpoint, err := client.EndpointAddress(ctx)
 	if err != nil {
-		return nil, err
+		return addresses, err
 	}
 	status, err := client.Cluster.Status(ctx)
 	reached := []netip.Addr{endpoint}
@@ -52,7 +51,7 @@ func VitalAddresses(ctx context.Context, client *proxmox.Client, node string) (m
 	for _, address := range reached {
 		addresses[address] = VitalLink{Why: address.String() + ", through which the provider reaches the node"}
 	}
-	return addresses, err
+	return addresses, cmp.Or(linksErr, err)
 }
 
 // maxCorosyncLinks is the maximum number of corosync links.
@@ -72,7 +71,7 @@ func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (ma
 		address, err := netip.ParseAddr(host)
 		if err != nil && host != "" {
 			if address, err = lookUpHost(ctx, client, node, host); err != nil {
-				return nil, err
+				return links, err
 			}
 		}
 		if address.IsValid() {

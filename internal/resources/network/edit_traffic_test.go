@@ -107,13 +107,42 @@ func TestGuestThatTakesTheVLANOfAnotherAddress(t *testing.T) {
 		}
 	}
 
-	// Without Sys.Audit on /, that address may be one of corosync.
+	hideCluster(t, lab)
+	for kind, config := range taggedGuests("vmbr5") {
+		said := planOf(t, lab, lab.Manage(t, kind), config)
+		said.Warnings().WantContains(t, "address on eth1.20", "may need that address", "Sys.Audit")
+		if len(said.Errors()) != 0 {
+			t.Error(said)
+		}
+	}
+}
+
+// hideCluster leaves the token the privileges for guests, but not Sys.Audit on /.
+func hideCluster(t *testing.T, lab *protocol.Lab) {
+	t.Helper()
 	lab.Restrict(t, map[string]string{
 		"/nodes": "Sys.Audit", "/sdn": "SDN.Audit SDN.Use", "/storage": "Datastore.Audit Datastore.AllocateSpace",
 		"/vms": "VM.Allocate VM.Audit VM.Clone VM.PowerMgmt VM.Config.Options VM.Config.Network VM.Config.Disk VM.Config.Memory VM.Config.CPU",
 	})
-	for kind, config := range taggedGuests("vmbr5") {
-		planOf(t, lab, lab.Manage(t, kind), config).Errors().Single(t, "address on eth1.20", "may need that address", "Sys.Audit on /")
+}
+
+func TestGuestThatTakesAManagementAddressOfAHiddenCluster(t *testing.T) {
+	t.Parallel()
+	for name, ipv4 := range map[string]o{
+		"the endpoint's": {"address": "127.0.0.1/8"},
+		"with a gateway": {"address": "10.20.0.11/24", "gateway": "10.20.0.1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := labWithCards(t)
+			lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}})
+			management := o{"vlan": o{"interface": "eth1", "id": 20}, "ipv4": ipv4}
+			objecttest.Created(t, lab, nodeNetwork, networkOf(o{"vmbr5": bridgeOn("eth1"), "eth1.20": management}))
+			hideCluster(t, lab)
+			for kind, config := range taggedGuests("vmbr5") {
+				planOf(t, lab, lab.Manage(t, kind), config).Errors().Single(t, "would cut node pve1 off", "address on eth1.20")
+			}
+		})
 	}
 }
 
