@@ -60,10 +60,12 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Network, blocked []netmodel.Blocked) (_ netmodel.Blocked, isVital bool, _ error) {
 	vital, err := netmodel.VitalAddresses(ctx, c.Client, c.Node)
 	for _, each := range blocked {
-		_, isVital := netmodel.LinkOn(network[each.Name], vital)
-		hasGateway := network[each.Name]["gateway"] != "" || network[each.Name]["gateway6"] != ""
-		if isVital || (err != nil && hasGateway) {
+		if _, isVital := netmodel.LinkOn(network[each.Name], vital); isVital {
 			return each, true, nil
+		}
+		hasGateway := network[each.Name]["gateway"] != "" || network[each.Name]["gateway6"] != ""
+		if err != nil && hasGateway {
+			return each, true, err
 		}
 	}
 	return blocked[0], false, err

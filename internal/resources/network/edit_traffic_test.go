@@ -140,7 +140,11 @@ func TestGuestThatTakesAManagementAddressOfAHiddenCluster(t *testing.T) {
 			objecttest.Created(t, lab, nodeNetwork, networkOf(o{"vmbr5": bridgeOn("eth1"), "eth1.20": management}))
 			hideCluster(t, lab)
 			for kind, config := range taggedGuests("vmbr5") {
-				planOf(t, lab, lab.Manage(t, kind), config).Errors().Single(t, "would cut node pve1 off", "address on eth1.20")
+				refusal := planOf(t, lab, lab.Manage(t, kind), config).Errors()
+				refusal.Single(t, "would cut node pve1 off", "address on eth1.20")
+				if isGuess := ipv4["gateway"] != nil; refusal.Contains("Sys.Audit") != isGuess {
+					t.Errorf("only a guess has to name the missing privilege: %s", refusal)
+				}
 			}
 		})
 	}
