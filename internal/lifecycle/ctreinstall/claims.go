@@ -10,8 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// A claim is the room on thick storages that a reinstall counts on from its check of the room until its end, or that
-// the holder container of a trial takes while it exists.
+// A claim is the room on thick storages that a reinstall counts on until it has created its new volumes, or that the
+// holder container of a trial takes while it exists.
 type claim struct {
 	sizes   map[room]codec.Size
 	isTrial bool

@@ -223,7 +223,7 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 		if !isNeeded {
 			return r.tryTemplate(ctx)
 		}
-		if err := r.createHolder(ctx); err != nil {
+		if err := r.createNeededHolder(ctx); err != nil {
 			return err
 		}
 	}
@@ -276,12 +276,22 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 	return err
 }
 
-// createHolder creates the temporary holder container, in the same pool and on the same node as the old container.
-func (r *reinstallation) createHolder(ctx context.Context) error {
+// createNeededHolder creates a holder container that the reinstall cannot do without, once no trial has its room.
+func (r *reinstallation) createNeededHolder(ctx context.Context) error {
 	root, err := r.holderRoot(ctx)
 	if err != nil {
 		return err
 	}
+	release, err := r.claimRoom(ctx, roomOf(root), false)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return r.createHolder(ctx, root)
+}
+
+// createHolder creates the temporary holder container, in the same pool and on the same node as the old container.
+func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, records.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil

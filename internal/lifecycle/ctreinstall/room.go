@@ -51,6 +51,12 @@ func requestedSize(mount codec.Mount) codec.Size {
 	return codec.Size(size * gib)
 }
 
+// roomOf returns the size of one new volume, by its storage.
+func roomOf(setting string) map[string]codec.Size {
+	mount := codec.ParseMount(setting)
+	return map[string]codec.Size{mount.Storage(): requestedSize(mount)}
+}
+
 // requestedRoom returns the total size of the new container's volumes, by storage.
 func (r *reinstallation) requestedRoom() map[string]codec.Size {
 	requested := map[string]codec.Size{}

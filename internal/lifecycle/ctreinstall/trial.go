@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -44,7 +45,7 @@ func (r *reinstallation) tryTemplate(ctx context.Context) error {
 	key := trialKey{node: r.guest.Node, template: spec.Template, root: root, system: spec.Settings["ostype"], isPrivileged: spec.Privileged}
 	shared, isFirst := trials.Claim(r.c.Facts, key, &trial{done: make(chan struct{})})
 	if isFirst {
-		shared.skipped, shared.failure = r.runTrial(ctx, requestedSize(codec.ParseMount(root)))
+		shared.skipped, shared.failure = r.runTrial(ctx, root)
 		if !shared.isConclusive() {
 			trials.Delete(r.c.Facts, key)
 		}
@@ -65,7 +66,7 @@ func (r *reinstallation) tryTemplate(ctx context.Context) error {
 	return shared.failure
 }
 
-func (r *reinstallation) runTrial(ctx context.Context, holderSize codec.Size) (skipped, failure error) {
+func (r *reinstallation) runTrial(ctx context.Context, holderRoot string) (skipped, failure error) {
 	r.isTrial = true
 	root := codec.ParseMount(r.spec.New.Settings[rootSlot])
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to lack room.
@@ -73,12 +74,17 @@ func (r *reinstallation) runTrial(ctx context.Context, holderSize codec.Size) (s
 	if r.mayFillThinStorage(ctx, storage, root) {
 		return fmt.Errorf("storage %s may have no room for a temporary container beside the old one", storage.Storage), nil
 	}
-	release, err := r.claimRoom(ctx, map[string]codec.Size{storage.Storage: holderSize}, true)
+	patience, cancel := halfOfTimeLeft(ctx)
+	defer cancel()
+	release, err := r.claimRoom(patience, roomOf(holderRoot), true)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("other reinstalls may need the free room on storage %s", storage.Storage), nil
+	}
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	err = r.createHolder(ctx)
+	err = r.createHolder(ctx, holderRoot)
 	// On such a storage, requireRoom still checks that the new container fits.
 	cannotReserve := storage.Features().Thick && apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err)
 	switch {
@@ -90,6 +96,15 @@ func (r *reinstallation) runTrial(ctx context.Context, holderSize codec.Size) (s
 		return nil, r.destroyHolder(ctx)
 	}
 	return nil, err
+}
+
+// halfOfTimeLeft returns a context that ends halfway to the deadline of ctx.
+func halfOfTimeLeft(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(deadline)/2)
 }
 
 // mayFillThinStorage reports whether a holder container may fill a thin-provisioned storage, on which the destroy of

@@ -208,25 +208,63 @@ func TestTrialDoesNotTakeTheRoomThatADestroyHasFreed(t *testing.T) {
 
 func TestReinstallWaitsForTheRoomOfATrial(t *testing.T) {
 	t.Parallel()
+	for name, test := range map[string]struct {
+		oldGiB, newGiB int
+		keep           []any
+	}{
+		"for its larger volume": {oldGiB: 8, newGiB: 391},
+		"for its own holder":    {oldGiB: 386, newGiB: 386, keep: []any{"mp0"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := labWithVersion(t, "9.2")
+				data := object{"mp0": object{"storage": lab.DiskStorage("lvm"), "size_gib": 1, "path": "/data"}}
+				old := thick(lab, "large", test.oldGiB).With(t, "mount_points", data).With(t, "reinstall.keep", test.keep)
+				large, small := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
+				apply(t, large, old)
+				apply(t, small, thick(lab, "small", 8))
+				lab.NextRun(t)
+				rebuild := large.Save(t, protocol.Step{Config: old.With(t, "root_volume.size_gib", test.newGiB).With(t, "reinstall.trigger", "b")})
+				upgrade := small.Save(t, protocol.Step{Config: thick(lab, "small", 8).With(t, "template", newTemplate)})
+
+				holder := holdResponse(t, lab, http.MethodPost, "/nodes/pve1/lxc")
+				var applies sync.WaitGroup
+				applies.Go(func() { upgrade.Apply(t) })
+				protocol.Must(t, lab.Faults().Reached(t.Context(), holder))
+				applies.Go(func() { rebuild.Apply(t) })
+				time.Sleep(time.Second)
+				lab.Faults().Release(holder)
+				applies.Wait()
+				if failures := slices.Concat(rebuild.Applying, upgrade.Applying).Errors(); len(failures) > 0 {
+					t.Errorf("the apply reports: %s", failures)
+				}
+			})
+		})
+	}
+}
+
+func TestWaitOfATrialLeavesTimeForItsReinstall(t *testing.T) {
+	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := labWithVersion(t, "9.2")
+		hurried := thick(lab, "small", 8).With(t, "timeouts", object{"update": "60s"})
 		large, small := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
-		apply(t, large, thick(lab, "large", 8))
-		apply(t, small, thick(lab, "small", 8))
+		apply(t, large, thick(lab, "large", 200))
+		apply(t, small, hurried)
 		lab.NextRun(t)
-		rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 392).With(t, "reinstall.trigger", "b")})
-		upgrade := small.Save(t, protocol.Step{Config: thick(lab, "small", 8).With(t, "template", newTemplate)})
+		rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 200).With(t, "reinstall.trigger", "b")})
+		upgrade := small.Save(t, protocol.Step{Config: hurried.With(t, "template", newTemplate)})
 
-		holder := holdResponse(t, lab, http.MethodPost, "/nodes/pve1/lxc")
-		var applies sync.WaitGroup
-		applies.Go(func() { upgrade.Apply(t) })
-		protocol.Must(t, lab.Faults().Reached(t.Context(), holder))
-		applies.Go(func() { rebuild.Apply(t) })
-		time.Sleep(time.Second)
-		lab.Faults().Release(holder)
-		applies.Wait()
-		if failures := slices.Concat(rebuild.Applying, upgrade.Applying).Errors(); len(failures) > 0 {
-			t.Errorf("the apply reports: %s", failures)
+		shutdown := lab.Hold(t, pvelab.TaskFault{Type: "vzshutdown", ID: "20000"})
+		var rebuilding sync.WaitGroup
+		rebuilding.Go(func() { rebuild.Apply(t) })
+		protocol.Must(t, lab.Faults().Reached(t.Context(), shutdown))
+		upgrade.Apply(t)
+		lab.Faults().Release(shutdown)
+		rebuilding.Wait()
+		if said := slices.Concat(rebuild.Applying, upgrade.Applying); len(said.Errors()) > 0 || !said.Contains("was not tried") {
+			t.Errorf("the apply reports: %s", said)
 		}
 	})
 }
