@@ -180,8 +180,8 @@ const fromTheHarness = "Provider development overrides are in effect"
 // undecidedCheck is the CLI's warning for a check block whose data source waits for a changed resource.
 const undecidedCheck = "Check block assertion known after apply"
 
-// awaitsFirstReplica matches the warning that the guide on node failures announces. Whether it appears depends on how
-// long the first replication takes.
+// awaitsFirstReplica matches the warning that the guide on node failures announces for a new guest. Whether it
+// appears depends on how long the first replication takes.
 var awaitsFirstReplica = regexp.MustCompile(`^VM \d+ "orders" on pve2: On pve3: the replica is not ready: job \d+-0 has never succeeded\.$`)
 
 // allocatedVMID matches the VMIDs that the provider chooses, which depend on the order of creation.
@@ -212,7 +212,7 @@ func (u *user) command(t *testing.T, s step, args ...string) (p printed) {
 		}
 		switch {
 		case m.Diagnostic.Summary == fromTheHarness, s != create && s != edit && m.Diagnostic.Summary == undecidedCheck:
-		case s == create && awaitsFirstReplica.MatchString(m.Diagnostic.Detail):
+		case (s == create || s == replace) && awaitsFirstReplica.MatchString(m.Diagnostic.Detail):
 		case m.Diagnostic.Severity == "warning":
 			p.warnings = append(p.warnings, m.Diagnostic)
 		case m.Type == "planned_change" && m.Change.Action != "read":
