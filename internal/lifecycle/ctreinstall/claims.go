@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -15,8 +17,19 @@ import (
 type claim struct {
 	sizes   map[room]codec.Size
 	isTrial bool
+	// oldSizes is the room of the old volumes, which the storage may report as free once isDestroying is set.
+	oldSizes     map[room]codec.Size
+	isDestroying atomic.Bool
 	// released is closed when the claim ends.
 	released chan struct{}
+}
+
+// need returns how much of a storage's free room the claim counts on.
+func (c *claim) need(key room) codec.Size {
+	if c.isDestroying.Load() {
+		return c.sizes[key]
+	}
+	return max(0, c.sizes[key]-c.oldSizes[key])
 }
 
 // room identifies a storage's space. Its node is "" if the storage is shared.
@@ -44,9 +57,10 @@ func (o *openClaims) release(c *claim) {
 }
 
 // claimRoom keeps the holder container of a trial from taking the room on a thick storage that another reinstall of the
-// run counts on. The argument sizes has the sizes of the new volumes, by storage.
-func (r *reinstallation) claimRoom(ctx context.Context, sizes map[string]codec.Size, isTrial bool) (release func(), err error) {
-	own := &claim{sizes: map[room]codec.Size{}, isTrial: isTrial, released: make(chan struct{})}
+// run counts on. The argument sizes has the sizes of the new volumes, by storage. They replace the volumes of old, which
+// is nil for a holder container.
+func (r *reinstallation) claimRoom(ctx context.Context, sizes map[string]codec.Size, old *guestconfig.Config, isTrial bool) (*claim, error) {
+	own := &claim{sizes: map[room]codec.Size{}, oldSizes: map[room]codec.Size{}, isTrial: isTrial, released: make(chan struct{})}
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to be thick.
 	for name, size := range sizes {
 		storage := storages.Named(name)
@@ -54,28 +68,33 @@ func (r *reinstallation) claimRoom(ctx context.Context, sizes map[string]codec.S
 		if storage.Shared {
 			key.node = ""
 		}
-		if storage.Features().Thick && size > 0 {
-			own.sizes[key] = size
+		if !storage.Features().Thick || size == 0 {
+			continue
+		}
+		own.sizes[key] = size
+		if old != nil {
+			own.oldSizes[key], _ = r.freedByDestroy(ctx, old, storage) // Room that cannot be read is not counted on.
 		}
 	}
-	open := runfacts.Of[openClaims](r.c.Facts)
-	earlier := open.add(own)
+	earlier := runfacts.Of[openClaims](r.c.Facts).add(own)
 	for key := range own.sizes {
 		if err := r.awaitRoom(ctx, key, own, earlier); err != nil {
-			open.release(own)
+			r.release(own)
 			return nil, err
 		}
 	}
-	return func() { open.release(own) }, nil
+	return own, nil
+}
+
+func (r *reinstallation) release(c *claim) {
+	runfacts.Of[openClaims](r.c.Facts).release(c)
 }
 
 // awaitRoom waits for the earlier claims on a storage, unless its free room is enough for all of them and this one. Two
 // reinstalls never wait for each other, and waiting only for earlier claims prevents a deadlock.
 func (r *reinstallation) awaitRoom(ctx context.Context, key room, own *claim, earlier []*claim) error {
-	claimed := own.sizes[key]
 	var rivals []*claim
 	for _, each := range earlier {
-		claimed += each.sizes[key]
 		if each.sizes[key] > 0 && (own.isTrial || each.isTrial) {
 			rivals = append(rivals, each)
 		}
@@ -84,6 +103,11 @@ func (r *reinstallation) awaitRoom(ctx context.Context, key room, own *claim, ea
 		return nil
 	}
 	storages, _ := r.c.View.FreshStorages(ctx, r.guest.Node) // A storage that cannot be listed is not known to have room.
+	// The needs are read after the free room, which may include what a destroy has just freed.
+	claimed := own.need(key)
+	for _, each := range earlier {
+		claimed += each.need(key)
+	}
 	if claimed <= codec.Size(storages.Named(key.storage).Avail) {
 		return nil
 	}

@@ -282,11 +282,11 @@ func (r *reinstallation) createNeededHolder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	release, err := r.claimRoom(ctx, roomOf(root), false)
+	claimed, err := r.claimRoom(ctx, roomOf(root), nil, false)
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer r.release(claimed)
 	return r.createHolder(ctx, root)
 }
 

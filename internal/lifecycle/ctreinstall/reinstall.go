@@ -204,11 +204,11 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.prepareHolder(ctx, marker); err != nil {
 		return err
 	}
-	release, err := r.claimRoom(ctx, r.requestedRoom(), false)
+	claimed, err := r.claimRoom(ctx, r.requestedRoom(), config, false)
 	if err != nil {
 		return err
 	}
-	defer release()
+	defer r.release(claimed)
 	hasNewHolder := !hadHolder && r.holder.VMID != 0
 	err = r.requireRoom(ctx, config, hasNewHolder)
 	isTrialUndone := r.isTrial && hasNewHolder && r.holder.VMID == 0
@@ -238,6 +238,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 			return err
 		}
 	}
+	claimed.isDestroying.Store(true)
 	destroyed, err := lifecycle.Destroy(ctx, r.c, r.guest, lifecycle.DestroyOptions{
 		ShutdownTimeout: r.spec.Power.ShutdownTimeout, ForceStop: r.spec.Power.ForceStop,
 		Check: r.checkDestroyable, Progress: r.spec.New.Progress,

@@ -76,14 +76,14 @@ func (r *reinstallation) runTrial(ctx context.Context, holderRoot string) (skipp
 	}
 	patience, cancel := halfOfTimeLeft(ctx)
 	defer cancel()
-	release, err := r.claimRoom(patience, roomOf(holderRoot), true)
+	claimed, err := r.claimRoom(patience, roomOf(holderRoot), nil, true)
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("other reinstalls may need the free room on storage %s", storage.Storage), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer release()
+	defer r.release(claimed)
 	err = r.createHolder(ctx, holderRoot)
 	// On such a storage, requireRoom still checks that the new container fits.
 	cannotReserve := storage.Features().Thick && apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err)

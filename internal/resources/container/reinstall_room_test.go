@@ -253,7 +253,7 @@ func TestWaitOfATrialLeavesTimeForItsReinstall(t *testing.T) {
 		apply(t, large, thick(lab, "large", 200))
 		apply(t, small, hurried)
 		lab.NextRun(t)
-		rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 200).With(t, "reinstall.trigger", "b")})
+		rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 391).With(t, "reinstall.trigger", "b")})
 		upgrade := small.Save(t, protocol.Step{Config: hurried.With(t, "template", newTemplate)})
 
 		shutdown := lab.Hold(t, pvelab.TaskFault{Type: "vzshutdown", ID: "20000"})
@@ -267,6 +267,48 @@ func TestWaitOfATrialLeavesTimeForItsReinstall(t *testing.T) {
 			t.Errorf("the apply reports: %s", said)
 		}
 	})
+}
+
+// A reinstall that fills half of the storage hangs in its shutdown. It needs no room but that of its old volume.
+func TestReinstallOfTheSameSizeHoldsUpNoTrial(t *testing.T) {
+	t.Parallel()
+	for name, template := range map[string]string{"nor a container that shares it": newTemplate, "nor one that needs none": oldTemplate} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := labWithVersion(t, "9.2")
+				short := thick(lab, "hurried", 8).With(t, "timeouts", object{"update": "60s"})
+				large, patient, hurried := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
+				apply(t, large, thick(lab, "large", 200))
+				apply(t, patient, thick(lab, "patient", 8))
+				apply(t, hurried, short)
+				lab.NextRun(t)
+				rebuild := large.Save(t, protocol.Step{Config: thick(lab, "large", 200).With(t, "reinstall.trigger", "b")})
+				upgrade := patient.Save(t, protocol.Step{Config: thick(lab, "patient", 8).With(t, "template", newTemplate)})
+				next := protocol.Step{Config: short.With(t, "template", template).With(t, "reinstall.trigger", "b")}
+				third := hurried.Save(t, next)
+				before := lab.Counters().Snapshot()
+
+				shutdown := lab.Hold(t, pvelab.TaskFault{Type: "vzshutdown", ID: "20000"})
+				var applies sync.WaitGroup
+				applies.Go(func() { rebuild.Apply(t) })
+				protocol.Must(t, lab.Faults().Reached(t.Context(), shutdown))
+				applies.Go(func() { upgrade.Apply(t) })
+				time.Sleep(time.Second)
+				third.Apply(t)
+				lab.Faults().Release(shutdown)
+				applies.Wait()
+
+				if said := slices.Concat(rebuild.Applying, upgrade.Applying, third.Applying); len(said.Errors()) > 0 || said.Contains("was not tried") {
+					t.Fatalf("the apply reports: %s", said)
+				}
+				if created := lab.Counters().Snapshot().Sub(before).Requests["POST /nodes/{node}/lxc"]; created != 4 {
+					t.Errorf("%d containers were created, want the three and one holder container", created)
+				}
+				hurried.WantSettled(t, next)
+			})
+		})
+	}
 }
 
 func TestReinstallsDuringASlowShutdown(t *testing.T) {
