@@ -6,11 +6,15 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 )
+
+// oldSizeTimeout limits the reads of the old volumes' sizes on one storage, which a reinstall can do without.
+const oldSizeTimeout = 5 * time.Second
 
 // A claim is the room on thick storages that a reinstall counts on until it has created its new volumes, or that the
 // holder container of a trial takes while it exists.
@@ -73,7 +77,9 @@ func (r *reinstallation) claimRoom(ctx context.Context, sizes map[string]codec.S
 		}
 		own.sizes[key] = size
 		if old != nil {
-			own.oldSizes[key], _ = r.freedByDestroy(ctx, old, storage) // Room that cannot be read is not counted on.
+			brief, cancel := context.WithTimeout(ctx, oldSizeTimeout)
+			own.oldSizes[key], _ = r.freedByDestroy(brief, old, storage) // Room that cannot be read is not counted on.
+			cancel()
 		}
 	}
 	earlier := runfacts.Of[openClaims](r.c.Facts).add(own)

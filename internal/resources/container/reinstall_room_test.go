@@ -311,6 +311,23 @@ func TestReinstallOfTheSameSizeHoldsUpNoTrial(t *testing.T) {
 	}
 }
 
+func TestReinstallGoesOnIfTheOldVolumesSizeCannotBeRead(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithVersion(t, "9.2")
+		guest := lab.Manage(t, "proxmox_container")
+		apply(t, guest, thick(lab, "web", 8))
+		next := protocol.Step{Config: thick(lab, "web", 8).With(t, "reinstall.trigger", "b")}
+		rebuild := guest.Save(t, next)
+
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/nodes/pve1/storage/.*/content/.*vm-20000.*", Times: -1, Hold: true})
+		if failures := rebuild.Apply(t).Errors(); len(failures) > 0 {
+			t.Fatalf("the apply reports: %s", failures)
+		}
+		guest.WantSettled(t, next)
+	})
+}
+
 func TestReinstallsDuringASlowShutdown(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
