@@ -15,8 +15,7 @@ import (
 // writes, and then changes only the contents.
 func TestAccImage_rollout(t *testing.T) {
 	t.Parallel()
-	target := acctest.New(t)
-	b := &bench{T: t, Target: target, Workspace: target.Workspace(t), name: fmt.Sprintf("acc-%d", target.First)}
+	b := newUploadBench(t, acctest.New(t))
 	dir := filepath.ToSlash(t.TempDir())
 	config := func(release string, memory int) string {
 		return fmt.Sprintf(`

@@ -39,8 +39,15 @@ func disk(text string) string { return strings.Repeat(text, 32<<10) }
 
 func newBench(t *testing.T, target *acctest.Target) *bench {
 	t.Helper()
-	b := &bench{T: t, Target: target, Workspace: target.Workspace(t), name: fmt.Sprintf("acc-%d", target.First)}
+	b := newUploadBench(t, target)
 	b.url = target.Serve(t, map[string]string{"one.raw": disk(one), "two.raw": disk(two)})
+	return b
+}
+
+// newUploadBench returns a bench without a file server, which a real node may be unable to reach.
+func newUploadBench(t *testing.T, target *acctest.Target) *bench {
+	t.Helper()
+	b := &bench{T: t, Target: target, Workspace: target.Workspace(t), name: fmt.Sprintf("acc-%d", target.First)}
 	if target.Lab == nil { // The next test with these VMIDs uses the same names.
 		t.Cleanup(func() {
 			for _, volid := range b.files() {
@@ -171,8 +178,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 // TestAccImage_upload uploads a local file and uses it in a VM.
 func TestAccImage_upload(t *testing.T) {
 	t.Parallel()
-	target := acctest.New(t)
-	b := &bench{T: t, Target: target, Workspace: target.Workspace(t), name: fmt.Sprintf("acc-%d", target.First)}
+	b := newUploadBench(t, acctest.New(t))
 	local := filepath.Join(t.TempDir(), b.name+".iso")
 	acctest.Must(t, os.WriteFile(local, []byte(disk(one)), 0o600))
 	image := fmt.Sprintf(`
@@ -190,7 +196,7 @@ resource "proxmox_vm" "test" {
   power    = "stopped"
   cdrom    = { ide0 = { volume_id = %s } }
 }
-`, b.name, target.Template, volume)
+`, b.name, b.Template, volume)
 	}
 	b.apply(image + vm("proxmox_image.test.volume_id"))
 	b.wantFiles(".iso")
