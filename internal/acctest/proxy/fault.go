@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,7 +23,8 @@ type Fault struct {
 	// all.
 	Path string `json:"path,omitempty"`
 	// Changes skips read-only calls. PVE's state is the same throughout the reads between two
-	// changes, so one kill there covers them all.
+	// changes, so one kill there covers them all. It also skips the repetitions of a guest agent's
+	// ping, whose number depends on how slowly the guest boots.
 	Changes bool `json:"changes,omitempty"`
 	// Skip is the number of matching calls to let through first.
 	Skip int `json:"skip,omitempty"`
@@ -62,8 +64,10 @@ type InjectedFault struct {
 	Fault
 	path  *regexp.Regexp
 	proxy *Proxy
-	// left counts down. The proxy's lock guards it and hits.
+	// left counts down. The proxy's lock guards it, hits and lastChange.
 	left, hits int
+	// lastChange is the path of the latest matching call that was no GET.
+	lastChange string
 
 	reached, removeOnce sync.Once
 	isReached           chan struct{}
@@ -152,7 +156,10 @@ func (p *Proxy) matchFault(method, path string) *InjectedFault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, b := range p.faults {
-		if b.left == 0 || b.Method != "" && b.Method != method || !b.path.MatchString(path) || b.Changes && method == http.MethodGet {
+		if b.left == 0 || b.Method != "" && b.Method != method || !b.path.MatchString(path) {
+			continue
+		}
+		if b.Changes && !b.noteChange(method, path) {
 			continue
 		}
 		if b.Skip > 0 {
@@ -166,6 +173,17 @@ func (p *Proxy) matchFault(method, path string) *InjectedFault {
 	}
 
 	return nil
+}
+
+// noteChange reports whether a call counts as a change, and remembers it for the next one.
+func (b *InjectedFault) noteChange(method, path string) bool {
+	isRepeatedPing := path == b.lastChange && strings.HasSuffix(path, "/agent/ping")
+	if method == http.MethodGet || isRepeatedPing {
+		return false
+	}
+	b.lastChange = path
+
+	return true
 }
 
 // through applies the fault to a call, using pass to forward it to PVE. It returns what the client

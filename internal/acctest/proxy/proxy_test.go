@@ -104,6 +104,27 @@ func TestChangesOnlyMatchWrites(t *testing.T) {
 	}
 }
 
+// The number of changes does not grow with the time that a guest needs to boot.
+func TestChangesCountRepeatedPingsOnce(t *testing.T) {
+	t.Parallel()
+	_, between, hand := start(t)
+	fault := between.Inject(proxy.Fault{Changes: true, Skip: 3, Drop: pvelab.DropBefore})
+	ping := func(vmid string) {
+		_ = hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/qemu/"+vmid+"/agent/ping", nil, nil) // No such VM exists.
+	}
+	ping("700")
+	ping("700")
+	ping("701")
+	must(t, makePool(t, hand, "test"))
+	if hits := fault.Hits(); hits != 0 {
+		t.Fatalf("the fault has %d hits after three changes, want 0", hits)
+	}
+	ping("701")
+	if hits := fault.Hits(); hits != 1 {
+		t.Errorf("the fault has %d hits after the ping that follows a write, want 1", hits)
+	}
+}
+
 // A held response waits until the fault is removed, and Then runs at the call.
 func TestHoldWithholdsResponse(t *testing.T) {
 	t.Parallel()
