@@ -87,6 +87,11 @@ resource "proxmox_vm" "web" {
 					t.Fatalf("the old VM is %q, want it kept:\n%s", status, output)
 				}
 			}
+			// While v2 boots, its refresh takes longer than the plan of v1 waits to learn that v2 is destroyed too.
+			ping := fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, target.First+1)
+			acctest.Eventually(t, "the guest agent of v2 responds", func() bool {
+				return target.Hand.Call(t.Context(), http.MethodPost, ping, nil, nil) == nil
+			})
 			configure(test.lastRelease)
 			if output, err := workspace.Apply(t.Context()); err != nil { // The CLI no longer puts a destroy last once it has failed.
 				acctest.OutputContains(t, output, keptForSuccessor, "takes one more apply")
