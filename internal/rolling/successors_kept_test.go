@@ -54,10 +54,14 @@ func TestAStoppedSuccessorIsNotCheckedAtTheFirstAttempt(t *testing.T) {
 func TestAccOldGuestStaysUnderANewKey(t *testing.T) {
 	t.Parallel()
 	const record = `resource "terraform_data" "record" { input = [for vm in proxmox_vm.web : vm.vmid] }`
-	for title, test := range map[string]struct{ name, lastRelease string }{
-		"namesake": {"acc-key", "v3"},
-		"member":   {"acc-key-${each.key}", "v3"},
-		"removed":  {"acc-key", ""},
+	for title, test := range map[string]struct {
+		name, lastRelease string
+		isTargeted        bool
+	}{
+		"namesake": {name: "acc-key", lastRelease: "v3"},
+		"member":   {name: "acc-key-${each.key}", lastRelease: "v3"},
+		"removed":  {name: "acc-key"},
+		"targeted": {name: "acc-key", lastRelease: "v3", isTargeted: true},
 	} {
 		t.Run(title, func(t *testing.T) {
 			t.Parallel()
@@ -87,15 +91,21 @@ resource "proxmox_vm" "web" {
 					t.Fatalf("the old VM is %q, want it kept:\n%s", status, output)
 				}
 			}
-			// While v2 boots, its refresh takes longer than the plan of v1 waits to learn that v2 is destroyed too.
-			ping := fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, target.First+1)
-			acctest.Eventually(t, "the guest agent of v2 responds", func() bool {
-				return target.Hand.Call(t.Context(), http.MethodPost, ping, nil, nil) == nil
-			})
 			configure(test.lastRelease)
-			if output, err := workspace.Apply(t.Context()); err != nil { // The CLI no longer puts a destroy last once it has failed.
-				acctest.OutputContains(t, output, keptForSuccessor, "takes one more apply")
+			if test.isTargeted {
+				workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI now starts the provider, which recognizes a destroy by the command line.
+				acctest.MustRun(t, workspace, "destroy", "-auto-approve", `-target=proxmox_vm.web["v1"]`)
 				acctest.MustRun(t, workspace, "apply", "-auto-approve")
+			} else {
+				// While v2 boots, its refresh takes longer than the plan of v1 waits to learn that v2 is destroyed too.
+				ping := fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, target.First+1)
+				acctest.Eventually(t, "the guest agent of v2 responds", func() bool {
+					return target.Hand.Call(t.Context(), http.MethodPost, ping, nil, nil) == nil
+				})
+				if output, err := workspace.Apply(t.Context()); err != nil { // The CLI no longer puts a destroy last once it has failed.
+					acctest.OutputContains(t, output, keptForSuccessor, "takes one more apply")
+					acctest.MustRun(t, workspace, "apply", "-auto-approve")
+				}
 			}
 			acctest.EmptyPlan(t, workspace)
 			acctest.MustRun(t, workspace, "destroy", "-auto-approve")
