@@ -94,7 +94,8 @@ resource "proxmox_vm" "web" {
 			configure(test.lastRelease)
 			if test.isTargeted {
 				workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI now starts the provider, which recognizes a destroy by the command line.
-				acctest.MustRun(t, workspace, "destroy", "-auto-approve", `-target=proxmox_vm.web["v1"]`)
+				output := acctest.MustRun(t, workspace, "destroy", "-auto-approve", `-target=proxmox_vm.web["v1"]`)
+				acctest.OutputContains(t, output, "terraform_data.record: Destruction complete", "2 destroyed")
 				acctest.MustRun(t, workspace, "apply", "-auto-approve")
 			} else {
 				// While v2 boots, its refresh takes longer than the plan of v1 waits to learn that v2 is destroyed too.
