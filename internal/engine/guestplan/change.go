@@ -59,6 +59,8 @@ type Change struct {
 	Predecessor, Tainted int
 	// FollowsDestroy is set if this apply has already destroyed the guest that the new guest replaces.
 	FollowsDestroy bool
+	// Restores is set if the update restores an existing guest from the planned restore_from.
+	Restores bool
 	// RunsReinstall is set if the update recreates the guest under the same VMID.
 	RunsReinstall bool
 	// ResumesReinstall is set if the update continues an unfinished reinstall by destroying the old container.

@@ -24,7 +24,7 @@ func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	}
 	d.announceForgotten()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
-	d.Decided.FollowsDestroy = d.FollowsDestroy
+	d.Decided.FollowsDestroy, d.Decided.Restores = d.FollowsDestroy, d.Restores
 	d.Decided.Removed = d.removedPaths(d.Decided.Applied)
 	if d.UpdatesInPlace() {
 		d.Decided.Touches = d.TouchedSlots()

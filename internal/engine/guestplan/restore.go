@@ -28,7 +28,11 @@ func (d *Draft) PlanRestore(known bool) {
 		if config.Equal(d.State.Values[guestschema.RestoreFromName]) {
 			return
 		}
-		if known || guests.IsRestored(d.State) {
+		if known && !guests.IsRestored(d.State) {
+			d.Restores = true
+			return
+		}
+		if guests.IsRestored(d.State) {
 			d.Replaces.Append(here)
 			return
 		}

@@ -38,6 +38,8 @@ type Decision struct {
 	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume could get one of
 	// their names. The update then fails before its first change.
 	Missing []string
+	// Restores is set if the update restores the guest from the planned restore_from.
+	Restores bool `json:",omitempty"`
 	// RunsReinstall is set if the update reinstalls the guest, or finishes an earlier reinstall.
 	RunsReinstall bool `json:"Rebuilds"`
 	// ReplacesVolumes is set if the reinstall of RunsReinstall replaces volumes.
