@@ -204,6 +204,7 @@ func (s *settings) defaults() tfbase.Defaults {
 		Storage: s.storage.value,
 		Bridge:  s.bridge.value,
 		Pool:    s.pool.value,
+		Replace: s.replace.value,
 	}
 }
 

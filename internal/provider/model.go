@@ -51,6 +51,7 @@ type defaultsModel struct {
 	Storage *string `tfsdk:"storage"`
 	Bridge  *string `tfsdk:"bridge"`
 	Pool    *string `tfsdk:"pool"`
+	Replace *string `tfsdk:"replace"`
 }
 
 type limitsModel struct {

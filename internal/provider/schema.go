@@ -7,11 +7,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -190,7 +192,7 @@ func rangeAttribute(description string) schema.Attribute {
 func defaultsAttribute() schema.Attribute {
 	return schema.SingleNestedAttribute{
 		Optional:            true,
-		MarkdownDescription: "Default node, storage, bridge and pool, for resources that do not set their own.",
+		MarkdownDescription: "Defaults for resources that do not set their own.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.NodeName()},
@@ -208,6 +210,12 @@ func defaultsAttribute() schema.Attribute {
 			"pool": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{validators.PoolName()},
 				MarkdownDescription: "The default resource pool for guests. Environment: `PROXMOX_POOL`.",
+			},
+			guestschema.ReplaceName: schema.StringAttribute{
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf(guestschema.ReplaceNever, guestschema.ReplaceAuto)},
+				MarkdownDescription: "Whether a new source replaces the VMs and containers that do not set `replace`, for modules that you cannot edit. " +
+					"With `auto`, it destroys them with all their disks. With `never`, they stay without a warning. " +
+					"It does not cover other edits, such as a new `vmid`, and has no environment variable.",
 			},
 		},
 	}

@@ -35,7 +35,7 @@ type settings struct {
 	headers, clientCertificateFile, clientCertificatePEM *setting
 	clientKeyFile, clientKeyPEM                          *setting
 	cluster, previousCluster, vmidRange, templateRange   *setting
-	node, storage, bridge, pool                          *setting
+	node, storage, bridge, pool, replace                 *setting
 	reportInherited                                      *setting
 
 	limits                                  *setting
@@ -90,6 +90,7 @@ func newSettings(config model, env lookup) *settings {
 		storage:           nested(defaults, "storage", "PROXMOX_STORAGE", config.Defaults.Storage),
 		bridge:            nested(defaults, "bridge", "PROXMOX_BRIDGE", config.Defaults.Bridge),
 		pool:              nested(defaults, "pool", "PROXMOX_POOL", config.Defaults.Pool),
+		replace:           nested(defaults, "replace", "", config.Defaults.Replace),
 		reportInherited:   root("report_inherited_values", "PROXMOX_REPORT_INHERITED_VALUES", boolText(config.ReportInherited)),
 		limits:            root("limits", "", nil),
 		requests:          nested(limits, "requests", "PROXMOX_LIMIT_REQUESTS", numberText(config.Limits.Requests)),

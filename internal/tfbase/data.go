@@ -70,6 +70,8 @@ type Defaults struct {
 	Storage string
 	Bridge  string
 	Pool    string
+	// Replace says whether a new source replaces a guest.
+	Replace string
 	// ReportInherited makes guests also report the settings that they do not configure.
 	ReportInherited bool
 }

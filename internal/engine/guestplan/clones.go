@@ -55,5 +55,5 @@ func (d *Draft) warnSameVMID() {
 	}
 	d.Diags.AddAttributeWarning(settings.At("vmid"), "The template is replaced under the same VMID, so its clones keep their disks",
 		fmt.Sprintf("Template %d is replaced under the same VMID, so its clones keep their disks. ", d.State.VMID())+
-			"Clones follow their template when it changes to another VMID. To give them the new disks, remove or change the template's vmid, or "+d.Kind.RenewClones+".")
+			"Clones with reinstall or replace = \"auto\" follow their template only when it changes to another VMID. To give them the new disks, remove or change the template's vmid, or "+d.Kind.RenewClones+".")
 }

@@ -51,6 +51,10 @@ type Draft struct {
 	inheritance func() *settings.Inheritance
 	// backup is where the backup of a new guest was found, once a check has read it.
 	backup guests.BackupPlace
+	// newSources are the configured sources that the guest does not get: see [Draft.PlanSource].
+	newSources []newSource
+	// isReplacementAsked is set by [Draft.ReplaceAsAsked].
+	isReplacementAsked bool
 	// loss describes the old guest that the plan replaces. It is nil unless that guest can be destroyed.
 	loss *losses.Loss
 	// The flag reportsUpdate is set once [Draft.PlanReported] has run for an existing guest. The flag finishes is set

@@ -56,18 +56,22 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 		ctx = d.Kind.AfterDestroy(ctx, d.Client, d.Config)
 	}
 
+	d.reserveFormerTemplateVMID(ctx)
 	planner := d.fill(ctx, plannerOf)
+	if len(d.Replaces) > 0 && (diags.HasError() || d.rejectUnaskedReplacement()) {
+		return
+	}
 	if d.FollowsDestroy {
 		ctx = proxmox.WhileDown(ctx, d.Plan.Node()) // The node is known only now if the configuration does not set it.
 	}
 	d.recordNewTemplate(ctx)
-	d.reserveFormerTemplateVMID(ctx)
 	d.planReplacement(resp)
 	d.planResult(ctx, planner)
 	d.recordInRun()
 
 	checkReplacement(ctx, r, d, req, resp)
 	d.reportLostMarker()
+	d.checkNewSources(ctx)
 	checker{d, planner}.checkOnActualNode(ctx)
 	if d.isReplaced() {
 		d.preview(ctx, r, settings.Load(ctx, req.Config, diags), plannerOf)
@@ -90,6 +94,7 @@ func (d *Draft) fill(ctx context.Context, plannerOf PlannerOf) Planner {
 	planner := plannerOf(ctx, d)
 	d.predictor = planner
 	d.fillKeepingOutgrown(ctx, planner, d.Private)
+	d.Restores = d.Restores && !d.isReplaced()
 	return planner
 }
 

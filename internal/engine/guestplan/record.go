@@ -42,6 +42,7 @@ func (d *Draft) appliedAfter() settings.Applied {
 		}
 	}
 	applied.MarkEmptySlots(d.keptNullEntries)
+	d.recordRestoreLine(applied)
 	// ignore_changes turns a write-only value into null, which looks like its removal, and no diff would show that. So
 	// a write-only secret is removed only if the object that contains it changes in another way too.
 	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, prior attr.Value) {

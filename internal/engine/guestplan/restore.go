@@ -3,6 +3,8 @@ package guestplan
 import (
 	"context"
 	"fmt"
+	"net/url"
+	"path"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -10,39 +12,133 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PlanRestore plans restore_from, which only matters at creation. The argument known specifies whether the state
-// records what the guest was created from. It is false for an imported guest.
-func (d *Draft) PlanRestore(known bool) {
-	config, here := d.Config.Values[guestschema.RestoreFromName], settings.At(guestschema.RestoreFromName)
+// PlanRestore plans restore_from. A new guest is created from the backup. For an existing guest, a line that the last
+// applied configuration lacked asks for a restore in place, and a change from backup to backup is a new source.
+func (d *Draft) PlanRestore(ctx context.Context) {
+	const name = guestschema.RestoreFromName
+	config, here := d.Config.Values[name], settings.At(name)
 	switch {
 	case d.Creates():
-		d.Plan.Values[guestschema.RestoreFromName] = config
+		d.Plan.Values[name] = config
 		if settings.IsNull(config) {
 			d.Plan.Values[guestschema.EarlierUIDsName] = types.SetNull(types.StringType)
 		}
-	case settings.IsNull(config), d.KeepUndecided(guestschema.RestoreFromName, known || guests.IsRestored(d.State)):
+	case settings.IsNull(config):
+		if d.Applied[name] { // The state keeps the backup, so only an update can record that the line is gone.
+			d.Plan.SetUnknown(settings.AppliedName)
+		}
+	case d.Imported && !guests.IsRestored(d.State):
+		d.planImportedRestore()
+	case !guests.IsRestored(d.State) || d.Applied[removedRestore(d.State)]:
+		d.planRequestedRestore(ctx)
+	case config.Equal(d.State.Values[name]):
+	case settings.IsKnown(config) && d.followsNewSource():
+		d.planFollowedBackup(ctx)
 	default:
-		d.Plan.Values[guestschema.RestoreFromName] = config
-		if config.Equal(d.State.Values[guestschema.RestoreFromName]) {
-			return
-		}
-		if known && !guests.IsRestored(d.State) {
-			d.Restores = true
-			return
-		}
-		if guests.IsRestored(d.State) {
-			d.Replaces.Append(here)
-			return
-		}
-		if d.State.Provisioned() {
-			d.Diags.AddAttributeWarning(here, "An imported guest is not restored",
-				fmt.Sprintf("%s %d is not restored: it was imported. ", d.Kind.Title(), d.State.VMID())+
-					"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
-					"To recreate the guest from the backup, run terraform apply with -replace and its address.")
+		d.PlanSource(ctx, here)
+		if !d.Applied[name] && settings.IsKnown(config) { // Without this record, removing the line would plan nothing.
+			d.Plan.SetUnknown(settings.AppliedName)
 		}
 	}
+}
+
+// planImportedRestore only records the backup in the first configuration of an imported guest, where it tells what the
+// guest was once created from.
+func (d *Draft) planImportedRestore() {
+	config := d.Config.Values[guestschema.RestoreFromName]
+	d.Plan.Values[guestschema.RestoreFromName] = config
+	if settings.IsKnown(config) && d.State.Provisioned() {
+		d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An imported guest is not restored",
+			fmt.Sprintf("%s %d is not restored: it was imported. ", d.Kind.Title(), d.State.VMID())+
+				"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
+				"To restore it afterwards, remove restore_from, apply, and set it again.")
+	}
+}
+
+// planRequestedRestore plans the restore that a newly added restore_from asks for.
+func (d *Draft) planRequestedRestore(ctx context.Context) {
+	const name = guestschema.RestoreFromName
+	config, here := d.Config.Values[name], settings.At(name)
+	if config.IsUnknown() {
+		d.Diags.AddAttributeWarning(here, "A backup that is unknown until apply is not restored",
+			fmt.Sprintf("This apply does not restore %s, and the next plan does. To restore it now, first apply what restore_from depends on with -target. "+
+				`The apply fails if this plan also updates the guest, which the CLI calls an "inconsistent final plan".`, d.Kind.Describe(d.State)))
+		d.keepSource(ctx, here)
+		d.Config.SetNullAt(name) // The request is still open after this apply.
+		return
+	}
+	d.Plan.Values[name] = config
+	switch {
+	case len(d.Replaces) > 0: // The new guest is created from the backup.
+	case d.hasNoData() || d.isInDestroy():
+		d.ReplaceAsAsked(here)
+	case d.isOwnBackup(ctx):
+		d.Restores = true
+		d.Plan.SetUnknown(settings.AppliedName) // The backup may be the one that the state has.
+	default:
+		d.Replaces.Append(here)
+	}
+}
+
+// planFollowedBackup plans the change from one backup to another, for a guest that follows a new source.
+func (d *Draft) planFollowedBackup(ctx context.Context) {
+	const name = guestschema.RestoreFromName
+	d.Plan.Values[name] = d.Config.Values[name]
+	switch isReinstallable := !settings.IsNull(d.Config.Values["reinstall"]); {
+	case len(d.Replaces) > 0:
+	case !isReinstallable && d.mayBeReplaced(), d.hasNoData(), d.isInDestroy():
+		d.ReplaceAsAsked(settings.At(name))
+	case !d.isOwnBackup(ctx):
+		d.Replaces.Append(settings.At(name))
+	case isReinstallable:
+		d.Restores = true
+	default:
+		d.ReplaceAsAsked(settings.At(name))
+	}
+}
+
+// isOwnBackup reports whether the configured backup is one of this guest. Otherwise it fails the plan, unless the guest
+// may be replaced.
+func (d *Draft) isOwnBackup(ctx context.Context) bool {
+	here, volid := settings.At(guestschema.RestoreFromName), d.Config.Text(guestschema.RestoreFromName)
+	if d.Client == nil {
+		d.Diags.AddAttributeError(here, "Cannot check the backup: the provider's configuration is unknown", "First apply what the provider block depends on with -target.")
+		return false
+	}
+	backup, err := guests.ReadBackup(ctx, d.Client, d.State.Node(), volid)
+	if err == nil && d.Kind.Managed(ctx, d.State, d.Private, d.Diags).IsBackedUpIn(backup) {
+		return true
+	}
+	switch {
+	case d.mayBeReplaced(): // The plan of the new guest reads the backup on that guest's node.
+	case err != nil:
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("read the backup %s on node %s", volid, d.State.Node()), err)
+	default:
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot restore %s from the backup of another guest", d.Kind.Describe(d.State)),
+			fmt.Sprintf("%s is a backup of %q, and does not have this guest's marker. A VMID does not identify a guest, because it can be given out again. "+
+				`Choose one of this guest's backups, or restore this one in a new resource. To destroy this guest with all its disks and create it from that backup, set replace = "auto".`,
+				volid, backup.Name())+pastRefusal)
+	}
+	return false
+}
+
+// recordRestoreLine adds to the applied paths whether restore_from is configured, because the state keeps a removed
+// value. A state that has neither word is from before this record.
+func (d *Draft) recordRestoreLine(applied settings.Applied) {
+	if guests.IsRestored(d.Config) {
+		applied[guestschema.RestoreFromName] = true
+	} else if guests.IsRestored(d.State) {
+		applied[removedRestore(d.State)] = true
+	}
+}
+
+// removedRestore returns the word that records a removed restore_from. It names the backup, so that it no longer counts
+// once a failed apply has saved another one.
+func removedRestore(state settings.Document) string {
+	return "removed:" + url.QueryEscape(path.Base(state.Text(guestschema.RestoreFromName)))
 }
 
 // recordBackup records where the plan has found the backup of a new guest, so that the destroy of the old guest can

@@ -3,12 +3,10 @@ package guestplan
 import (
 	"cmp"
 	"context"
-	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -51,7 +49,7 @@ func (c *Change) DescribeOldGuest(ctx context.Context) string {
 // endsRunningGuest reports whether a replacement or a container's reinstall destroys a guest that is running or paused.
 // It is false in a destroy command, because the ordinary plan that precedes the destroy is never applied.
 func (c *Change) endsRunningGuest() bool {
-	if c.Client == nil || c.Data.Command.Destroys {
+	if c.Client == nil || c.isInDestroy() {
 		return false
 	}
 	if c.Recreates() {
@@ -62,8 +60,11 @@ func (c *Change) endsRunningGuest() bool {
 
 // RestoresPredecessor reports whether a new guest is restored from a backup of the guest that it replaces.
 func (c *Change) RestoresPredecessor() bool {
-	old := c.OldVMID()
-	return old != 0 && proxmox.BackupVMID(c.Config.Text(guestschema.RestoreFromName)) == strconv.Itoa(old)
+	if c.OldVMID() == 0 || c.Source == nil || !guests.IsRestored(c.Config) {
+		return false
+	}
+	old := c.Data.Run().Guest(c.OldVMID()).InState
+	return old != nil && old.IsBackedUpIn(c.Source)
 }
 
 // announceLoss warns of what is deleted with a replaced guest, and of what the new guest does not get back from a
@@ -75,7 +76,7 @@ func (d *Draft) announceLoss(ctx context.Context, creation *Change) {
 	loss := *d.loss
 	if loss.Restores = guests.IsRestored(d.Config); loss.Restores {
 		next := creation.withBackup(ctx, loss.Guest.Node)
-		loss.RestoresOwnBackup, loss.Restored = next.Source != nil && next.RestoresPredecessor(), next.After().Copied
+		loss.RestoresOwnBackup, loss.Restored = next.RestoresPredecessor(), next.After().Copied
 	}
 	var found diag.Diagnostics
 	loss.Warn(ctx, &found)

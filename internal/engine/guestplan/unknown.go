@@ -21,9 +21,12 @@ func (d *Draft) KeepUndecided(name string, forces bool) bool {
 	switch {
 	case !forces:
 		d.Plan.SetUnknown(name)
+	case !d.mayBeReplaced() && !settings.IsNull(d.State.Values[name]): // If it differs, the next plan fails.
 	case settings.IsNull(d.State.Values[name]): // The CLI accepts the prior value only if it is not null.
 		d.Plan.SetUnknown(name)
-		d.WarnUndecidedUpdate(settings.At(name))
+		if d.mayBeReplaced() {
+			d.WarnUndecidedUpdate(settings.At(name))
+		}
 	default:
 		d.WarnUndecided(settings.At(name))
 	}

@@ -56,9 +56,9 @@ func (k *Kind) Managed(ctx context.Context, state settings.Document, private tfb
 	b := BookkeepingIn(ctx, state, private, diags)
 	return run.ManagedGuest{
 		Guest: k.GuestOf(ctx, state, private, diags), Name: state.Text(k.NameAttribute), Purge: OnDestroy(state, "purge"),
-		RestoresMarker: RestoresMarker(state),
-		IsUp:           WasSeenUp(state),
-		Known:          b.Known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
+		RestoresMarker: RestoresMarker(state), EarlierUIDs: state.List(guestschema.EarlierUIDsName),
+		IsUp:  WasSeenUp(state),
+		Known: b.Known, AnyDisks: DestroysUnknownDisks(state), HA: !settings.IsNull(state.Values[guestschema.HA.Name]), Replicas: ReplicaTargets(state),
 		Adopting: IsAdopting(state), Unfinished: !KnowsVolumes(ctx, state, private, diags),
 		CreationSlots: PrivateCreationSlots.Get(ctx, private, diags).OrKnown(b).With(k.ConfiguredVolumes(state)),
 	}

@@ -47,13 +47,7 @@ func (r *Resource) Claim(state claim.Value) claim.Thing {
 	return claim.Named("guest", state.At("vmid").Text())
 }
 
-// SchemaVersion is the state version of both guest resources. Adding an attribute does not change
-// it: the attribute is null in an older state, which causes no diff. Renaming an attribute or
-// changing its type raises it and requires an upgrader from the previous version; an unaffected
-// kind then gets a no-op upgrader.
-const SchemaVersion = 0
-
-// UpgradeState returns the upgraders from each earlier version to the current one.
-func (r *Resource) UpgradeState(context.Context) map[int64]resource.StateUpgrader {
-	return map[int64]resource.StateUpgrader{} // Version 0 is the first.
-}
+// SchemaVersion is the state version of VMs and containers. A state of version 0 has the same form, and is read like the
+// current one. The number exists so that a provider from before the attribute replace refuses the state, because it would
+// replace the guests that have kept their source.
+const SchemaVersion = 1

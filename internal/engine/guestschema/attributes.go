@@ -55,7 +55,7 @@ func Attributes(w Texts) map[string]schema.Attribute {
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{validators.VMID()},
-			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next VMID above the highest ever allocated in that range. Without `defaults.pool`, only the VMIDs in use count. " + Recreates(w.Kind),
+			MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Defaults to the next VMID above the highest ever allocated in that range. Without `defaults.pool`, only the VMIDs in use count. " + NeedsReplacement(w.Kind),
 		},
 		"node": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
@@ -133,17 +133,20 @@ func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 		Optional: true, Computed: true,
 		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
 			"It takes precedence over %[3]s, which may stay configured. "+
-			"The restored guest gets its own MAC addresses and `uid`; settings that are not configured come from the backup, including static IP addresses. "+
-			"%[4]s Removing it changes nothing, and setting it on an imported guest does not force replacement.",
+			"Settings that are not configured come from the backup, including static IP addresses. "+
+			"Adding it to an existing %[1]s restores that %[1]s in place, which keeps its MAC addresses and the volumes that the backup lacks; if the restore fails, the %[1]s stays as it was. "+
+			"Another guest's backup needs `replace = \"auto\"`. A change from one backup to another is a new source: see `replace`. Removing it does not change the %[1]s. "+
+			"A new %[1]s gets its own `uid` and, if it is a copy under another VMID, its own MAC addresses. "+
+			"See [Backups and snapshots](../guides/backups-and-snapshots.md).",
 			kind, map[guestconfig.Kind]string{
 				guestconfig.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", guestconfig.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
-			}[kind], instead, Recreates(kind.String())),
+			}[kind], instead),
 	}
 }
 
 // LinkedCloneChanges returns the last sentences of the description of linked_clone.
 func LinkedCloneChanges(kind string) string {
-	return "Defaults to `false`. " + Recreates(kind) + " Removing it changes nothing."
+	return "Defaults to `false`. " + NeedsReplacement(kind) + " Removing it changes nothing."
 }
 
 // EarlierUIDsName is the attribute that lists the uids which a guest had before it was restored from its own backup.

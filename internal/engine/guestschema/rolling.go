@@ -97,7 +97,7 @@ func rollingAttribute(kind string) schema.Attribute {
 			},
 			"allow_replace": schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Allows a plan to replace more running members than `max_unavailable`. With `create_before_destroy`, each old member stays until its successor has passed the checks. " +
+				MarkdownDescription: "Allows a plan to replace more running members than `max_unavailable`, and lets a new source replace a member that does not set `replace`. With `create_before_destroy`, each old member stays until its successor has passed the checks. " +
 					"Terraform replaces guests in parallel, so the provider cannot make one wait for another. All members must have the same value. Defaults to `false`.",
 			},
 			"ready": computed.Bool("`false` if an apply took the guest down and did not see it ready again, or if it replaces a member and has not passed its checks. No other member goes down until it is ready. " +

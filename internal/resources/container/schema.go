@@ -47,14 +47,15 @@ func sourceAttributes() map[string]schema.Attribute {
 		"template": schema.StringAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "The OS template, a volume with the content type `vztmpl` such as `local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst`. " +
-				"Empty after an import, because Proxmox VE does not record it. Changing this destroys and recreates the container or, with `reinstall`, rebuilds it under the same VMID.",
+				"Empty after an import, because Proxmox VE does not record it. A new `template` leaves an existing container as it is, unless `reinstall` or `replace` says otherwise.",
 		},
 		"clone_from": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
 			MarkdownDescription: "The VMID of a container to clone, instead of `template`: a template (see `as_template`) or a stopped container, outside the provider's " +
 				"`vmid_range`. The clone inherits what is not configured: settings, interfaces, mount points with their data, and the users and keys inside. " +
 				"Volumes are copied to `root_volume.storage`, else the provider's `defaults.storage`, else the source's storages; mount points then move to their " +
-				"own `storage`. If `node` is not the source's node, the clone is migrated before its first start. The attribute can be removed once the container exists, and is null after an import. " + guestschema.Recreates("container"),
+				"own `storage`. If `node` is not the source's node, the clone is migrated before its first start. The attribute can be removed once the container exists, and is null after an import. " +
+				"A new `clone_from` leaves an existing container as it is, unless `replace` says otherwise.",
 		},
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
@@ -65,13 +66,13 @@ func sourceAttributes() map[string]schema.Attribute {
 		ctmodel.AsTemplate: schema.BoolAttribute{
 			Optional: true,
 			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
-				"Defaults to `false`. Changing this **destroys and recreates** the container, as does changing the volumes of a container that is a template.",
+				"Defaults to `false`. " + guestschema.NeedsReplacement("container") + " A container that is a template is always replaced, also for a change of its volumes.",
 		},
 		"restore_from": guestschema.RestoreFrom(ctmodel.Kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether user ids in the container are mapped to unprivileged ids on the node, so that root inside is not root on the node. " +
-				"Defaults to `true`. `false` requires `Sys.Modify` on `/`. " + guestschema.Recreates("container"),
+				"Defaults to `true`. `false` requires `Sys.Modify` on `/`. " + guestschema.NeedsReplacement("container"),
 		},
 		"power": schema.StringAttribute{
 			Optional: true, Computed: true, Validators: []validator.String{powerValidator{}},

@@ -15,8 +15,7 @@ import (
 )
 
 var (
-	_ tfbase.Importable                 = (*Resource)(nil)
-	_ resource.ResourceWithUpgradeState = (*Resource)(nil)
+	_ tfbase.Importable = (*Resource)(nil)
 )
 
 // Resource is proxmox_vm.

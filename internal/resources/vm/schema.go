@@ -50,8 +50,8 @@ func placeAttributes() map[string]schema.Attribute {
 		"template": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.AtLeast(0)},
 			MarkdownDescription: "The VMID of the template to clone, which must be outside the provider's `vmid_range`. Without a template, the operating " +
-				"system comes from a disk's `import_from`, an image in `cdrom`, or network boot. Changing `template` destroys and recreates the VM or, if `reinstall` is set, " +
-				"replaces the VM's disks instead. `template` can be omitted or 0 once the clone exists, and is 0 after an import, because PVE does not record the source of a clone.",
+				"system comes from a disk's `import_from`, an image in `cdrom`, or network boot. A new `template` leaves an existing VM as it is, " +
+				"unless `reinstall` or `replace` says otherwise. `template` can be omitted or 0 once the clone exists, and is 0 after an import, because PVE does not record the source of a clone.",
 		},
 		"restore_from": guestschema.RestoreFrom(vmmodel.Kind.Kind, "`template`"),
 		"linked_clone": schema.BoolAttribute{

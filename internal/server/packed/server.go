@@ -100,11 +100,11 @@ func (s *server) ValidateResourceConfig(
 // lenient ignores attributes that the schema lacks, as the framework does.
 var lenient = tfprotov6.UnmarshalOpts{ValueFromJSONOpts: tftypes.ValueFromJSONOpts{IgnoreUndefinedAttributes: true}}
 
-// UpgradeResourceState decodes a state of the current schema version, which the CLI requests for
-// every state that it reads. Other versions are left to the framework.
+// UpgradeResourceState decodes a state, which the CLI requests for every state that it reads. All schema
+// versions so far have the same form. A newer one is left to the framework, which rejects it.
 func (s *server) UpgradeResourceState(ctx context.Context, req *tfprotov6.UpgradeResourceStateRequest) (*tfprotov6.UpgradeResourceStateResponse, error) {
 	v, packed := s.variants[req.TypeName]
-	if !packed || req.RawState == nil || req.Version != v.realSchema(ctx).schema.Version {
+	if !packed || req.RawState == nil || req.Version > v.realSchema(ctx).schema.Version {
 		return s.Server.UpgradeResourceState(ctx, req)
 	}
 	typ := v.realSchema(ctx).typ

@@ -1,6 +1,8 @@
 package run
 
 import (
+	"slices"
+
 	"terraform-provider-proxmox/internal/failover"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -19,6 +21,8 @@ type Guest struct {
 	IsRemoved bool
 	// IsChanged is set if the run creates or changes a VM or runs a command in it, and MayBeReinstalled if it may reinstall it.
 	IsChanged, MayBeReinstalled bool
+	// InState is the guest as its state shows it, or nil if no refresh or plan has had that state.
+	InState *ManagedGuest
 	// WasUp is set if the guest's state shows it running or paused, unless the guest is gone.
 	WasUp bool
 	// LacksHA is set if the run has planned the guest without the ha attribute.
@@ -105,6 +109,8 @@ type ManagedGuest struct {
 	proxmox.Guest
 
 	Name string
+	// EarlierUIDs is earlier_uids.
+	EarlierUIDs []string
 	// IsUp is set if the guest's state shows it running or paused.
 	IsUp bool
 	// Purge is on_destroy.purge, and RestoresMarker is restore_marker.
@@ -122,4 +128,15 @@ type ManagedGuest struct {
 	Adopting, Unfinished bool
 	// CreationSlots lists the slots in which an unfinished guest gets volumes. It is nil if they are not recorded.
 	CreationSlots []string
+}
+
+// IsBackedUpIn reports whether the configuration in a backup is this guest's: by its marker, or by its fallback identity
+// if the backup is from before the guest was adopted.
+func (g ManagedGuest) IsBackedUpIn(backup *guestconfig.Config) bool {
+	config := *backup
+	config.VMID = g.VMID
+	if marker, isMarked := config.Marker(); isMarked {
+		return marker.UID == g.UID || slices.Contains(g.EarlierUIDs, marker.UID)
+	}
+	return proxmox.OwnershipOf(g.Guest, &config) == proxmox.Damaged
 }

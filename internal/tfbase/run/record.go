@@ -42,7 +42,7 @@ func (r *Run) change(vmid int, change func(*Guest)) (before Guest) {
 func (r *Run) RecordRefreshed(guest ManagedGuest, forTemplates bool) {
 	r.change(guest.VMID, func(g *Guest) {
 		g.managed, g.MayBeTainted, g.forTemplates = &guest, true, forTemplates
-		g.WasUp = guest.IsUp
+		g.InState, g.WasUp = &guest, guest.IsUp
 	})
 }
 
@@ -53,7 +53,7 @@ func (r *Run) RecordGone(vmid int) { r.change(vmid, func(g *Guest) { g.WasUp = f
 func (r *Run) RecordPlanned(guest ManagedGuest) {
 	r.change(guest.VMID, func(g *Guest) {
 		g.managed, g.MayBeTainted = &guest, false
-		g.WasUp = guest.IsUp
+		g.InState, g.WasUp = &guest, guest.IsUp
 	})
 }
 

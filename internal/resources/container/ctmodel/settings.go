@@ -79,6 +79,7 @@ var Table = &settings.Group{
 		guestschema.DropInherited("container", "slots such as `net1` or `mp0`; or `network` or `passthrough`, for all of their slots that are not configured."),
 		guestschema.CopyLimit,
 		guestschema.Reboot("container"),
+		guestschema.Replace("container", "`template` or `clone_from`"),
 		guestschema.EnforcePower("container"),
 		guestschema.RestoreMarker("container", fallbackIdentity),
 	},

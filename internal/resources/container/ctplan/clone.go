@@ -28,22 +28,23 @@ func inherits(d settings.Document) bool { return ctmodel.IsClone(d) || guests.Is
 // planClone plans clone_from, which only matters at creation.
 func (d *containerDraft) planClone(ctx context.Context) {
 	const name = "clone_from"
-	config, state := d.Config.Values[name], d.State.Values[name]
-	// A source that was configured alongside a backup was never used.
-	forces := knowsSource(d.Change) && !guests.IsRestored(d.State)
+	config := d.Config.Values[name]
 	switch {
-	case d.Creates(), settings.IsNull(config) && !settings.IsNull(d.Config.Values["template"]):
+	case d.Creates(), settings.IsNull(config) && d.unpacksTemplate():
 		d.Plan.Values[name] = config
-	case forces && d.FollowsTemplate(ctx, name):
-		d.Plan.Values[name] = config
-		d.Replaces.Append(settings.At(name))
-	case settings.IsNull(config), d.KeepUndecided(name, forces):
+	case settings.IsNull(config):
+	case knowsSource(d.Change) && !guests.IsRestored(d.State): // A source beside a backup was never used.
+		d.PlanSource(ctx, settings.At(name))
 	default:
 		d.Plan.Values[name] = config
-		if forces && !config.Equal(state) {
-			d.Replaces.Append(settings.At(name))
-		}
 	}
+}
+
+// unpacksTemplate reports whether the configured OS template takes the place of an existing container's clone_from. It
+// does not while the container keeps its source.
+func (d *containerDraft) unpacksTemplate() bool {
+	isUsed := !settings.IsNull(d.Config.Values["reinstall"]) || guests.IsRestored(d.State)
+	return isUsed && !settings.IsNull(d.Config.Values["template"])
 }
 
 // knowsSource reports whether the state records the container's source, which it does unless the

@@ -55,12 +55,12 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planClone(ctx)
 	staysClone := ctmodel.IsClone(d.State) && ctmodel.IsClone(d.Config) && !guests.IsRestored(d.State)
 	d.PlanLinked(staysClone)
-	d.PlanRestore(knowsSource(d.Change))
+	d.PlanRestore(ctx)
 	if d.OnlyImported() && !d.LacksSource() {
 		return
 	}
 	d.PlanSettings()
-	d.planTemplate()
+	d.planTemplate(ctx)
 	if d.Creates() {
 		d.Plan.Values["reinstallation"] = types.MapNull(types.StringType) // It has never been reinstalled.
 		if !ctmodel.IsClone(d.Config) || guests.IsRestored(d.Config) {
@@ -115,7 +115,7 @@ func (d *containerDraft) planPrivilege() {
 }
 
 // planTemplate plans the template, and the replacement or reinstall that a change causes.
-func (d *containerDraft) planTemplate() {
+func (d *containerDraft) planTemplate(ctx context.Context) {
 	config, state := d.Config.Values["template"], d.State.Values["template"]
 	if d.Creates() {
 		d.Plan.Values["template"] = config
@@ -125,17 +125,17 @@ func (d *containerDraft) planTemplate() {
 		return
 	}
 	inPlace := !settings.IsNull(d.Config.Values["reinstall"])
-	forces := knowsSource(d.Change) && !guests.IsRestored(d.State) && !inPlace
-	if !settings.IsNull(config) && !d.KeepUndecided("template", forces) {
+	switch {
+	case settings.IsNull(config):
+	case knowsSource(d.Change) && !guests.IsRestored(d.State) && !inPlace:
+		d.PlanSource(ctx, settings.At("template"))
+	default:
 		d.Plan.Values["template"] = config
 	}
-	changed := knowsSource(d.Change) && settings.IsKnown(config) && !config.Equal(state)
-	mayChange := knowsSource(d.Change) && config.IsUnknown()
-	switch {
-	case inPlace:
+	if inPlace {
+		changed := knowsSource(d.Change) && settings.IsKnown(config) && !config.Equal(state)
+		mayChange := knowsSource(d.Change) && config.IsUnknown()
 		d.decideReinstall(changed || triggered(d.Plan, d.State), mayChange || mayTrigger(d.Change))
-	case changed && forces:
-		d.Replaces.Append(settings.At("template"))
 	}
 }
 

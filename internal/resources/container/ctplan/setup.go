@@ -22,11 +22,14 @@ import (
 // planFailedSetup plans a new root volume for a container whose setup script has failed: by a reinstall if that
 // is configured, and otherwise by a replacement.
 func (d *containerDraft) planFailedSetup() {
-	if !d.Unfinished() || !d.setupStage.HasFailed() || len(d.Replaces) > 0 {
+	if !d.Unfinished() || !d.setupStage.HasFailed() {
 		return
 	}
 	who := ctmodel.Kind.Describe(d.State)
 	switch {
+	case len(d.Replaces) > 0 && d.setupStage == ctmodel.SetupFailed:
+		d.ReplaceAsAsked(d.Replaces[0])
+	case len(d.Replaces) > 0:
 	case !settings.IsNull(d.Plan.Values["reinstall"]) && !settings.IsNull(d.Config.Values["template"]):
 		d.Decided.ReplacesVolumes = true
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "Its setup script has failed, so it starts again from a new root volume. " +
@@ -36,7 +39,7 @@ func (d *containerDraft) planFailedSetup() {
 			"It needs a new root volume, and a replacement would delete the volumes that its last reinstall has kept. "+
 				"Set template, and reinstall with these mount points in keep. You can remove reinstall in the apply after that.")
 	default:
-		d.Replaces.Append(settings.At("provisioned"))
+		d.ReplaceAsAsked(settings.At("provisioned"))
 		d.Diags.AddWarning("A container is replaced, because its setup script has failed",
 			"A script never runs twice on one root volume, so "+who+" is destroyed, and starts again from a new root volume.")
 	}

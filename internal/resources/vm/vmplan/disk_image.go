@@ -25,20 +25,13 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// planImports plans each disk's import_from like the template: a different image forces
-// replacement. The images of an imported guest are not known.
-func (d *vmDraft) planImports() {
-	for slot := range d.State.Disks() {
-		at, image, before := settings.At("disks").AtMapKey(slot).AtName("import_from"), vmmodel.ImageOf(d.Config, slot), vmmodel.ImageOf(d.State, slot)
-		switch {
-		case settings.IsNull(image) || inPlace(d.Change):
-		case settings.IsNull(before):
-			// No image is copied into a disk that was created blank or found by an import.
-		case image.IsUnknown():
-			d.Plan.KeepPrior(at, d.State)
-			d.WarnUndecided(at)
-		case !image.Equal(before):
-			d.Replaces.Append(at)
+// planImports plans each disk's import_from like the template. No image is copied into a disk that was created blank or
+// found by an import.
+func (d *vmDraft) planImports(ctx context.Context) {
+	for _, slot := range slices.Sorted(maps.Keys(d.State.Disks())) {
+		hasImages := !settings.IsNull(vmmodel.ImageOf(d.Config, slot)) && !settings.IsNull(vmmodel.ImageOf(d.State, slot))
+		if hasImages && !inPlace(d.Change) {
+			d.PlanSource(ctx, settings.At("disks").AtMapKey(slot).AtName("import_from"))
 		}
 	}
 }
@@ -106,8 +99,7 @@ func checkImport(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	}
 	if strings.HasPrefix(image, storage+":iso/") {
 		f.AddAttributeError(here, "Cannot import "+image,
-			`A file of the content type iso cannot be imported: store it with content = "import" and a file_name that ends in .qcow2 or .raw. `+
-				fmt.Sprintf("A new import_from replaces the VMs that already have this disk. To keep them, first add disks[%q].import_from to ignore_changes.", slot))
+			`A file of the content type iso cannot be imported: store it with content = "import" and a file_name that ends in .qcow2 or .raw.`)
 		return
 	}
 	var found proxmox.NodeStorage

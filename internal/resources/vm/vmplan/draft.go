@@ -23,7 +23,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.leavesSeed = d.State.Exists() && d.Plan.Values["node"].IsUnknown() && d.Targets == nil
 	d.planStorage()
 	d.planSeed(ctx)
-	d.PlanRestore(vmmodel.KnowsTemplate(d.State))
+	d.PlanRestore(ctx)
 	isDue := d.LacksSource()
 	if vmmodel.MovesCloudInitDrive(d.Config, d.State) { // Any update would have to move it.
 		isDue = !keepsRunning(d.Change) || d.Config.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Config)
@@ -41,7 +41,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.planNew()
 		return
 	}
-	d.planImports()
+	d.planImports(ctx)
 	d.PlanReverts(ctx, d.isReinstalledFromTemplate())
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
@@ -60,21 +60,15 @@ func (d *vmDraft) fill(ctx context.Context) {
 // planTemplate plans the template, which matters only at creation. Null means no template, and 0
 // an unknown one, which is never a change from another.
 func (d *vmDraft) planTemplate(ctx context.Context) {
-	config, state := d.Config.Values["template"], d.State.Values["template"]
-	forces := vmmodel.KnowsTemplate(d.State) && !inPlace(d.Change)
+	config := d.Config.Values["template"]
 	switch {
 	case d.Creates():
 		d.Plan.Values["template"] = config
 	case settings.IsNull(config), vmmodel.HasUnknownSource(d.Config) && vmmodel.IsClone(d.State):
-	case forces && d.FollowsTemplate(ctx, "template"):
-		d.Plan.Values["template"] = config
-		d.Replaces.Append(settings.At("template"))
-	case d.KeepUndecided("template", forces):
+	case vmmodel.KnowsTemplate(d.State) && !inPlace(d.Change):
+		d.PlanSource(ctx, settings.At("template"))
 	default:
 		d.Plan.Values["template"] = config
-		if forces && !config.Equal(state) {
-			d.Replaces.Append(settings.At("template"))
-		}
 	}
 }
 

@@ -34,7 +34,7 @@ func (d *vmDraft) planSeedReplacement(ctx context.Context) {
 				d.hasUndecidedData = true
 				d.WarnUndecidedUpdate(at)
 			case !config[name].Equal(state[name]):
-				d.Replaces.Append(at)
+				d.ReplaceAsAsked(at)
 			}
 		}
 	}

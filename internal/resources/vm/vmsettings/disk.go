@@ -5,7 +5,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -36,8 +35,8 @@ var DisksGroup = &settings.Group{
 			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(diskSource, "must be the volume id of a disk image, such as local:import/debian.qcow2. "+
 				"For an OVA, add the name of a disk in it (`tar -tf` lists them), such as local:import/app.ova/disk1.vmdk")}},
 			Doc: "The image to import as a new disk: a volume of content type `import`, such as `local:import/debian.qcow2`, a disk in an OVA, such as `local:import/app.ova/disk1.vmdk`, " +
-				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. " + guestschema.Recreates("VM") + " With `reinstall` it replaces the VM's " +
-				"disks instead. Removing it changes nothing in an existing disk, but a replacement of the VM needs it again. It is null after an import, because PVE does not record the source of a disk. " +
+				"or the disk of a stopped VM on the same node. The disk is grown to `size_gib`, or keeps the image's size. A new image leaves an existing VM as it is, unless `reinstall` or " +
+				"`replace` says otherwise. Removing it changes nothing in an existing disk, but a replacement of the VM needs it again. It is null after an import, because PVE does not record the source of a disk. " +
 				"A file of the content type `iso` is accepted only for a disk that exists.",
 		},
 		{

@@ -137,6 +137,7 @@ var Table = &settings.Group{
 			"such as `network` or `cdrom`, for all of its slots that are not configured."),
 		guestschema.CopyLimit,
 		guestschema.RebootOfVM(),
+		guestschema.Replace("VM", "`template` or `import_from`"),
 		guestschema.EnforcePower("VM"),
 		guestschema.RestoreMarker("VM", FallbackIdentity),
 	},

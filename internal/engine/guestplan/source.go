@@ -1,0 +1,173 @@
+package guestplan
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/losses"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// A source can change without an edit, such as a template that a data source finds by its name. Failing the plan for it
+// would block -replace, for which the CLI plans an update first, and every plan after an image pipeline has run. So the
+// guest keeps its source, and only new guests get the configured one.
+
+// newSource is a configured template, image or backup that an existing guest does not get.
+type newSource struct {
+	at path.Path
+	// value is unknown for a template that the run creates.
+	value attr.Value
+}
+
+// PlanSource plans an attribute that names what an existing guest was created from, and whose configured value only a
+// replacement could put into effect.
+func (d *Draft) PlanSource(ctx context.Context, at path.Path) {
+	config := d.Config.At(at)
+	isNew := !config.IsUnknown() || d.FollowsTemplate(ctx, at.String())
+	switch {
+	case config.Equal(d.State.At(at)):
+	case !d.followsNewSource():
+		if isNew {
+			d.newSources = append(d.newSources, newSource{at, config})
+		}
+		d.keepSource(ctx, at)
+	case isNew:
+		d.Plan.SetAt(at, config)
+		d.ReplaceAsAsked(at)
+	default:
+		d.WarnUndecided(at)
+		d.keepSource(ctx, at)
+	}
+}
+
+// keepSource gives the later steps of the plan the state's value as the configured one, as ignore_changes would.
+func (d *Draft) keepSource(ctx context.Context, at path.Path) {
+	prior := d.State.At(at)
+	d.Config = d.Config.Clone()
+	d.Config.SetAt(at, prior)
+	d.Plan.SetAt(at, prior)
+	if prior.IsNull() {
+		handover.PlanOf(ctx).HasOtherKeys = true
+	}
+}
+
+// checkNewSources reports that the guest keeps its source, and rejects what would only work with the new one.
+func (d *Draft) checkNewSources(ctx context.Context) {
+	if len(d.newSources) == 0 || d.isReplaced() || d.isInDestroy() {
+		return
+	}
+	d.rejectBootHardware()
+	for _, source := range d.newSources {
+		if source.at.String() == d.Kind.SourceAttribute {
+			d.rejectStayingLinkedClone(ctx, source.at)
+		}
+		switch replace := d.Config.Values[guestschema.ReplaceName]; {
+		case replace.IsUnknown():
+			d.WarnUndecidedUpdate(settings.At(guestschema.ReplaceName))
+		case replace.IsNull() && d.Defaults.Replace == "" && !d.Diags.HasError():
+			d.warnOfNewSource(source)
+		}
+	}
+}
+
+// warnOfNewSource has one summary for all guests, so that the CLI folds the warnings. It is also shown with -replace.
+func (d *Draft) warnOfNewSource(source newSource) {
+	value := "a template that this run creates"
+	if !source.value.IsUnknown() {
+		value = source.value.String()
+	}
+	inPlace := "To give it the new system in place, set reinstall = {}, which erases its system disk and keeps the other disks."
+	switch source.at.String() {
+	case guestschema.RestoreFromName:
+		inPlace = "To restore that backup in place, remove restore_from, apply, and set it again."
+	case "clone_from":
+		inPlace = "A reinstall, which keeps the mount points, needs template instead of clone_from."
+	}
+	d.Diags.AddAttributeWarning(source.at, "A new source does not change an existing guest",
+		fmt.Sprintf("%s is now %s, which only new guests get: %s keeps its system and its data, unless the plan shows its replacement.\n\n%s "+
+			`To destroy it with all its disks and create it again, use -replace, or set replace = "auto". To keep it without this warning, set replace = "never".`,
+			source.at, value, d.Kind.Describe(d.State), inPlace))
+}
+
+// rejectBootHardware rejects the edits that were probably meant for the new image, and with which the old system may not
+// boot.
+func (d *Draft) rejectBootHardware() {
+	i := slices.IndexFunc(d.newSources, func(s newSource) bool { return s.at.String() != guestschema.RestoreFromName })
+	if i < 0 || !d.Changes() {
+		return
+	}
+	if edits := d.bootEdits(); len(edits) > 0 {
+		at := d.newSources[i].at
+		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot change the boot hardware of %s together with its source", d.Kind.Describe(d.State)),
+			fmt.Sprintf("The new %s does not change an existing VM, and its present system may not boot after the change of %s.\n\n"+
+				`To give the VM the new system, set reinstall = {}, which erases its system disk, or replace = "auto", which destroys it with all its disks; -replace needs that too. `+
+				"If the change is meant for the present system, add %[1]s to lifecycle { ignore_changes }.", at, strings.Join(edits, ", "))+pastRefusal)
+	}
+}
+
+// bootEdits returns the changed attributes that decide whether and from where a VM boots.
+func (c *Change) bootEdits() (edits []string) {
+	c.EachChange(func(s *settings.Setting, at path.Path, _, _ attr.Value) {
+		if s.BootHardware || s.Key == guests.BootKey {
+			edits = append(edits, at.String())
+		}
+	})
+	for _, r := range c.Reverts().Changed() {
+		if r.Row.BootHardware {
+			edits = append(edits, r.String())
+		}
+	}
+	if boot, _ := (&guestconfig.Config{Current: c.bootValues()}).BootDisk(); boot != "" && c.movesEntryOf(boot) {
+		edits = append(edits, settings.At("disks").AtMapKey(boot).String())
+	}
+	return edits
+}
+
+// movesEntryOf reports whether the entry of a disk is removed while one for a new disk is added.
+func (c *Change) movesEntryOf(slot string) bool {
+	if _, isListed := c.Config.Disks()[slot]; isListed || !c.Applied.Has(settings.At("disks").AtMapKey(slot)) {
+		return false
+	}
+	for other := range c.Elements("disks") {
+		if c.Device(other) == "" {
+			return true
+		}
+	}
+	return false
+}
+
+// rejectStayingLinkedClone fails the plan if the run destroys the template that the guest's volumes depend on. All clones
+// of one template share one error.
+func (d *Draft) rejectStayingLinkedClone(ctx context.Context, at path.Path) {
+	template := d.State.Integer(d.Kind.SourceAttribute)
+	if d.Client == nil || !d.Data.Run().Guest(template).Template.IsDestroyed {
+		return
+	}
+	// The template's own plan warns if the clones cannot be listed.
+	clones, _ := guests.LinkedClonesOf(ctx, d.Kind, d.Client, template, func(string) bool { return true })
+	var names []string
+	isLinked := false
+	for _, clone := range clones {
+		clone.Type = string(d.Kind.Kind)
+		names, isLinked = append(names, clone.Describe()), isLinked || clone.VMID == d.State.VMID()
+	}
+	if !isLinked {
+		return
+	}
+	tfbase.OnceInPlans(ctx, d.Data.Facts, fmt.Sprint("staying clones of ", template), func() {
+		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replace template %d: its linked clones stay", template),
+			fmt.Sprintf("A new template does not change an existing guest, and Proxmox VE does not destroy a template while these depend on it:\n%s\n\n"+
+				"To keep them, first make them full copies by moving their disks to another storage, or keep the old template as a resource of its own. "+
+				`To destroy them with all their disks and clone them again, set replace = "auto" on them, also for -replace or replace_triggered_by.`, losses.Bullets(names))+pastRefusal)
+	})
+}
