@@ -27,6 +27,8 @@ type RestoreSpec struct {
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
+	// KeepsIdentity is [proxmox.RestoreRequest.KeepsIdentity].
+	KeepsIdentity bool
 	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's default.
 	LimitKiB int
 	// Progress receives status messages and the lines of the task log. It may be nil.
@@ -43,6 +45,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
 				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool, LimitKiB: s.LimitKiB,
+				KeepsIdentity: s.KeepsIdentity,
 			})
 		},
 	}

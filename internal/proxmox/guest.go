@@ -247,6 +247,9 @@ func setLimit(params url.Values, kib int) {
 
 // RestoreRequest describes a guest to restore from a backup.
 type RestoreRequest struct {
+	// KeepsIdentity keeps the MAC addresses and the system UUID in the backup. Otherwise the guest gets new ones.
+	KeepsIdentity bool
+
 	Node string
 	VMID int
 	// Archive is a volume with the content type "backup".
@@ -261,7 +264,7 @@ type RestoreRequest struct {
 	LimitKiB int
 }
 
-// Restore starts restoring a backup to a new guest, with new MAC addresses and a new system UUID.
+// Restore starts restoring a backup to a new guest.
 // The VMID must be unused, so no permission from the gate is needed. A VMID outside the client's
 // range is rejected before any call. The task's UPID contains the new VMID.
 //
@@ -271,7 +274,7 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 	if allowed := s.c.VMIDRange(); !allowed.Contains(r.VMID) {
 		return codec.UPID{}, &OutOfRangeError{VMID: r.VMID, Range: allowed}
 	}
-	params := url.Values{"vmid": {strconv.Itoa(r.VMID)}, "unique": {codec.FormatBool(true)}}
+	params := url.Values{"vmid": {strconv.Itoa(r.VMID)}, "unique": {codec.FormatBool(!r.KeepsIdentity)}}
 	if s.kind == guestconfig.KindContainer {
 		params.Set("ostemplate", r.Archive)
 		params.Set("restore", codec.FormatBool(true))

@@ -106,6 +106,16 @@ func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state set
 	return nil
 }
 
+// recovers reports whether a new guest takes the place of the one in its backup, and so needs its MAC addresses. Any
+// other guest is a copy, which may run beside the original.
+func (a *Apply) recovers(volid string, backup *guestconfig.Config) bool {
+	original, _ := strconv.Atoi(proxmox.BackupVMID(volid))
+	if original != 0 && original == a.Plan.VMID() {
+		return true
+	}
+	return a.Decided.FollowsDestroy && guests.WasDestroyed(a.Client, original, backup.Description())
+}
+
 // Restore creates the guest from its backup. The argument storage is the target for the volumes; "" means their
 // original storages.
 func (a *Apply) Restore(ctx context.Context, storage string) error {
@@ -123,6 +133,7 @@ func (a *Apply) Restore(ctx context.Context, storage string) error {
 		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Location.Pool(),
 		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
+		KeepsIdentity: a.recovers(volid, backup),
 	}))
 	if settings.IsUnknown(a.Plan.Values[guestschema.EarlierUIDsName]) {
 		a.Plan.Values[guestschema.EarlierUIDsName] = guests.EarlierUIDs(a.Client, a.Guest.VMID, backup.Description())

@@ -33,7 +33,7 @@ type newSource struct {
 // replacement could put into effect.
 func (d *Draft) PlanSource(ctx context.Context, at path.Path) {
 	config := d.Config.At(at)
-	isNew := !config.IsUnknown() || d.FollowsTemplate(ctx, at.String())
+	isNew := !config.IsUnknown() || (d.namesClonedGuest(at) && d.FollowsTemplate(ctx, d.Kind.SourceAttribute))
 	switch {
 	case config.Equal(d.State.At(at)):
 	case !d.followsNewSource():
@@ -49,6 +49,9 @@ func (d *Draft) PlanSource(ctx context.Context, at path.Path) {
 		d.keepSource(ctx, at)
 	}
 }
+
+// namesClonedGuest reports whether an attribute has the VMID of the template or container that the guest is cloned from.
+func (c *Change) namesClonedGuest(at path.Path) bool { return at.String() == c.Kind.SourceAttribute }
 
 // keepSource gives the later steps of the plan the state's value as the configured one, as ignore_changes would.
 func (d *Draft) keepSource(ctx context.Context, at path.Path) {
@@ -68,7 +71,7 @@ func (d *Draft) checkNewSources(ctx context.Context) {
 	}
 	d.rejectBootHardware()
 	for _, source := range d.newSources {
-		if source.at.String() == d.Kind.SourceAttribute {
+		if d.namesClonedGuest(source.at) {
 			d.rejectStayingLinkedClone(ctx, source.at)
 		}
 		switch replace := d.Config.Values[guestschema.ReplaceName]; {

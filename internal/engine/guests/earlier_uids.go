@@ -28,6 +28,13 @@ func RecordDestroyed(client *proxmox.Client, state settings.Document) {
 	destroyedUIDs.Put(client.Facts, state.VMID(), uidsOf(state))
 }
 
+// WasDestroyed reports whether the run has destroyed the guest that had vmid, and whose backup has these notes.
+func WasDestroyed(client *proxmox.Client, vmid int, notes string) bool {
+	uids, _ := destroyedUIDs.Get(client.Facts, vmid)
+	marker, isOfVMID := records.ParseMarker(notes, vmid)
+	return isOfVMID && slices.Contains(uids, marker.UID)
+}
+
 // EarlierUIDs returns the value of earlier_uids for a guest that is restored to vmid. notes are the guest's notes in
 // the backup.
 func EarlierUIDs(client *proxmox.Client, vmid int, notes string) attr.Value {
