@@ -44,7 +44,8 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil
 	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.Volumes.givesUp)
 	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
-	wasConfigured := hasItsDevices && !d.Decided.ReplacesVolumes
+	recreates := d.Decided.ReplacesVolumes && d.Kind.Kind == guestconfig.KindContainer
+	wasConfigured := hasItsDevices && !recreates
 	if !d.State.Provisioned() && !wasConfigured {
 		return nil
 	}
@@ -52,7 +53,7 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 		return nil
 	}
 	d.shown = d.Kind.Expect(d.State)
-	d.shown.Destroys = d.Decided.ReplacesVolumes && d.Kind.Kind == guestconfig.KindContainer
+	d.shown.Destroys = recreates
 	d.journal.Compare = d.shown.Comparing(func(config *guestconfig.Config, writes proxmox.Writes) []string {
 		d.shown.Deletes = d.Decided.Deletes // A migration may have renamed the volumes that are to be deleted.
 		changes := d.shown.Differences(config, d.slotsToChange(config))

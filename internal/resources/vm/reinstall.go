@@ -58,7 +58,7 @@ func (r *reinstallWork) run(ctx context.Context) error {
 		}
 	}
 	added := begun.AddedSlots(config)
-	additions, err := r.stage(ctx, config, slices.Concat(r.Known.Slots, added))
+	additions, err := r.stage(ctx, config)
 	if proxmox.IsDamagedCopy(err) {
 		return r.discardDamaged(ctx, err, begun.Again || begun.Swapped(config))
 	}
@@ -68,7 +68,8 @@ func (r *reinstallWork) run(ctx context.Context) error {
 	if err := r.seed.sendAhead(ctx, config.Node); err != nil {
 		return err
 	}
-	swap, err := r.DiskSwap.SwapIn(ctx, resumed && begun.Phase != records.SwapKept, additions, r.listedDisks())
+	wasLeftStopped := (resumed && begun.Phase != records.SwapKept) || !r.State.Provisioned()
+	swap, err := r.DiskSwap.SwapIn(ctx, wasLeftStopped, additions, r.listedDisks())
 	defer r.DiskSwap.Room.Release()
 	if err != nil {
 		r.seed.deleteAhead(ctx)
@@ -140,9 +141,8 @@ func (r *reinstallWork) boot(ctx context.Context, swap vmreinstall.Swap) error {
 }
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
-// known is as in [vmmodel.DiskSources].
-func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
-	fresh := vmreinstall.Swap{Swap: records.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}, Stopped: r.State.Status() == string(lifecycle.PowerStopped)}
+func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config) (vmreinstall.Additions, error) {
+	fresh := vmreinstall.Swap{Swap: records.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}, Stopped: r.isStopped()}
 	own, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), fresh.Source, r.slotsOfNewDisks()...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
@@ -151,24 +151,32 @@ func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config, k
 		return nil, nil
 	}
 	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", r.Guest.VMID))
-	additions, err := r.stageFromSource(ctx, own, fresh, config, known)
+	additions, err := r.stageFromSource(ctx, own, fresh, config)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the new disks: %w", err)
 	}
 	return additions, nil
 }
 
-func (r *reinstallWork) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config, known []string) (vmreinstall.Additions, error) {
+// isStopped reports whether the reinstall finds the VM stopped, and leaves it so. One that is not provisioned has yet to start.
+func (r *reinstallWork) isStopped() bool {
+	if !r.State.Provisioned() {
+		return r.Plan.Power() == guests.PowerStopped
+	}
+	return r.State.Status() == guests.PowerStopped
+}
+
+func (r *reinstallWork) stageFromSource(ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, config *guestconfig.Config) (vmreinstall.Additions, error) {
 	template, err := vmmodel.ReinstallTemplate(ctx, r.Client, r.Managed, r.Plan)
 	if err != nil {
 		return nil, err
 	}
-	disks, additions, err := r.newDisks(config, template, known)
+	disks, additions, err := r.newDisks(config, template)
 	switch {
 	case err != nil:
 		return nil, err
 	case template != nil && template.Node != config.Node:
-		return additions, r.stageFromElsewhere(ctx, own, fresh, disks, config, template, known)
+		return additions, r.stageFromElsewhere(ctx, own, fresh, disks, config, template)
 	}
 	return additions, vmreinstall.StageDisks(ctx, r.Client, r.Guest, own, fresh, disks, r.configuredSlots())
 }
@@ -193,8 +201,9 @@ func (r *reinstallWork) slotsOfNewDisks() (slots []string) {
 
 // newDisks returns, by slot, the value that creates a volume for each disk that the plan replaces or adds, and the
 // template's disks for the latter. Storage and format default to those of the old disk.
-func (r *reinstallWork) newDisks(config, template *guestconfig.Config, known []string) (map[string]string, vmreinstall.Additions, error) {
-	sources, disks, slots := vmmodel.DiskSources(r.Managed, r.Plan, known, config, template), map[string]string{}, r.slotsOfNewDisks()
+func (r *reinstallWork) newDisks(config, template *guestconfig.Config) (map[string]string, vmreinstall.Additions, error) {
+	sources, disks, slots := vmmodel.DiskSources(r.Managed, r.Plan, config, template), map[string]string{}, r.slotsOfNewDisks()
+	maps.DeleteFunc(sources, func(slot, _ string) bool { return !slices.Contains(slots, slot) })
 	additions, _ := vmmodel.ExtraDisks(r.Managed, r.Plan, sources, config, template)
 	maps.DeleteFunc(additions, func(slot string, _ codec.Disk) bool { return !slices.Contains(slots, slot) })
 	for slot, disk := range additions {
@@ -212,7 +221,7 @@ func (r *reinstallWork) newDisks(config, template *guestconfig.Config, known []s
 		}
 		size := "0"
 		if source == "" {
-			size = strconv.FormatFloat(settings.InGiB(settings.BytesOf(given["size_gib"])), 'f', -1, 64)
+			size = strconv.FormatFloat(settings.InGiB(cmp.Or(settings.BytesOf(given["size_gib"]), guestconfig.SizeIn(config.Get(slot)))), 'f', -1, 64)
 		}
 		disk, err := newDrive(storage, size, source, format)
 		if err != nil {
@@ -226,7 +235,7 @@ func (r *reinstallWork) newDisks(config, template *guestconfig.Config, known []s
 // stageFromElsewhere stages the disks from a temporary clone of the template on the VM's node. disks
 // are those that would be staged from the template itself.
 func (r *reinstallWork) stageFromElsewhere(
-	ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, disks map[string]string, config, template *guestconfig.Config, known []string,
+	ctx context.Context, own *proxmox.Owned, fresh vmreinstall.Swap, disks map[string]string, config, template *guestconfig.Config,
 ) (err error) {
 	way, err := vmmodel.FindCopyRoute(ctx, r.Client, template, config, config.Node)
 	if err != nil {
@@ -254,7 +263,7 @@ func (r *reinstallWork) stageFromElsewhere(
 	if err != nil {
 		return fmt.Errorf("clone template %d to %s: %w", template.VMID, config.Node, err)
 	}
-	if disks, _, err = r.newDisks(config, copied, known); err != nil {
+	if disks, _, err = r.newDisks(config, copied); err != nil {
 		return err
 	}
 	return vmreinstall.StageDisks(ctx, r.Client, r.Guest, nil, fresh, disks, r.configuredSlots())

@@ -16,8 +16,8 @@ func TestDiskThatOnlyLooksLikeAnAddedOneIsKept(t *testing.T) {
 	}{
 		"revert":   {fromTemplate(9000, nil), "scsi1 is not proven to be the disk that the unfinished reinstall has added"},
 		"finish":   {fromTemplate(9500, nil), "An unfinished reinstall is finished"},
-		"again":    {fromTemplate(9500, block{"reinstall": block{"trigger": "2"}}), "The template's disk scsi1 is left out"},
-		"rollback": {next: fromTemplate(9500, block{"reinstall": block{"trigger": "2", "rollback": true}})},
+		"again":    {fromTemplate(9500, block{"reinstall": block{"trigger": "2", "keep": []any{"scsi1"}}}), "scsi1: kept"},
+		"rollback": {next: fromTemplate(9500, block{"reinstall": block{"trigger": "2", "keep": []any{"scsi1"}, "rollback": true}})},
 		"destroy":  {},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -87,7 +87,7 @@ func TestReinstallAddsADiskOfTheNewTemplate(t *testing.T) {
 			d.wantDisks(t, slices.Sorted(slices.Values([]string{"scsi0", test.slot}))...)
 			d.wantExtraDisk(t, test.slot, test.size)
 
-			d.converge(t, merged(next, block{"reinstall": block{"trigger": "2"}})).WantContains(t, test.slot+": replaced by a copy")
+			d.converge(t, merged(next, block{"reinstall": block{"trigger": "2", "erase": []any{test.slot}}})).WantContains(t, test.slot+": replaced by a copy")
 			d.wantDestroyed(t)
 		})
 	}
@@ -120,10 +120,9 @@ func TestReinstallLeavesOutADiskWhoseSlotIsTaken(t *testing.T) {
 		given     block
 		isLeftOut bool
 	}{
-		"unmanaged disk": {"local-lvm:1", nil, true},
-		"CD-ROM drive":   {"none,media=cdrom", nil, true},
-		"kept":           {"", block{"disks": block{"scsi1": block{"size_gib": 1}}, "reinstall": block{"trigger": "1", "keep": []any{"scsi1"}}}, false},
-		"dropped":        {"", block{"drop_inherited": []any{"scsi1"}}, false},
+		"CD-ROM drive": {"none,media=cdrom", nil, true},
+		"kept":         {"", block{"disks": block{"scsi1": block{"size_gib": 1}}, "reinstall": block{"trigger": "1", "keep": []any{"scsi1"}}}, false},
+		"dropped":      {"", block{"drop_inherited": []any{"scsi1"}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -136,7 +135,7 @@ func TestReinstallLeavesOutADiskWhoseSlotIsTaken(t *testing.T) {
 				t.Errorf("want the disk reported as left out: %v, got %s", test.isLeftOut, said)
 			}
 			d.has(t, map[string]string{"scsi1": before})
-			if name == "unmanaged disk" {
+			if name == "CD-ROM drive" {
 				d.byHand(t, byhand.Params{"delete": "scsi1", "force": 1})
 				d.converge(t, fromTemplate(9500, block{"reinstall": block{"trigger": "2"}}))
 				d.wantExtraDisk(t, "scsi1", "2G")
@@ -165,7 +164,7 @@ func TestReinstallKeepsADiskThatTakesTheSlotAfterThePlan(t *testing.T) {
 func TestReinstallWithAnAddedDiskResumes(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	again := fromTemplate(9500, block{"reinstall": block{"trigger": "2"}})
+	again := fromTemplate(9500, block{"reinstall": block{"trigger": "2", "erase": []any{"scsi1"}}})
 	for _, step := range []string{"POST /status/shutdown", "PUT /config", "POST /status/start", "POST /agent/ping"} {
 		for _, next := range []string{"resume", "revert", "again", "again and revert", "destroy"} {
 			t.Run(fmt.Sprint(step, " then ", next), func(t *testing.T) {

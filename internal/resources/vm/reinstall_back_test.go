@@ -10,7 +10,7 @@ import (
 )
 
 func withScratchDisk(storage string) block {
-	return block{"storage": storage, "disks": block{"scsi2": block{"size_gib": 1}}}
+	return block{"storage": storage, "disks": block{"scsi2": block{"size_gib": 1}}, "erase": []any{"scsi2"}}
 }
 
 func (d *device) slotOf(t *testing.T, volid string) string {

@@ -38,7 +38,7 @@ func TestCallsWhileAReinstallHasTheVMDown(t *testing.T) {
 				t.Parallel()
 				protocol.OnFakeClock(t, func(t *testing.T) {
 					d := newDevice(t, "9.2")
-					more := block{"storage": d.lab.DiskStorage(kind), "disks": disks}
+					more := block{"storage": d.lab.DiskStorage(kind), "disks": disks, "erase": []any{"scsi0", "scsi1", "scsi2"}[:count]}
 					check := func(step string) {
 						calls := callsBetween(d.lab.Requests(), "/status/shutdown", "/status/start")
 						if want := fixedCalls + count*perDisk; len(calls) != want || slices.ContainsFunc(calls, isSlowCall) {

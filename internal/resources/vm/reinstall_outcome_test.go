@@ -18,7 +18,7 @@ func TestPlanOfAReinstall(t *testing.T) {
 	mustRun(t, d.Resource, base)
 	next := base.With(t, "reinstall.trigger", "2")
 	unknownTemplate := next.With(t, "template", protocol.Unknown)
-	keepsScsi2 := next.With(t, "reinstall.keep", []any{"scsi2"})
+	keepsScsi2 := next.With(t, "reinstall.keep", []any{"scsi2"}).With(t, "reinstall.erase", protocol.Omitted)
 	d.wantOutcomes(t, planOutcomes{
 		"LUN": {config: unknownTemplate, verb: protocol.Update, says: "scsi1: kept"},
 		"unknown slot to keep": {
@@ -47,7 +47,7 @@ func TestPlanOfAReinstall(t *testing.T) {
 func TestPlanOfAReinstallThatCannotFinish(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	disks := block{"disks": block{"sata1": block{"size_gib": 1}}}
+	disks := block{"disks": block{"sata1": block{"size_gib": 1}}, "erase": []any{"sata1"}}
 	mustRun(t, d.Resource, awaitedVM("1", disks))
 	d.snapshot(t, "before")
 	d.wantOutcomes(t, planOutcomes{
@@ -80,19 +80,24 @@ func TestPlanOfAReinstallFromAMissingTemplate(t *testing.T) {
 func TestPlanOfATriggerOfAnUnfinishedVM(t *testing.T) {
 	t.Parallel()
 	const ignored = "The VM is not reinstalled by this apply"
-	d := newDevice(t, "9.2")
-	d.createUntilStart(t, awaitedVM("1", nil))
-	d.wantOutcomes(t, planOutcomes{
-		"other trigger": {config: awaitedVM("2", nil), verb: protocol.Update, says: ignored},
-		"same trigger":  {config: awaitedVM("1", nil), verb: protocol.Update, omits: ignored},
-		"no trigger":    {config: awaitedVM("1", block{"reinstall": nil}), verb: protocol.Update, omits: ignored},
-		"replacement":   {config: awaitedVM("2", block{"vmid": 20001}), verb: protocol.Replace, omits: ignored},
+	createUntilWrite := func(config block) *device {
+		d := newDevice(t, "9.2")
+		fix := d.lab.InjectFault(t, pvelab.Fault{Method: "PUT", Path: ".*/20000/resize", Status: 400, Text: "injected"})
+		d.Apply(t, config).WantContains(t, "injected")
+		fix()
+		return d
+	}
+	grown := func(trigger string, more block) block {
+		return awaitedVM(trigger, more).With(t, "disks", block{"scsi0": block{"size_gib": 20}})
+	}
+	createUntilWrite(grown("1", nil)).wantOutcomes(t, planOutcomes{
+		"other trigger": {config: grown("2", nil), verb: protocol.Update, says: ignored},
+		"same trigger":  {config: grown("1", nil), verb: protocol.Update, omits: ignored},
+		"no trigger":    {config: grown("1", block{"reinstall": nil}), verb: protocol.Update, omits: ignored},
+		"replacement":   {config: grown("2", block{"vmid": 20001}), verb: protocol.Replace, omits: ignored},
 	})
-
-	d = newDevice(t, "9.2")
-	d.createUntilStart(t, awaitedVM("1", block{"reinstall": nil}))
-	d.wantOutcomes(t, planOutcomes{
-		"first trigger": {config: awaitedVM("1", nil), verb: protocol.Update, omits: ignored},
+	createUntilWrite(grown("1", block{"reinstall": nil})).wantOutcomes(t, planOutcomes{
+		"first trigger": {config: grown("1", nil), verb: protocol.Update, omits: ignored},
 	})
 }
 
@@ -144,7 +149,7 @@ func TestPlanOfAnUnfinishedReinstall(t *testing.T) {
 	const rollback = "unless a rollback gives the slot its old disk back"
 	d := newDevice(t, "9.2")
 	base := awaitedVM("1", block{"disks": block{"scsi1": block{"size_gib": 1}, "scsi2": block{"size_gib": 1}}})
-	base = base.With(t, "reinstall.keep", []any{"scsi1"})
+	base = base.With(t, "reinstall.keep", []any{"scsi1"}).With(t, "reinstall.erase", []any{"scsi2"})
 	mustRun(t, d.Resource, base)
 	next := base.With(t, "reinstall.trigger", "2")
 	d.applyUnready(t, next)
@@ -323,7 +328,7 @@ func TestPlanOfAReinstallThroughASmallStorage(t *testing.T) {
 	d := newDevice(t, "9.2")
 	small, free := d.thickStorage(t, "lvm")
 	d.template(t, 9500, byhand.Params{"scsi0": "local-lvm:3", "scsi1": "local-lvm:50"})
-	base := config(block{"node": "pve2", "storage": small, "reinstall": block{}, "disks": block{"scsi1": block{"size_gib": 1, "storage": "shared-nfs"}}})
+	base := config(block{"node": "pve2", "storage": small, "reinstall": block{"erase": []any{"scsi1"}}, "disks": block{"scsi1": block{"size_gib": 1, "storage": "shared-nfs"}}})
 	mustRun(t, d.Resource, base)
 	protocol.Must(t, d.lab.Hand.CreateVM(t.Context(), "pve2", 100, byhand.Params{"scsi0": fmt.Sprintf("%s:%d", small, free-20)}))
 	next := base.With(t, "template", 9500).With(t, "disks.scsi1", block{})

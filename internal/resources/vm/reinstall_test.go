@@ -19,7 +19,7 @@ import (
 // reinstallable configures a running VM with a system disk, a kept disk and a scratch disk.
 func reinstallable(template any, trigger any, more block) block {
 	return config(merged(block{
-		"template": template, "power": nil, "node": "pve1", "storage": "local-lvm", "reinstall": block{"keep": []any{"scsi1"}, "trigger": trigger},
+		"template": template, "power": nil, "node": "pve1", "storage": "local-lvm", "reinstall": block{"keep": []any{"scsi1"}, "erase": []any{"scsi2"}, "trigger": trigger},
 		"disks": block{"scsi0": block{"size_gib": 20, "ssd": true}, "scsi1": block{"size_gib": 1}, "scsi2": block{"size_gib": 2}},
 	}, more))
 }

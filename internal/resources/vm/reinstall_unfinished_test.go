@@ -18,9 +18,14 @@ const firstDisk = "local-lvm:vm-20000-disk-0"
 
 // awaitedVM configures a running VM that is ready when its agent responds.
 func awaitedVM(trigger string, more block) block {
-	return config(merged(block{
+	vm := config(merged(block{
 		"power": nil, "node": "pve1", "storage": "local-lvm", "agent": block{"enabled": true}, "wait_for": "agent", "reinstall": block{"trigger": trigger},
 	}, more))
+	if erased, isSet := vm["erase"]; isSet { // It belongs into reinstall, beside the trigger.
+		vm["reinstall"] = merged(block{"erase": erased}, vm["reinstall"].(block))
+		delete(vm, "erase")
+	}
+	return vm
 }
 
 // applyUnready applies a configuration while the wait for the agent fails, and refreshes.

@@ -61,6 +61,7 @@ func (a *vmApply) runUpdate(ctx context.Context, operation func(context.Context)
 // runReinstall reinstalls the VM, and records the old disks that are left for a later run.
 func (a *vmApply) runReinstall(ctx context.Context) (finished bool) {
 	a.Turn.OnHalt = a.reinstall.unstageEarlier
+	a.Unprovisioned = false // The end of the reinstall also marks the VM as finished.
 	finished = a.runUpdate(ctx, a.reinstall.run)
 	mayLeaveOldDisks := !finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks
 	if mayLeaveOldDisks {

@@ -109,6 +109,7 @@ var vmSamples = map[string]sample{
 	"vm.restore_from": of("local:backup/vzdump-qemu-110-2026_01_01-00_00_00.vma", "local:backup/vzdump-qemu-110-2026_01_02-00_00_00.vma").
 		after(backups(post("/nodes/pve1/qemu", "vmid=110", "scsi0=local-lvm:1"))),
 	"vm.linked_clone":                   needs(o{"storage": nil}),
+	"vm.reinstall.erase":                of("scsi1", "scsi2").and(o{"/disks": o{"scsi1": o{"size_gib": 1}, "scsi2": o{"size_gib": 1}}}),
 	"vm.reinstall.keep":                 of("scsi1", "scsi2").and(o{"/disks": o{"scsi1": o{"size_gib": 1}, "scsi2": o{"size_gib": 1}}}),
 	"template.vmid":                     of(9110, 9111),
 	"template.storage vm_state_storage": of("local-lvm", "shared-nfs"),

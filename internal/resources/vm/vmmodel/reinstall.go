@@ -19,26 +19,25 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// DiskSources returns the disks that a reinstall replaces, by slot, each with the volume that it is
-// copied from: its image, the template's disk, or "" for an empty disk. known lists the slots that
-// the template or the configuration filled. template may be nil.
-func DiskSources(config, plan settings.Document, known []string, vm, template *guestconfig.Config) map[string]string {
+// DiskSources returns the disks that a reinstall can replace, by slot, each with the volume that it would be copied
+// from: its image, the template's disk, or "" for an empty disk. The plan chooses among them. template may be nil.
+func DiskSources(config, plan settings.Document, vm, template *guestconfig.Config) map[string]string {
 	sources := map[string]string{}
-	for slot, disk := range vm.Disks() {
-		given := settings.Fields(config.Disks()[slot])
-		planned := settings.Fields(plan.Disks()[slot])
-		belongsToVM := disk.Storage() != "" && codec.MayBelongTo(disk.Volume, vm.VMID)
-		isOwn := belongsToVM && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(given["attach"])
-		isKnown := given != nil || slices.Contains(known, slot)
-		if !isOwn || !isKnown || slices.Contains(KeptDisks(plan), slot) {
+	for slot := range vm.Disks() {
+		if !HasOwnDisk(config, vm, slot) || slices.Contains(KeptDisks(plan), slot) {
 			continue
 		}
-		source := cmp.Or(settings.TextOf(given["import_from"]), templateDisk(vm, template, BootDisk(vm, plan), slot), settings.TextOf(planned["import_from"]))
-		if source != "" || !settings.IsNull(given["size_gib"]) {
-			sources[slot] = source
-		}
+		image, formerImage := settings.TextOf(ImageOf(config, slot)), settings.TextOf(ImageOf(plan, slot))
+		sources[slot] = cmp.Or(image, templateDisk(vm, template, BootDisk(vm, plan), slot), formerImage)
 	}
 	return sources
+}
+
+// HasOwnDisk reports whether a slot has a volume of the VM's own that the configuration does not name by its ID.
+func HasOwnDisk(config settings.Document, vm *guestconfig.Config, slot string) bool {
+	disk := vm.Disks()[slot]
+	belongsToVM := disk.Storage() != "" && codec.MayBelongTo(disk.Volume, vm.VMID)
+	return belongsToVM && !vmreinstall.IsStaged(vm.Get(slot)) && settings.IsNull(settings.Field(config.Disks()[slot], "attach"))
 }
 
 // templateDisk returns the template's volume for a slot of the VM, or "". The VM's boot disk maps
@@ -129,6 +128,23 @@ func KeptDisks(d settings.Document) []string {
 	return settings.ItemsOf(d.Reinstall()["keep"])
 }
 
+// ErasedDisks returns the slots in reinstall.erase. An unknown slot is "".
+func ErasedDisks(d settings.Document) []string {
+	return settings.ItemsOf(d.Reinstall()["erase"])
+}
+
+// KnowsErase reports whether every slot of reinstall.erase is known.
+func KnowsErase(d settings.Document) bool {
+	isUnknown := settings.IsUnknown(d.Values[vmsettings.ReinstallGroup.Name]) || settings.IsUnknown(d.Reinstall()["erase"])
+	return !isUnknown && !slices.Contains(ErasedDisks(d), "")
+}
+
+// HasSystem reports whether a VM has got its settings, and so may have run. It need not be provisioned: a start or a
+// wait may have failed.
+func HasSystem(state settings.Document) bool {
+	return state.Provisioned() || settings.BookkeepingIn(state).WasConfigured
+}
+
 // TriggerOf returns reinstall.trigger.
 func TriggerOf(d settings.Document) attr.Value {
 	return d.Reinstall()["trigger"]
@@ -181,6 +197,8 @@ type ReinstallDecision struct {
 	KeptBySwap []string
 	// recognized is the marker's digest of the planned source, if reinstall.keep has changed since.
 	recognized string
+	// awaitsStart is set if the VM is not provisioned, so that the update starts it in any case.
+	awaitsStart bool
 }
 
 // LoadReinstalls returns what the private state has of an unfinished reinstall.
@@ -189,13 +207,14 @@ func LoadReinstalls(ctx context.Context, private tfbase.PrivateReader, diags *di
 	return ReinstallDecision{Saved: saved, Unfinished: unfinished}
 }
 
-// Decide compares the VM's configured source with its previous one. Only a fully created VM that
+// Decide compares the VM's configured source with its previous one. Only a VM that has a system and
 // sets reinstall is reinstalled. If its source is unknown because it was imported, only the trigger
 // causes a reinstall.
 func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
-	if !state.Provisioned() {
+	if !HasSystem(state) {
 		return
 	}
+	r.awaitsStart = !state.Provisioned()
 	reinstall := config.Values[vmsettings.ReinstallGroup.Name]
 	if !settings.IsNull(reinstall) {
 		r.compareSources(config, state)
@@ -250,9 +269,11 @@ func (r *ReinstallDecision) compare(want, had attr.Value) {
 	}
 }
 
-// StartsAgain reports whether an unfinished reinstall found the VM running, so that the next apply starts it.
+// StartsAgain reports whether the next apply starts the VM, because an unfinished reinstall found it running, or it is
+// not provisioned.
 func (r *ReinstallDecision) StartsAgain() bool {
-	return r.Unfinished && !r.Saved.Stopped && !r.Saved.Kept
+	wasRunning := r.Unfinished && !r.Saved.Stopped && !r.Saved.Kept
+	return wasRunning || r.awaitsStart
 }
 
 // HasSwapped reports whether an earlier run already swapped in the planned disks.

@@ -12,7 +12,7 @@ import (
 
 // ExtraDisks returns the template's disks that replace none of the VM's: those that a reinstall adds, and the sorted slots
 // of those that it leaves out, because something else has them. Neither has the disks that the configuration declines with
-// drop_inherited or reinstall.keep. replaced is the result of [DiskSources]. template may be nil.
+// drop_inherited or reinstall.keep. replaced has the part of [DiskSources] that the plan has chosen. template may be nil.
 func ExtraDisks(config, plan settings.Document, replaced map[string]string, vm, template *guestconfig.Config) (added vmreinstall.Additions, leftOut []string) {
 	if template == nil {
 		return nil, nil

@@ -12,29 +12,27 @@ import (
 
 const stagedDisk = disk1 + ",serial=reinstall-scsi0"
 
-func TestWhichDataDisksAReinstallErases(t *testing.T) {
+func TestWhichDataDisksAReinstallCanReplace(t *testing.T) {
 	t.Parallel()
 	template := templateOf(keys{"boot": "order=scsi0", "scsi0": base0, "sata1": base1})
 	listed := withDisk("sata1", object{})
 	for name, test := range map[string]struct {
 		disk   string
 		config object
-		known  []string
 		// source is "" if the disk stays.
 		source string
 	}{
-		"inherited":     {disk1, nil, []string{"sata1"}, base1},
-		"configured":    {disk1, listed, nil, base1},
-		"with an image": {disk1, withDisk("sata1", object{"import_from": newImage}), nil, newImage},
-		"kept":          {disk1, keeping("sata1"), []string{"sata1"}, ""},
-		"an operator's": {disk1, nil, nil, ""},
-		"another VM's":  {"tank:vm-200-disk-0", listed, nil, ""},
-		"a host device": {"/dev/sdb", listed, nil, ""},
-		"staged":        {stagedDisk, listed, nil, ""},
-		"attached":      {disk1, withDisk("sata1", object{"attach": disk1}), nil, ""},
+		"inherited":     {disk1, nil, base1},
+		"configured":    {disk1, listed, base1},
+		"with an image": {disk1, withDisk("sata1", object{"import_from": newImage}), newImage},
+		"kept":          {disk1, keeping("sata1"), ""},
+		"another VM's":  {"tank:vm-200-disk-0", listed, ""},
+		"a host device": {"/dev/sdb", listed, ""},
+		"staged":        {stagedDisk, listed, ""},
+		"attached":      {disk1, withDisk("sata1", object{"attach": disk1}), ""},
 	} {
 		config, vm := document(t, test.config), vmOf(keys{"boot": "order=scsi0", "scsi0": disk0, "sata1": test.disk})
-		source, isErased := vmmodel.DiskSources(config, config, test.known, vm, template)["sata1"]
+		source, isErased := vmmodel.DiskSources(config, config, vm, template)["sata1"]
 		if source != test.source || isErased != (test.source != "") {
 			t.Errorf("%s: the disk is erased: %t, with the source %q, want %q", name, isErased, source, test.source)
 		}
@@ -49,15 +47,14 @@ func TestWhichTemplateDiskReplacesWhich(t *testing.T) {
 		config   object
 		want     keys
 	}{
-		"it boots from another bus":     {keys{"virtio0": base0}, nil, keys{"scsi0": base0}},
-		"it boots from the data slot":   {keys{"scsi1": base0}, nil, keys{"scsi0": base0}},
-		"it has data in the boot slot":  {keys{"boot": "order=virtio0", "virtio0": base0, "scsi0": base1}, nil, keys{"scsi0": base0}},
+		"it boots from another bus":     {keys{"virtio0": base0}, nil, keys{"scsi0": base0, "scsi1": ""}},
+		"it boots from the data slot":   {keys{"scsi1": base0}, nil, keys{"scsi0": base0, "scsi1": ""}},
+		"it has data in the boot slot":  {keys{"boot": "order=virtio0", "virtio0": base0, "scsi0": base1}, nil, keys{"scsi0": base0, "scsi1": ""}},
 		"both have both slots":          {keys{"boot": "order=scsi1", "scsi1": base0, "scsi0": base1}, nil, keys{"scsi0": base1, "scsi1": base0}},
-		"the VM gets another boot disk": {keys{"virtio0": base0}, object{"boot_order": []any{"net0", "scsi1"}}, keys{"scsi1": base0}},
-		"a disk with a size is emptied": {keys{"scsi0": base0}, withDisk("scsi1", object{"size_gib": 1}), keys{"scsi0": base0, "scsi1": ""}},
+		"the VM gets another boot disk": {keys{"virtio0": base0}, object{"boot_order": []any{"net0", "scsi1"}}, keys{"scsi0": "", "scsi1": base0}},
 	} {
 		config := document(t, test.config)
-		if got := vmmodel.DiskSources(config, config, []string{"scsi0", "scsi1"}, vm, templateOf(test.template)); !maps.Equal(got, test.want) {
+		if got := vmmodel.DiskSources(config, config, vm, templateOf(test.template)); !maps.Equal(got, test.want) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

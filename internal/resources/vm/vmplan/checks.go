@@ -40,6 +40,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.Dropped,
 			v.checkDisks,
 			checkStayingBootDisk,
+			checkKeptAndErased,
 			checkAddresses,
 			checkLUNSlots,
 			checkMovedLUNs,

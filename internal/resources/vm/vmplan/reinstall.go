@@ -29,7 +29,7 @@ import (
 
 // inPlace reports whether a different template or image reinstalls the VM instead of replacing it.
 func inPlace(c *guestplan.Change) bool {
-	return !settings.IsNull(c.Config.Values[vmsettings.ReinstallGroup.Name]) && c.State.Provisioned()
+	return !settings.IsNull(c.Config.Values[vmsettings.ReinstallGroup.Name]) && vmmodel.HasSystem(c.State)
 }
 
 // planReinstall plans a reinstall, and reports what it does to each disk.
@@ -65,16 +65,16 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	d.announceSpared()
 }
 
-// warnTriggerOfUnfinished warns that a new trigger has no effect on a VM whose creation is not finished.
+// warnTriggerOfUnfinished warns that a new trigger has no effect on a VM that has not got its settings yet.
 func (d *vmDraft) warnTriggerOfUnfinished() {
 	had, want := vmmodel.TriggerOf(d.State), vmmodel.TriggerOf(d.Config)
 	changesTrigger := had != nil && !settings.IsNull(want) && !want.Equal(had)
-	if d.State.Provisioned() || len(d.Replaces) > 0 || !changesTrigger {
+	if vmmodel.HasSystem(d.State) || len(d.Replaces) > 0 || !changesTrigger {
 		return
 	}
 	d.Diags.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("trigger"), "The VM is not reinstalled by this apply",
 		fmt.Sprintf("VM %d is not fully provisioned, so this apply finishes it with the disks that it has, and only records the new trigger. ", d.State.VMID())+
-			"To get a new system, change the trigger again afterwards. If the VM never becomes ready, remove wait_for for one apply first.")
+			"To get a new system, change the trigger again afterwards.")
 }
 
 // planEffects plans what a reinstall does to each disk.
@@ -104,7 +104,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
-	lines = append(lines, d.planExtraDisks(effects)...)
+	lines = slices.Concat(lines, d.planExtraDisks(effects), d.describeUnlisted(effects))
 	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx, d.Change)
 	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
@@ -129,22 +129,16 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 		return vmmodel.DiskReplaced, " by its old disk, " + source + ". It has no fingerprint, and is recognized only by its name and, if that is known, its size"
 	case source != "" && c.Decided.RestoresOldDisks:
 		return vmmodel.DiskReplaced, " by its old disk, " + source
+	case replaced && slices.Contains(v.choice.possible, slot):
+		return vmmodel.DiskReplaced, " if its import_from changes, or reinstall.erase names it"
 	case source != "":
 		return vmmodel.DiskReplaced, " by a copy of " + source
 	case !v.sourcesKnown && getsNewDisk:
 		return vmmodel.DiskReplaced, ""
 	case replaced:
 		return vmmodel.DiskReplaced, " by an empty disk"
-	case !v.sourcesKnown && v.isReplaceable(c, slot):
-		return vmmodel.DiskReplaced, " if the new template has a disk in that slot"
 	}
 	return vmmodel.DiskKept, ""
-}
-
-// isReplaceable reports whether a slot has a disk of the VM's own that the template or the configuration has put there,
-// and that reinstall.keep does not list.
-func (v *vmFacts) isReplaceable(c *guestplan.Change, slot string) bool {
-	return slices.Contains(c.Known.Slots, slot) && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot) && codec.MayBelongTo(v.reinstalled.Volumes()[slot], v.reinstalled.VMID)
 }
 
 // findSources reads the VM and its template, and reports whether the VM could be read.
@@ -176,7 +170,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		return len(d.NewDisks) > 0
 	}
 	knowsImages := !d.HasUnknown("disks") && !slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "")
-	knowsKeptDisks := !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) && vmmodel.KnowsKeep(d.Plan)
+	knowsKeptDisks := !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) && vmmodel.KnowsKeep(d.Plan) && vmmodel.KnowsErase(d.Plan)
 	d.sourcesKnown = !settings.IsUnknown(d.Plan.Values["template"]) && knowsImages && knowsKeptDisks
 	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	d.sourcesKnown = d.sourcesKnown && err == nil
@@ -188,10 +182,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		d.warnMissingTemplate(ctx)
 	}
 	explain.AddAttributeError(d.Diags, settings.At("template"), fmt.Sprintf("use VM %d as a template", d.Plan.Integer("template")), err)
-	d.NewDisks = vmmodel.DiskSources(d.Config, d.Plan, d.Known.Slots, d.reinstalled, d.reinstallFrom)
-	for _, slot := range slices.Concat(d.Removed("disks"), d.reinstalls.KeptBySwap) {
-		delete(d.NewDisks, slot)
-	}
+	d.chooseDisks()
 	d.findExtraDisks()
 	return err == nil
 }
@@ -243,6 +234,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 			reject("there is no disk "+slot+" to keep", "Correct the slot in reinstall.keep.")
 		}
 	}
+	v.checkChoice(c, reject)
 	v.checkNewDisks(ctx, c, f, reject)
 	v.checkTemplateElsewhere(ctx, c, f, reject)
 	v.checkStillLinked(c, f)

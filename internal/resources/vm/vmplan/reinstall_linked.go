@@ -13,7 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -55,7 +55,7 @@ func (v *vmFacts) checkStillLinked(c *guestplan.Change, f *guestplan.Findings) {
 	swap, _ := vmreinstall.SwapOf(v.reinstalled)
 	removed := c.Removed("disks")
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
-		mayBeReplaced := !v.sourcesKnown && v.reinstalled.Disks()[slot].Volume != "" && !slices.Contains(vmmodel.KeptDisks(c.Plan), slot)
+		mayBeReplaced := !v.sourcesKnown && slot == v.systemDisk(c)
 		goes := mayBeReplaced || slices.Contains(swap.Old, volumes[slot]) || slices.Contains(removed, slot)
 		isCopied := slot == vmreinstall.EFISlot && c.Decided.CopiesEFIDisk
 		if goes || !v.staysLinked(c, slot) || isCopied {
@@ -63,7 +63,10 @@ func (v *vmFacts) checkStillLinked(c *guestplan.Change, f *guestplan.Findings) {
 		}
 		template := codec.Disk{Volume: volumes[slot]}.BaseOwner()
 		cause := fmt.Sprintf("The reinstall of VM %d keeps %s, which is a linked clone of template %d.", v.reinstalled.VMID, slot, template)
-		const remedy = " To make it a full copy, set its storage attribute to another storage. A later apply can move it back."
+		remedy := " To make it a full copy, set its storage attribute to another storage. A later apply can move it back."
+		if guestconfig.DiskSlots.Has(slot) {
+			remedy += " If its data is not needed, list it in reinstall.erase instead."
+		}
 		if c.Data.Run().Guest(template).Template.IsDestroyed {
 			f.AddAttributeError(here, fmt.Sprintf("Cannot reinstall VM %d: %s depends on a template that this run destroys", v.reinstalled.VMID, slot), cause+remedy)
 		} else {

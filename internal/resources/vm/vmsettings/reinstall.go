@@ -13,14 +13,19 @@ import (
 // ReinstallGroup is the attribute for reinstalling in place.
 var ReinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
-	Doc: "Reinstalls the VM in place instead of replacing it when `template`, `import_from` or `trigger` changes. **The system disk and every other disk of the " +
-		"template or the configuration that is not in `keep` lose their data.** VMID, `uid`, MAC addresses, firewall, ACLs, HA and replication stay. " +
+	Doc: "Reinstalls the VM in place when `template`, `import_from` or `trigger` changes. **The system disk, a disk whose own `import_from` has changed, and the " +
+		"disks in `erase` lose their data.** All other disks stay, and so do VMID, `uid`, MAC addresses, firewall, ACLs, HA and replication. " +
 		"See [Replace or reinstall](../guides/replace-or-reinstall.md).",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType),
 			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(guestconfig.DiskSlots))}},
-			Doc:  "The disks that keep their data, such as `[\"scsi1\"]`.",
+			Doc:  "The disks that keep their data although the template or their `import_from` has data for them, such as `[\"scsi1\"]`. The plan fails if neither `keep` nor `erase` names such a disk.",
+		},
+		{
+			Name: "erase", Source: settings.Local, Absent: types.SetNull(types.StringType),
+			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(guestconfig.DiskSlots))}},
+			Doc:  "The data disks that each reinstall replaces, such as `[\"scsi2\"]`. Each becomes a copy of its image or of the template's disk, or else empty. Changing the list does not reinstall the VM.",
 		},
 		{
 			Name: "trigger", Source: settings.Local, Form: settings.Text{},
