@@ -16,7 +16,7 @@ func TestAddedImageWarnsOnlyIfTheDiskKeepsItsContents(t *testing.T) {
 	}})
 	newCheckedVM(t, base).checkEdits(t, base, []checkedEdit{
 		{name: "an existing disk", edit: block{"disks.scsi1.import_from": image}, warns: warning},
-		{name: "a reinstall", edit: block{"disks.scsi1.import_from": image, "reinstall.trigger": "2"}, warns: "scsi1: replaced by a copy", omits: warning},
+		{name: "a reinstall", edit: block{"disks.scsi1.import_from": image, "reinstall.trigger": "2", "reinstall.erase": []any{"scsi1"}}, warns: "scsi1: replaced by a copy", omits: warning},
 		{name: "a replacement", edit: block{"disks.scsi1.import_from": image, "vmid": 20001}, omits: warning},
 		{name: "a new disk", edit: block{"disks.scsi2.import_from": image}, omits: "import_from"},
 	})

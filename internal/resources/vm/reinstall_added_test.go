@@ -136,7 +136,9 @@ func TestReinstallLeavesOutADiskWhoseSlotIsTaken(t *testing.T) {
 			}
 			d.has(t, map[string]string{"scsi1": before})
 			if name == "CD-ROM drive" {
-				d.byHand(t, byhand.Params{"delete": "scsi1", "force": 1})
+				d.byHand(t, byhand.Params{"boot": "order=scsi0"})
+				protocol.Must(t, d.lab.Hand.Power(t.Context(), 20000, "stop"))
+				d.byHand(t, byhand.Params{"delete": "scsi1"})
 				d.converge(t, fromTemplate(9500, block{"reinstall": block{"trigger": "2"}}))
 				d.wantExtraDisk(t, "scsi1", "2G")
 			}

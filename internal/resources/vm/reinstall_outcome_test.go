@@ -206,7 +206,7 @@ func TestPlanOfAReinstallThatHasKeptItsOldDisks(t *testing.T) {
 	d.applyUnready(t, awaitedVM("2", disks))
 	stopped := awaitedVM("2", disks).With(t, "power", "stopped")
 	mustRun(t, d.Resource, stopped)
-	keepsLate := stopped.With(t, "power", "running").With(t, "reinstall.keep", []any{"scsi2"})
+	keepsLate := stopped.With(t, "power", "running").With(t, "reinstall.keep", []any{"scsi2"}).With(t, "reinstall.erase", protocol.Omitted)
 	d.wantOutcomes(t, planOutcomes{
 		"unknown trigger": {
 			config: stopped.With(t, "reinstall.trigger", protocol.Unknown),

@@ -152,7 +152,7 @@ func TestReinstallDeletesOnlyTheVolumesThatThePlanNames(t *testing.T) {
 		system := map[string]string{"qemu": "scsi0", "lxc": "rootfs"}[d.api]
 		config := func(trigger string) object {
 			volumes := object{d.first: d.volume(d.first, 1, nil), d.second: d.volume(d.second, 5, nil)}
-			return with(d.having(volumes), object{"reinstall": object{"trigger": trigger, "keep": []any{d.second}}})
+			return with(d.having(volumes), object{"reinstall": object{"trigger": trigger, "erase": []any{d.first}}})
 		}
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

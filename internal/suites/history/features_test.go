@@ -219,7 +219,7 @@ func reinstall(e *editor) []edit {
 	case e.has("wait_for") && e.chance(0.15):
 		return slices.Concat(e.toggle("reinstall.rollback", true), e.set("reinstall.trigger", e.fresh()))
 	case len(configured) > 0 && e.chance(0.25):
-		return slices.Concat(e.toggle("reinstall.keep", []any{pick(e.generator, configured...)}), e.set("reinstall.trigger", e.fresh()))
+		return slices.Concat(e.toggle(pick(e.generator, "reinstall.keep", "reinstall.erase"), []any{pick(e.generator, configured...)}), e.set("reinstall.trigger", e.fresh()))
 	case !e.isVM() && e.has("template") && e.chance(0.3):
 		return e.change("template", slices.Clone(archives)...)
 	}

@@ -59,7 +59,8 @@ func (s said) givesUp(slot string, isOperators bool) bool {
 	case isContainer:
 		return isConfigured || s.knows(slot) || get(s.block, unknownDisks) == "destroy"
 	}
-	return slot == "scsi0" || s.source.has(slot) || strings.HasPrefix(attribute, "disks.") && isConfigured && get(s.block, attribute+".attach") == nil
+	hasNewImage := isConfigured && s.isEdited(attribute+".import_from")
+	return slot == "scsi0" || hasNewImage || slices.Contains(list(s.block, "reinstall.erase"), any(slot))
 }
 
 // forgetConsent ends the consent of earlier runs for the disks that are in use. For a detached disk it

@@ -99,6 +99,10 @@ var remedies = []struct {
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
 	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},
 	{regexp.MustCompile(`in only one mount point. Remove (mp\d+) from mount_points\.`), func(r refusal) { r.edit("mount_points."+r.match[1], nil) }},
+	{regexp.MustCompile(`(from|slot in|keep and) reinstall.erase`), func(r refusal) { r.edit("reinstall.erase", nil) }},
+	{regexp.MustCompile(`its new source has data for (\w+)`), func(r refusal) {
+		r.edit("reinstall.keep", append(list(r.config[r.address], "reinstall.keep"), r.match[1]))
+	}},
 	{regexp.MustCompile(`(from|slot in) reinstall.keep`), func(r refusal) { r.edit("reinstall.keep", nil) }},
 	{regexp.MustCompile(`Add (mp\d+) to (mount_points)?(?: and )?(reinstall.keep)? again`), func(r refusal) {
 		path := r.attributeOf(r.match[1])

@@ -124,8 +124,8 @@ var withDisks = do(applied("reinstall.trigger", "1", "on_destroy.unknown_disks",
 
 // Reinstalls of that VM which fail before and after the swap of its disks.
 var (
-	stagedDisks  = do(withDisks, set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/shutdown"))
-	swappedDisks = do(withDisks, set("reinstall.trigger", "2"), failsOnce(http.MethodPost, ".*/status/start"))
+	stagedDisks  = do(withDisks, set("reinstall.trigger", "2", "reinstall.erase", []any{"scsi1"}), failsOnce(http.MethodPost, ".*/status/shutdown"))
+	swappedDisks = do(withDisks, set("reinstall.trigger", "2", "reinstall.erase", []any{"scsi1"}), failsOnce(http.MethodPost, ".*/status/start"))
 )
 
 func TestThePlanListsTheSlotsOfDetachedDisks(t *testing.T) {

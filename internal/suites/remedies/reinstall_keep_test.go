@@ -2,13 +2,23 @@ package remedies
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 )
 
 var (
-	hasTwoDataDisks = set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"})
+	hasTwoDataDisks = do(set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"}), keepsOnly())
 	failsToStart    = failsOnce(http.MethodPost, ".*/status/start")
 )
+
+// keepsOnly puts some of the two data disks into reinstall.keep, and the others into reinstall.erase.
+func keepsOnly(slots ...any) action {
+	erases := set("reinstall.erase", slices.DeleteFunc([]any{"scsi1", "scsi2"}, func(slot any) bool { return slices.Contains(slots, slot) }))
+	if len(slots) == 0 {
+		return do(erases, omit("reinstall.keep"))
+	}
+	return do(erases, set("reinstall.keep", slots))
+}
 
 // keepsDataIn checks that each slot has the same data after some actions as before them.
 func keepsDataIn(slots []string, actions ...action) action {
@@ -32,7 +42,7 @@ func keepsAllDisks(actions ...action) action {
 
 func TestAChangeOfKeepIsNoNewSource(t *testing.T) {
 	t.Parallel()
-	none, one, both := omit("reinstall.keep"), set("reinstall.keep", []any{"scsi1"}), set("reinstall.keep", []any{"scsi1", "scsi2"})
+	none, one, both := keepsOnly(), keepsOnly("scsi1"), keepsOnly("scsi1", "scsi2")
 	reverts, stops := set("reinstall.trigger", "1"), applied("power", "stopped")
 	restores := do(planSays("scsi0: replaced by its old disk"), apply)
 	for name, keep := range map[string]struct{ first, then action }{
@@ -60,21 +70,21 @@ func TestAChangeOfKeepIsNoNewSource(t *testing.T) {
 
 func TestARevertMayRemoveTheWholeReinstallAttribute(t *testing.T) {
 	t.Parallel()
-	story(t, vm, hasTwoDataDisks, applied("storage", "local-lvm", "wait_for", "agent", "reinstall.keep", []any{"scsi1"}),
+	story(t, vm, hasTwoDataDisks, keepsOnly("scsi1"), applied("storage", "local-lvm", "wait_for", "agent"),
 		keepsAllDisks(set("reinstall.trigger", "2"), failsToStart, omit("reinstall"), apply))
 }
 
 func TestTheRetryOfAReinstallReplacesADiskThatIsNoLongerKept(t *testing.T) {
 	t.Parallel()
-	story(t, vm, hasTwoDataDisks, set("reinstall.keep", []any{"scsi1"}), needsCheckedReinstall, failsToStart,
-		omit("reinstall.keep"), planSays("scsi1: replaced by an empty disk"), apply, isSettled)
+	story(t, vm, hasTwoDataDisks, keepsOnly("scsi1"), needsCheckedReinstall, failsToStart,
+		keepsOnly(), planSays("scsi1: replaced by an empty disk"), apply, isSettled)
 }
 
 func TestAChangeOfKeepTogetherWithAChangeOfItsDisk(t *testing.T) {
 	t.Parallel()
 	const imagePath = "disks.scsi1.import_from"
 	imageA, imageB := set(imagePath, "local:import/a.raw"), set(imagePath, "local:import/b.raw")
-	none, one := omit("reinstall.keep"), set("reinstall.keep", []any{"scsi1"})
+	none, one := keepsOnly(), keepsOnly("scsi1")
 	first, second := set("reinstall.trigger", "1"), set("reinstall.trigger", "2")
 	stops, runs := applied("power", "stopped"), set("power", "running")
 	installsB, onlyUpdates := do(planSays("scsi1: replaced by a copy of local:import/b.raw"), apply), keepsDataIn([]string{"scsi2"}, apply)

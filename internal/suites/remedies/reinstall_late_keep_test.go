@@ -7,7 +7,7 @@ import (
 
 func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
 	t.Parallel()
-	keeps, stops, runs := set("reinstall.keep", []any{"scsi1", "scsi2"}), applied("power", "stopped"), set("power", "running")
+	keeps, stops, runs := keepsOnly("scsi1", "scsi2"), applied("power", "stopped"), set("power", "running")
 	isTooLate := func(u *user) {
 		said := u.plan().Planning
 		said.WantContains(u.t, "scsi1: kept. This is the new disk of the unfinished reinstall, not local-lvm:vm-20000-disk-1,", "To keep that data")
@@ -25,7 +25,7 @@ func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			story(t, vm, hasTwoDataDisks, set("reinstall.keep", []any{"scsi2"}), needsCheckedReinstall,
+			story(t, vm, hasTwoDataDisks, keepsOnly("scsi2"), needsCheckedReinstall,
 				keepsAllDisks(failsToStart, edits, isTooLate, applied("reinstall.trigger", "1")))
 		})
 	}
@@ -34,7 +34,7 @@ func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
 func TestAnOldDiskIsAttachedIfNoRevertBringsItBack(t *testing.T) {
 	t.Parallel()
 	const oldDisk, isUnprotected = "local-lvm:vm-20000-disk-1", "reinstall.keep does not protect"
-	keeps, stops, runs := set("reinstall.keep", []any{"scsi1"}), applied("power", "stopped"), set("power", "running")
+	keeps, stops, runs := keepsOnly("scsi1"), applied("power", "stopped"), set("power", "running")
 	losesSystemDisk := do(has("devices.unused3", "vm-20000-disk-0"), configured(params{"delete": "unused3"}))
 	for name, edits := range map[string]action{
 		"the reinstall is retried":     do(losesSystemDisk, keeps, planSays(isUnprotected)),
@@ -60,7 +60,7 @@ func TestThePlanTellsThatAnUnknownKeepProtectsNoOldDisk(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"reinstall", "reinstall.keep"} {
 		story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsAllDisks(
-			failsToStart, applied("power", "stopped"), set("reinstall.keep", []any{"scsi1"}, "power", "running"),
+			failsToStart, applied("power", "stopped"), keepsOnly("scsi1"), set("power", "running"),
 			unknown(path), planSays("reinstall.keep does not protect", "first unfinished reinstall"), applied("reinstall.trigger", "1")))
 	}
 }
@@ -68,5 +68,5 @@ func TestThePlanTellsThatAnUnknownKeepProtectsNoOldDisk(t *testing.T) {
 func TestAnEmptySlotHasNoNewDiskToKeep(t *testing.T) {
 	t.Parallel()
 	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, failsToStart, applied("power", "stopped"), omit("disks.scsi1"), apply,
-		set("reinstall.keep", []any{"scsi1"}, "power", "running"), isNotTold("This is the new disk"), apply, isSettled)
+		keepsOnly("scsi1"), set("power", "running"), isNotTold("This is the new disk"), apply, isSettled)
 }

@@ -230,7 +230,7 @@ func TestTemporaryCloneOfAReinstallNeedsRoom(t *testing.T) {
 		release := func(trigger string) layout {
 			return layout{"vm", func(first, second string) o {
 				disks := o{"scsi0": o{"storage": first}, "scsi1": o{"storage": second}}
-				return o{"name": "user", "template": 9100, "storage": "shared-nfs", "disks": disks, "reinstall": o{"trigger": trigger}}
+				return o{"name": "user", "template": 9100, "storage": "shared-nfs", "disks": disks, "reinstall": o{"trigger": trigger, "erase": []any{"scsi1"}}}
 			}}
 		}
 		guest := lab.Manage(t, "proxmox_vm")

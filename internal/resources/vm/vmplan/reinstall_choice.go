@@ -37,6 +37,7 @@ func (d *vmDraft) chooseDisks() {
 	for slot, source := range sources {
 		image, formerImage := vmmodel.ImageOf(d.Config, slot), vmmodel.ImageOf(d.State, slot)
 		hadImage, wasSwapped := !settings.IsNull(formerImage), swap.New[slot]+swap.Originals[slot]+swap.Added[slot] != ""
+		mayHaveOtherImage := swap.New[slot] != "" && swap.Source != vmmodel.SourceDigest(d.State) // A failed reinstall has put it there.
 		switch {
 		case slot == d.systemDisk(d.Change):
 			if d.canReplaceSystemDisk(slot, source) {
@@ -50,8 +51,7 @@ func (d *vmDraft) chooseDisks() {
 			d.NewDisks[slot] = source
 		case !vmmodel.KnowsErase(d.Plan), hadImage && settings.IsUnknown(image):
 			d.NewDisks[slot], d.choice.possible = source, append(d.choice.possible, slot)
-		case hadImage && source == settings.TextOf(formerImage) && swap.New[slot] == "":
-			// Its image is no new source, unless an unfinished reinstall has put another one there.
+		case hadImage && source == settings.TextOf(formerImage) && !mayHaveOtherImage: // Its image is no new source.
 		case source != "":
 			d.choice.contested[slot] = source
 		}
