@@ -205,8 +205,8 @@ func TestAccTemplateChangesWhileItsLookupWaits(t *testing.T) {
 	target, workspace := switched(t, rootWithClone, moduleWithClone, clusterWithClone, stateWithClone)
 	acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "edit.auto.tfvars"), []byte("unrelated = 2\ntemplate = \"second\"\n"), 0o600))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	if disk := guestsOf(t, target.Hand, true)[325]["scsi0"]; !strings.Contains(disk, "size=2G") {
-		t.Errorf("the VM has the disk %s, want that of the second template", disk)
+	if disk := guestsOf(t, target.Hand, true)[325]["scsi0"]; !strings.Contains(disk, "size=1G") {
+		t.Errorf("the VM has the disk %s, want the one that it had", disk)
 	}
 	acctest.EmptyPlan(t, workspace)
 }
@@ -226,7 +226,7 @@ func TestAccRebuiltTemplateReplacesNoClone(t *testing.T) {
 			t.Errorf("the new VM has the disk %s, want that of the rebuilt template", disk)
 		}
 	}
-	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-var", "template=second"), "proxmox_vm.v will be replaced")
+	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-var", "template=second"), "No changes")
 }
 
 const moduleWithTags = requiresBPG + `

@@ -58,7 +58,7 @@ func TestReportStartsWithToDosAndRepeatsNoSentence(t *testing.T) {
 	var out, report bytes.Buffer
 	status := run(t.Context(), []string{dir}, nil, &out, &report)
 	sections := regexp.MustCompile(`^To do by hand:\nmain.tf:6: to do: novel has no .*\n  also at main.tf:13 \(other\)\n\n` +
-		`Later edits that now replace a guest:\nmain.tf:4: replaces: .*\n  also at main.tf:11\n\n.*differently:\n` +
+		`.*differently:\n` +
 		`main.tf:1: differs: a change of password no longer .*\n  also at main.tf:8 \(ssh_public_keys\)\n(.+\n)+\nRoutine notes:\n`)
 	if status != leftToDo || !sections.Match(report.Bytes()) || strings.Count(report.String(), "is now started") != 1 {
 		t.Errorf("status %d:\n%s", status, &report)

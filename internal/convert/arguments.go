@@ -63,9 +63,9 @@ type shared struct {
 	fromTemplate []string
 	// hidden has the arguments that only the new ignore_changes covers.
 	hidden []string
-	// watched and templateTrigger, the name of a template, are for the guest's terraform_data, and trigger refers to that.
-	watched                  []watched
-	templateTrigger, trigger expr.Expr
+	// watched is for the guest's terraform_data, and trigger refers to that.
+	watched []watched
+	trigger expr.Expr
 	// drops has the notes on dropped arguments, which another row may yet convert.
 	drops map[*item]string
 }
@@ -194,7 +194,7 @@ func (t translation) Template(name expr.Expr) expr.Expr {
 	case needed != expr.True:
 		head, vmid, needed = "count = "+string(expr.If(needed, "1", "0"))+"\n", "one("+address+"[*].vmid)", expr.True
 	}
-	t.compareTemplateEdits(name)
+	t.compareTemplateEdits()
 	if needed != expr.True {
 		t.Manual("the data source proxmox_template fails for an instance without a template: limit it to the clones")
 	}

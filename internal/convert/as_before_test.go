@@ -67,7 +67,7 @@ func TestClonesBehaveAsBeforeOrAreReported(t *testing.T) {
 	const byName = "to do: clone: set clone_from to the VMID"
 	checkAll(t, map[string]conversion{
 		"VM by name": {text: block("proxmox_vm_qemu", "a", `clone = "base"`), want: []string{
-			`triggers_replace = "base"`, "ignore_changes = [ template,", "!replaces:", "differs: clone: every plan fails while several templates",
+			"!triggers_replace", "!replaces:", "differs: clone: every plan fails while several templates",
 		}},
 		"container by name":    {text: block("proxmox_lxc", "a", `clone = "base"`), want: []string{byName, "!clone_from ="}},
 		"container by default": {text: block("proxmox_lxc", "a", "clone = var.a") + `variable "a" { default = "base" }`, want: []string{byName}},
@@ -75,7 +75,7 @@ func TestClonesBehaveAsBeforeOrAreReported(t *testing.T) {
 		"container by pattern": {text: block("proxmox_lxc", "a", `clone = "base-${var.a}"`), want: []string{byName}},
 		"containers by state":  {block("proxmox_lxc", "a", "count = 2; clone = var.a[count.index]"), stateOf("telmate/proxmox", `proxmox_lxc.a {"clone": "a"}`, `proxmox_lxc.a {"clone": "b"}`), []string{byName}},
 		"unset name or VMID": {text: block("proxmox_vm_qemu", "a", "clone = var.a; clone_id = var.b") + `variable "a" { default = "" }`, want: []string{
-			`triggers_replace = [provider::proxmox::nullif(var.a, ""), provider::proxmox::nullif(var.b, 0)]`,
+			`provider::proxmox::nullif(var.b, 0)), null)`, "!triggers_replace",
 		}},
 		"dependencies": {text: block("proxmox_lxc", "b", "") + block("proxmox_vm_qemu", "a", `clone = "base"; depends_on = [proxmox_lxc.b, terraform_data.c[0]]`), want: []string{
 			"allow_missing = true depends_on = [terraform_data.c[0]] }",

@@ -155,7 +155,7 @@ func (c *config) convert() (*Result, error) {
 }
 
 func (r *run) result() (*Result, error) {
-	result := &Result{Findings: sorted(r.findings), secrets: r.secrets()}
+	result := &Result{Findings: withoutRepeats(sorted(r.findings), replacesOnlyOnRequest), secrets: r.secrets()}
 	result.quotedSecrets = hidingQuoted(result.secrets)
 	for _, m := range r.modules {
 		m.finishHandover()

@@ -30,39 +30,48 @@ func (t translation) compareEdit(row mapping.Row) {
 			t.noLongerReplaces(name)
 		}
 	case mapping.ReplacesHere:
-		t.reportAs(Replaces, "a change now replaces the guest, which "+t.owner.provider.Source+" did not do. To keep the guest, add "+target+" to ignore_changes")
+		t.Differs("a change now needs a new guest, which it did not with " + t.owner.provider.Source + `. The plan fails, unless replace = "auto" is set or ` + target + " is in ignore_changes")
 	case mapping.AtCreation:
 		t.Ignore(row.To, "Only new guests get a changed "+row.To+".")
 		if t.slot != "" && t.body.arguments["file_id"] != nil {
-			t.Differs("file_id has become the same attribute, so a new file_id no longer replaces the VM if its slot is in ignore_changes: use -replace")
+			t.Differs("file_id has become the same attribute, so a new file_id does not replace the VM while its slot is in ignore_changes, whatever replace is: use -replace")
 		}
 	case mapping.Replaces:
-		t.watchUnknown(target)
+		if strings.HasPrefix(target, "seed.") { // The converter writes seed.replace_on_change.
+			t.watchUnknown(target)
+			return
+		}
+		if !t.owner.template {
+			t.report.add(t.at, Differs, replacesOnlyOnRequest)
+		}
 		if t.readsImage() {
-			t.Differs("an image that is replaced under the same file name no longer replaces the guest: give it a new name, or use replace_triggered_by")
+			t.Differs(`an image that is replaced under the same file name does not replace the guest even with replace = "auto": give it a new name, or use replace_triggered_by`)
 		}
 	case mapping.Keeps:
 	}
 }
 
-// compareTemplateEdits handles a template that is looked up by its name. As with Telmate, only another name
-// or clone_id replaces the VM, and a template that is rebuilt under another VMID does not.
-func (t translation) compareTemplateEdits(name expr.Expr) {
+// replacesOnlyOnRequest is reported once, for the first guest that it concerns.
+const replacesOnlyOnRequest = "unlike with the old provider, a new template or image no longer replaces a guest, " +
+	`and another edit that would replace it, such as a new VMID, fails the plan: set replace = "auto" on the guests that are to be replaced`
+
+// withoutRepeats keeps only the first finding that has a message.
+func withoutRepeats(findings []Finding, message string) []Finding {
+	seen := 0
+	return slices.DeleteFunc(findings, func(each Finding) bool {
+		if each.Message != message {
+			return false
+		}
+		seen++
+		return seen > 1
+	})
+}
+
+// compareTemplateEdits handles a template that is looked up by its name.
+func (t translation) compareTemplateEdits() {
 	t.Differs("every plan fails while several templates have this name, where Telmate preferred the one on the VM's node: " +
 		"set node in the data source proxmox_template")
 	t.Differs("a new VM now needs a template of this name, where Telmate also cloned an ordinary VM")
-	if t.ignored.covers("template") {
-		return
-	}
-	// To Telmate null, "" and 0 are the same, so a change between them must replace nothing.
-	if t.isSeenUnset(name) {
-		name = t.Fill(`$1 == "" ? null : $1`, name)
-	}
-	t.templateTrigger = name
-	if vmid := t.Get("clone_id"); !vmid.IsNull() {
-		t.templateTrigger = tupleOrOnly([]expr.Expr{name, t.Fill(`$1 == 0 ? null : $1`, vmid)})
-	}
-	t.ignored.add("template", "The template's name replaces the VM, not its VMID.")
 }
 
 // readsImage reports whether the argument at hand refers to an image of its module.
@@ -93,8 +102,8 @@ func (t translation) reportEdits() {
 	switch {
 	case t.ignored.all:
 	case t.owner.template:
-		t.report.add(t.at, Replaces, "a change of its disks may now replace the template. Its clones are then replaced too, "+
-			"unless it has a fixed vmid or they ignore the change")
+		t.report.add(t.at, Replaces, "a change of its disks may now replace the template. Its clones are replaced too only with "+
+			`replace = "auto"`)
 	case len(t.replacedThere) > 0:
 		t.report.add(t.at, Differs, "a change of "+strings.Join(t.replacedThere, ", ")+" no longer replaces the guest: "+
 			"for a new guest use -replace, or terraform taint if the plan rejects the change")
@@ -152,7 +161,8 @@ func (t translation) Ignore(attribute, why string) {
 	if len(slots) > 0 {
 		which = "a slot other than " + string(expr.Join(slots, ", "))
 	}
-	t.reportAs(Replaces, "the slot is computed, so a new image in "+which+" replaces the VM. To keep the VM, add "+t.target+`["SLOT"].`+attribute+" to ignore_changes")
+	t.Differs("the slot is computed, so a new image in " + which + ` makes each plan warn, and replaces the VM with replace = "auto". ` +
+		"To prevent both, add " + t.target + `["SLOT"].` + attribute + " to ignore_changes")
 }
 
 // keepComputed keeps the value that an object has for an omitted argument, if the switch would reset it.

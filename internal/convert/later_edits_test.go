@@ -32,10 +32,10 @@ func TestDifferentEditsAreReported(t *testing.T) {
 		}},
 		"image of a newer type": {text: block("@cloned_vm", "a", `disk = { sata1 = { import_from = var.a } }`), want: []string{`[ disks["sata1"].import_from,`}},
 		"ignored disks":         {text: block("@vm", "a", disks+`; lifecycle { ignore_changes = [disk] }`), want: []string{"ignore_changes = [disks]", "!replaces:"}},
-		"computed slot":         {text: block("@vm", "a", disks), want: []string{"replaces: disk.import_from: the slot is computed, so a new image in any slot"}},
+		"computed slot":         {text: block("@vm", "a", disks), want: []string{"differs: disk.import_from: the slot is computed, so a new image in any slot"}},
 		"slot in the state": {
 			text: block("@vm", "a", disks), state: stateOf("bpg/proxmox", `@vm.a {"disk": [{"interface": "sata1", "import_from": "a"}, {"interface": "sata2"}]}`),
-			want: []string{`[ disks["sata1"].import_from,`, `a slot other than "sata1" replaces`, "!sata2"},
+			want: []string{`[ disks["sata1"].import_from,`, `a slot other than "sata1" makes each plan warn`, "!sata2"},
 		},
 		"file and text": {text: file + raw + vmWithUserData("var.a ? @file.u.id : @file.v.id", ""), want: []string{"replaces: initialization.user_data_file_id", "!ignore_changes ="}},
 		"replaced there": {text: block("@container", "a", `node_name = "a"; pool_id = "b"; disk { datastore_id = "c" }; lifecycle { ignore_changes = [pool_id] }`), want: []string{
@@ -44,7 +44,7 @@ func TestDifferentEditsAreReported(t *testing.T) {
 		"as before":     {text: block("@vm", "a", `node_name = "a"; migrate = true; reboot_after_update = true`), want: []string{"!differs:"}},
 		"cloud-init":    {text: block("@vm", "a", `reboot_after_update = true; initialization {}`), want: []string{`set reboot = "auto-cloud-init"`}},
 		"no reboot":     {text: block("@vm", "a", `reboot_after_update = false; initialization {}`), want: []string{"!pending"}},
-		"replaces here": {text: block("proxmox_lxc", "a", `unprivileged = true; start = true`), want: []string{"replaces: unprivileged: a change now replaces", "!now started"}},
+		"replaces here": {text: block("proxmox_lxc", "a", `unprivileged = true; start = true`), want: []string{"differs: unprivileged: a change now needs a new guest", "!now started"}},
 		"start":         {text: block("proxmox_lxc", "a", ""), want: []string{"differs: a new container is now started"}},
 		"computed kind of disk": {text: block("proxmox_vm_qemu", "a", `clone = "a"; disk {; slot = "scsi0"; type = var.kind; storage = "a"; size = "8G"; }`), want: []string{
 			`var.kind == "cloudinit" ? [] : ["cloud_init"]`, "!dropped", "!replaces: clone",
@@ -62,6 +62,29 @@ func TestDifferentEditsAreReported(t *testing.T) {
 			text: raw + vmWithUserData("var.a ? @file.v.id : null", "") + output("o", "@vm.a.initialization[0].ip_config[0].ipv4[0].gateway"),
 			want: []string{"try(proxmox_vm.a.seed.interfaces.net0.ipv4.gateway, proxmox_vm.a.cloud_init.interfaces", "differs: initialization: a VM that gets its first snippet"},
 		},
+	})
+}
+
+func TestNoGuestIsReplacedForANewSource(t *testing.T) {
+	t.Parallel()
+	guests := randomID + block("@vm", "a", "clone { vm_id = "+generated+" }") + block("@vm", "b", "vm_id = 100") +
+		block("@container", "c", "operating_system { template_file_id = var.image }")
+	for _, text := range []string{guests, block("proxmox_vm_qemu", "a", `clone = "base"`) + block("proxmox_lxc", "b", "ostemplate = var.image")} {
+		got := run(t, tree{"main.tf": text}, options(""))
+		expect(t, got.files["main.tf"], "!replace", "!ignore_changes")
+		if count := strings.Count(got.report, "a new template or image no longer replaces a guest"); count != 1 {
+			t.Errorf("the report says it %d times:\n%s", count, got.report)
+		}
+	}
+}
+
+func TestStopOnDestroyAffectsOnlyTheDestroy(t *testing.T) {
+	const atOnce = `on_destroy = { shutdown_timeout = "0s" }`
+	checkAll(t, map[string]conversion{
+		"VM":           {text: block("@vm", "a", "stop_on_destroy = true"), want: []string{atOnce, "!stop ="}},
+		"newer type":   {text: block("@cloned_vm", "a", "stop_on_destroy = true"), want: []string{atOnce, "!stop ="}},
+		"with timeout": {text: block("@vm", "a", "stop_on_destroy = true; timeout_shutdown_vm = 300"), want: []string{atOnce, `stop = { shutdown_timeout = "300s" }`}},
+		"off":          {text: block("@vm", "a", "stop_on_destroy = false"), want: []string{"!shutdown_timeout"}},
 	})
 }
 

@@ -13,10 +13,10 @@ import (
 )
 
 // The old providers replace a guest for a value that is unknown in the plan, and this one keeps it. So a guest
-// whose value another resource generates gets a terraform_data for its replace_triggered_by. That has
+// whose seed another resource generates gets a terraform_data for its replace_triggered_by. That has
 // can(value), which is true for each known value and unknown otherwise, so it stores nothing of a secret.
 
-// watched is an argument whose change replaces the guest, and which another resource may generate.
+// watched is an argument for the seed whose change replaces the guest, and which another resource may generate.
 type watched struct {
 	// name is the old argument, and target the attribute that it has become.
 	name, target string
@@ -61,8 +61,7 @@ var indexInPath = regexp.MustCompile(`\[[^\]]*\]`)
 
 // addTrigger adds the terraform_data that replaces a guest when the old provider did.
 func (t translation) addTrigger() {
-	var values, triggers []expr.Expr
-	var comments []string
+	var values []expr.Expr
 	for _, each := range t.watched {
 		switch {
 		case t.isIgnored(each):
@@ -77,14 +76,7 @@ func (t translation) addTrigger() {
 			values = append(values, each.value)
 		}
 	}
-	if t.templateTrigger != "" {
-		triggers, comments = append(triggers, t.templateTrigger), append(comments, "# A new name of the template replaces the guest.")
-	}
-	if len(values) > 0 {
-		triggers = append(triggers, "can("+tupleOrOnly(values)+")")
-		comments = append(comments, "# A value that is unknown in the plan replaces the guest. can() stores nothing of it.")
-	}
-	if len(triggers) == 0 {
+	if len(values) == 0 {
 		return
 	}
 	res := t.owner
@@ -96,7 +88,8 @@ func (t translation) addTrigger() {
 		t.trigger += expr.Expr("[" + instanceKeys[kind] + "]")
 	}
 	head := t.run.scopeOf(t.module, res.file, res.block, &report{}).repetition(res)
-	t.siblings = append(t.siblings, renderBlock(`resource "terraform_data" "`+res.triggerName+`"`, head, commented(comments, "triggers_replace = "+string(tupleOrOnly(triggers)))))
+	trigger := commented([]string{"# A value that is unknown in the plan replaces the guest. can() stores nothing of it."}, "triggers_replace = can("+string(tupleOrOnly(values))+")")
+	t.siblings = append(t.siblings, renderBlock(`resource "terraform_data" "`+res.triggerName+`"`, head, trigger))
 }
 
 func tupleOrOnly(values []expr.Expr) expr.Expr {

@@ -128,13 +128,16 @@ func TestEachEditDoesWhatItDidOrIsReported(t *testing.T) {
 			got := run(t, tree{"main.tf": randomID + block(a.typ, "a", body)}, options(""))
 			text := got.files["main.tf"]
 			_, list, _ := strings.Cut(text, "ignore_changes")
-			isPlanned := a.row.Edit != mapping.ReplacedThere && !strings.Contains(list, a.row.To)
+			isPlanned := a.row.Edit != mapping.ReplacedThere && strings.HasPrefix(a.target, "seed.") && !strings.Contains(list, a.row.To)
 			didReplace := a.row.Edit == mapping.Replaces || a.row.Edit == mapping.ReplacedThere
 			for edit, replaces := range map[string]bool{
 				"known":   isPlanned || fires(t, text, cty.StringVal("1"), cty.StringVal("2")),
 				"unknown": fires(t, text, cty.StringVal("1"), cty.UnknownVal(cty.String)),
 			} {
-				isExcused := a.row.Edit != mapping.Replaces && warnsOf(got.report, a.name())
+				isExcused := strings.Contains(got.report, "a new template or image no longer replaces a guest")
+				if a.row.Edit != mapping.Replaces {
+					isExcused = warnsOf(got.report, a.name())
+				}
 				if replaces != didReplace && !isExcused {
 					t.Errorf("a %s value replaces the guest: %t, in:\n%s%s", edit, replaces, text, got.report)
 				}
@@ -213,23 +216,18 @@ func TestOnlyGeneratedValuesGetATrigger(t *testing.T) {
 			"= [terraform_data.a_replacement[count.index]]",
 		}},
 		"dynamic": {
-			text: randomID + block("@vm", "a", `dynamic "disk" {; for_each = random_id.r[*]; content {; interface = "scsi0"; file_id = disk.value.hex; }; }; `+
-				`dynamic "clone" {; for_each = var.a ? [random_id.r] : []; content { vm_id = clone.value.hex }; }`),
-			want: []string{"var.a ? random_id.r.hex : null,", "[for disk in random_id.r[*] : disk.hex]"},
+			text: secret + block("@vm", "a", `dynamic "initialization" {; for_each = var.a ? [1] : []; content { user_data_file_id = @file.u.id }; }`),
+			want: []string{"can(var.a ? local.u : null)"},
 		},
 	})
 }
 
 func TestDelayedLookupsLeaveGuestsAlone(t *testing.T) {
 	t.Parallel()
+	const lookup = "data \"http\" \"c\" {}\n"
 	for name, c := range map[string]conversion{
-		"template": {text: block("proxmox_vm_qemu", "a", `clone = "base"`), want: []string{`triggers_replace = "base"`, "ignore_changes = [ template,", "!rebuilt"}},
-		"name or VMID": {text: block("proxmox_vm_qemu", "a", "clone = var.a; clone_id = var.b"), want: []string{
-			"triggers_replace = [var.a, provider::proxmox::nullif(var.b, 0)]", "ignore_changes = [ template,",
-		}},
-		"own lookup": {text: "data \"http\" \"c\" {}\n" + block("@vm", "a", "clone { vm_id = data.http.c.body }"), want: []string{
-			"differs: clone.vm_id: while depends_on delays", "!terraform_data",
-		}},
+		"template":   {text: block("proxmox_vm_qemu", "a", `clone = "base"`), want: []string{"!terraform_data"}},
+		"own lookup": {text: lookup + block("@vm", "a", "clone { vm_id = data.http.c.body }"), want: []string{"!while depends_on delays", "!terraform_data"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

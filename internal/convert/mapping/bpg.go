@@ -35,7 +35,7 @@ var bpgFiles = []Type{
 		same("node_name:node datastore_id:storage url verify:verify_certificates"), each(compression), each(
 			imageContent, imageName("url"), checksum,
 			to("upload_timeout", "timeouts.create").as(seconds), dropped("overwrite_unmanaged", neverOverwritten),
-			to("overwrite", "overwrite").doc("bpg's default, `true`, is not written out, because a replaced image may replace its VMs"),
+			to("overwrite", "overwrite").doc("bpg's default, `true`, is not written out, because a replaced image replaces the guests that name it in `replace_triggered_by`"),
 		))},
 	{From: "oci_image", To: "proxmox_image", Reads: imageReads, Rows: rows(same("node_name:node datastore_id:storage reference:oci_reference file_name"), each(
 		fixed("content", `"vztmpl"`), to("upload_timeout", "timeouts.create").as(seconds), dropped("overwrite|overwrite_unmanaged", neverOverwritten),

@@ -32,6 +32,8 @@ var bpgDestroy = each(
 	to("purge_on_destroy", "on_destroy.purge"), to("delete_unreferenced_disks_on_destroy", "on_destroy.unreferenced_disks"),
 )
 
+var stopOnDestroy = to("stop_on_destroy", "on_destroy.shutdown_timeout").as(`$ ? "0s" : null`)
+
 var bpgVM = Type{
 	From: "proxmox_virtual_environment_vm", To: "proxmox_vm", Role: Guest,
 	Inherits: map[string]expr.Expr{"tags": "[]", "bios": `"seabios"`, "scsi_controller": `"virtio-scsi-pci"`, "keyboard": `"en-us"`},
@@ -72,7 +74,7 @@ var bpgVM = Type{
 		bpgDevices, bpgDestroy,
 		each(
 			to("reboot_after_update", "reboot").as(`$ ? "auto" : "never"`).ifOmitted(noReboot).doc("bpg's default, `true`, is not written out: without `reboot`, changes stay pending"),
-			to("stop_on_destroy", "stop.shutdown_timeout").as(`$ == true ? "0s" : $timeout_shutdown_vm == null ? null : "${$timeout_shutdown_vm}s"`),
+			stopOnDestroy, to("timeout_shutdown_vm", "stop.shutdown_timeout").as(seconds),
 			to("timeout_create", "timeouts.create").as(seconds),
 			dropped("timeout_clone|timeout_migrate|timeout_move_disk|timeout_reboot|timeout_start_vm|timeout_stop_vm", oneTimeout),
 			dropped("reboot", "a new VM is started once"),
@@ -183,7 +185,7 @@ func importSource(s Source) expr.Expr {
 	const advice = "a new disk is imported only from the content type import: store the image there as .qcow2 or .raw, and set import_from"
 	switch {
 	case s.IsInISO() && s.Exists():
-		s.Manual(advice + ". The VMs that exist are kept while import_from is in ignore_changes. Remove it there afterwards, if a later image is to replace them as before")
+		s.Manual(advice + ". The VMs that exist are kept while import_from is in ignore_changes. If a later image is to replace them as before, remove it there afterwards, and set replace = \"auto\"")
 		s.Ignore("import_from", "The VMs that exist are kept when their image leaves iso/.")
 	case s.IsInISO():
 		s.Manual(advice)
@@ -250,7 +252,7 @@ const keptUUID = "Proxmox VE assigns the UUID of a new VM, and an existing VM ke
 var bpgNewVM = Type{
 	From: "proxmox_vm|vm2|cloned_vm", To: "proxmox_vm", Role: Guest, ImportID: `"adopt:${$id}"`, Inherits: map[string]expr.Expr{"tags": "[]"},
 	Rows: bpgNewVMEdits.rows(same("name id:vmid node_name:node description tags timeouts"), bpgDestroy, each(
-		to("started", "power").as(power), to("stop_on_destroy", "stop.shutdown_timeout").as(`$ ? "0s" : null`), notTemplate,
+		to("started", "power").as(power), stopOnDestroy, notTemplate,
 		block("clone", "", same("source_vm_id:template id:template target_datastore:storage pool_id:pool bandwidth_limit:bandwidth_kib"),
 			each(to("full", "linked_clone").as(negated), dropped("source_node_name|retries", foundItself),
 				manual("snapshot_name", "make a template of the snapshot, and clone that"), manual("target_format", "set `format` of each disk"))),

@@ -6,7 +6,7 @@ import (
 )
 
 // Edit says whether a change of an argument replaces the guest, in the old provider and in this
-// one. For a block, the change is to add or remove it.
+// one with replace = "auto", which the converter does not write. For a block, the change is to add or remove it.
 type Edit int
 
 // The edits.

@@ -61,7 +61,7 @@ const bpgRemarks = " It describes bpg/proxmox " + KnownBPGVersion + "; [older ve
 	"may get the suffix `_pve`, because a move needs two addresses."
 
 const telmateRemarks = " It describes Telmate/proxmox 3.0.2-rc09; older versions from 2.9 on convert too." +
-	"\n\nA template that is rebuilt under its name replaces no clone. If the template is gone, every plan warns, and one that creates a VM fails.\n\n" +
+	"\n\nWith `replace = \"auto\"`, a template that is rebuilt under its name and another VMID replaces its clones, which Telmate kept. If the template is gone, every plan warns, and one that creates a VM fails.\n\n" +
 	"~> **If `depends_on` delays the lookup of a missing template, a replacement fails after the old VM is destroyed.** Set `create_before_destroy` there.\n\n" +
 	"If you upgraded Telmate after a VM's last update, the plan of the switch may change `balloon_mib` to 0: remove that attribute before you apply. " +
 	"Leave `defaults.pool` unset while Telmate manages a `proxmox_lxc` in the cluster, or its refresh fails with \"PoolName may only contain\"."
@@ -363,7 +363,7 @@ func (w *writer) edits(typ Type) {
 	if typ.Role != Guest {
 		return
 	}
-	w.WriteString("- **A change replaces the guest**\n")
+	w.WriteString("- **A change replaces the guest**; here, unless it is a change of the seed, only with `replace = \"auto\"`\n")
 	for edit, where := range []string{Replaces: "in both providers", ReplacedThere: "only there", ReplacesHere: "only here", AtCreation: "only here, so the converter writes `ignore_changes`"} {
 		if paths := pathsWith(typ.Rows, "", Edit(edit)); where != "" && len(paths) > 0 {
 			fmt.Fprintf(w, "  - %s: %s\n", where, code(slices.Compact(paths)...))

@@ -67,7 +67,7 @@ var telmateVM = Type{
 		to("bios", "bios").ofClone(`"seabios"`), to("protection", "protection").ofClone(expr.False).recent(),
 		to("description|desc", "description").or(`"Managed by Terraform."`).recent(),
 		telmateReboot, to("vmid", "vmid").unset(zero), to("tags", "tags").as(words),
-		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID, and only another name replaces the VM; `drop_inherited` is added for the devices that Telmate 3 removes"),
+		to("clone", "template").by(func(s Source) expr.Expr { return s.Template(s.Get("")) }).doc("a data source `proxmox_template` finds the VMID; `drop_inherited` is added for the devices that Telmate 3 removes"),
 		to("clone_id", "template").unset(zero), to("full_clone", "linked_clone").as(negated),
 		to("start_at_node_boot|onboot", "on_boot").ofClone("false"),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
