@@ -343,7 +343,7 @@ func (l *Lab) busyServices(node string) int {
 	return busy
 }
 
-// stopWorker shuts a guest down and forces a stop after the timeout, or immediately if it is 0.
+// stopWorker shuts a guest down, or stops it if the timeout is 0. After the timeout, it forces only a VM to stop.
 func stopWorker(g *guest, timeout time.Duration) func(*task) error {
 	kind, vmid, node := g.kind, g.vmid, g.node
 	return func(t *task) error {
@@ -352,7 +352,7 @@ func stopWorker(g *guest, timeout time.Duration) func(*task) error {
 			case kind == kindLXC && timeout == 0:
 				return t.endCT(node, vmid, stopTime)
 			case kind == kindLXC:
-				return t.powerdownCT(node, vmid, timeout, true)
+				return t.powerdownCT(node, vmid, timeout, false)
 			case timeout == 0:
 				return t.halt(node, vmid)
 			default:

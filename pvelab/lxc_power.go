@@ -216,6 +216,9 @@ func shutdownCT(c *call) (any, error) {
 func (t *task) powerdownCT(node string, vmid int, timeout time.Duration, force bool) error {
 	deaf := false
 	t.lab.locked(func() { deaf = t.lab.ignoresShutdown[vmid] })
+	if !force { // After lxc-stop has timed out, PVE waits for the container once more.
+		timeout = 2*timeout + 5*time.Second
+	}
 	if !deaf && timeout > ctShutdown {
 		return t.endCT(node, vmid, ctShutdown)
 	}
@@ -240,6 +243,7 @@ func rebootCT(c *call) (any, error) {
 	}
 	return c.lab.startTask(c, node, "vzreboot", strconv.Itoa(vmid), func(t *task) error {
 		return t.withLock(vmid, func() error {
+			t.lab.locked(func() { t.lab.leakPendingVolumes(node, vmid) })
 			if err := t.powerdownCT(node, vmid, timeout, true); err != nil {
 				return err
 			}
@@ -251,6 +255,20 @@ func rebootCT(c *call) (any, error) {
 			})
 		})
 	}), nil
+}
+
+// leakPendingVolumes creates the volumes that a container's reboot leaves without a reference. The stop applies the
+// pending changes, and the start applies them again from an outdated copy of the configuration.
+func (l *Lab) leakPendingVolumes(node string, vmid int) {
+	g, err := l.ctOn(node, vmid)
+	if err != nil || l.has(lockedPostStop) {
+		return
+	}
+	for _, key := range sortedKeys(g.pending) {
+		if storage, size, isNew := guestconf.ParseMount(g.pending[key]).NewVolume(); isNew && mountRE.MatchString(key) {
+			_, _ = l.allocCT(node, vmid, storage, size, discardLog) // PVE only logs a pending change that fails.
+		}
+	}
 }
 
 // suspendCT fails in its task: PVE checkpoints containers with CRIU, which it does not ship.

@@ -64,6 +64,8 @@ const (
 	qemu111 = feature(pve93)
 	// mountFlagHotplug: backup and replicate of a mount point change at once in a running container.
 	mountFlagHotplug = feature(pve93)
+	// lockedPostStop: the reboot of a container applies its pending changes only once.
+	lockedPostStop = feature(pve93)
 	// sdnHidesObjects: a missing SDN object is a parameter error, and so is a VNet or a zone's reference that the caller may not use.
 	sdnHidesObjects = feature(pve93)
 	// sdnPrunesACL: applying the SDN configuration deletes and moves the ACL entries of its objects.

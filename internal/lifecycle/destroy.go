@@ -17,9 +17,10 @@ import (
 
 // DestroyOptions configures [Destroy].
 type DestroyOptions struct {
-	// ShutdownTimeout and ForceStop are as in [PowerOptions].
+	// ShutdownTimeout, ForceStop and Forced are as in [PowerOptions].
 	ShutdownTimeout time.Duration
 	ForceStop       bool
+	Forced          func()
 	// Purge and DestroyUnreferencedDisks are as in [proxmox.DeleteOptions].
 	Purge                    bool
 	DestroyUnreferencedDisks bool
@@ -337,7 +338,7 @@ func (d *destruction) awaitUnlock(ctx context.Context, node string, cause error)
 // stop stops the guest before the next attempt to destroy it.
 func (d *destruction) stop(ctx context.Context, running error) (again bool, _ error) {
 	_, err := Stop(ctx, d.c, d.guest, nil, PowerOptions{
-		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Progress: d.o.Progress,
+		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Forced: d.o.Forced, Progress: d.o.Progress,
 	})
 	var refused *proxmox.OwnershipError
 	if err == nil || errors.As(err, &refused) {

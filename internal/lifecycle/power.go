@@ -37,6 +37,10 @@ type PowerOptions struct {
 	ShutdownTimeout time.Duration
 	// ForceStop stops a guest that did not shut down in time. Otherwise the timeout is an error.
 	ForceStop bool
+	// AsksTwice repeats a VM's shutdown request after a timeout, because a system ignores it while it boots.
+	AsksTwice bool
+	// Forced is called once a guest that did not shut down has been stopped because of ForceStop. It may be nil.
+	Forced func()
 	// Progress receives the lines of the task log. It may be nil.
 	Progress func(line string)
 	// Located receives the node that the guest is on after a wait for HA. It may be nil.
@@ -141,9 +145,39 @@ func StartNew(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *
 	return used.Completion(), nil
 }
 
-// Stop stops a guest. It ignores the error that PVE returns if the guest is already stopped, which happens for a
-// container, and for a guest in HA's error state.
+// Stop stops a guest, and returns its PVE configuration from before the first request.
 func Stop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
+	if o.ForceStop && o.Forced != nil {
+		return stopAndReportForce(ctx, c, guest, own, o)
+	}
+	before, err := requestStop(ctx, c, guest, own, o)
+	if o.AsksTwice && guest.GuestKind() == guestconfig.KindVM && apierrors.IsStillRunning(err) {
+		_, err = requestStop(ctx, c, guest, nil, o)
+	}
+	return before, err
+}
+
+// stopAndReportForce sends the shutdown and the forced stop separately, because PVE does not report whether a shutdown
+// had to force a container.
+func stopAndReportForce(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
+	o.ForceStop = false
+	if guest.GuestKind() == guestconfig.KindContainer {
+		o.ShutdownTimeout /= 2 // Without force, PVE waits twice the timeout for a container.
+	}
+	before, err := requestStop(ctx, c, guest, own, o)
+	if !apierrors.IsStillRunning(err) && !apierrors.IsPaused(err) {
+		return before, err
+	}
+	o.ShutdownTimeout = 0
+	if _, err = requestStop(ctx, c, guest, nil, o); err == nil {
+		o.Forced()
+	}
+	return before, err
+}
+
+// requestStop sends one shutdown or stop. It ignores the error that PVE returns if the guest is already stopped, which
+// happens for a container, and for a guest in HA's error state.
+func requestStop(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	service := c.Guests(guest.GuestKind())
 	halt := service.Stop
 	if o.ShutdownTimeout > 0 {

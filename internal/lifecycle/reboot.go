@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
@@ -21,6 +23,10 @@ var rebootTasks = map[guestconfig.Kind]string{guestconfig.KindVM: "qmreboot", gu
 // starts it about a second after the reboot task ends, once it has cleaned up.
 const restartTimeout = 15 * time.Second
 
+// errPendingVolume replaces a container's reboot with a stop and a start. Before PVE 9.3, the reboot call creates a
+// pending volume twice, and leaves one copy that nothing refers to.
+var errPendingVolume = errors.New("the container has a pending volume")
+
 // Reboot shuts a guest down, which applies pending changes, and waits until it is running again. After a lost response
 // it waits for the reboot that may have started, so a guest is never restarted twice. It returns the guest's PVE
 // configuration from before the reboot.
@@ -29,6 +35,9 @@ const restartTimeout = 15 * time.Second
 // after a timeout. A VM is never force-stopped; see [Restart].
 func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) (*guestconfig.Config, error) {
 	before, err := reboot(ctx, c, guest, own, false, o)
+	if errors.Is(err, errPendingVolume) {
+		return before, stopAndStart(ctx, c, guest, o)
+	}
 	if apierrors.IsStillRunning(err) {
 		before, err = reboot(ctx, c, guest, nil, true, o)
 	}
@@ -44,17 +53,21 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 // Restart reboots a guest, and honors both o.ShutdownTimeout and o.ForceStop. If PVE's reboot call cannot honor them,
 // the guest is stopped and started instead: see [PowerOptions.RestartOperation].
 func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
-	if o.RestartOperation(guest.GuestKind()) == gueststate.Reboot {
-		_, err := Reboot(ctx, c, guest, nil, o)
-		var refused *gueststate.RefusedError
-		isRefusedWithoutForce := errors.As(err, &refused) && refused.Verdict == gueststate.Force
-		needsForce := apierrors.IsStillRunning(err) || isRefusedWithoutForce
-		if !o.ForceStop || !needsForce {
-			return err
-		}
-		o.ShutdownTimeout = 0
+	if o.RestartOperation(guest.GuestKind()) != gueststate.Reboot {
+		return stopAndStart(ctx, c, guest, o)
 	}
-	return stopAndStart(ctx, c, guest, o)
+	_, err := Reboot(ctx, c, guest, nil, o)
+	var refused *gueststate.RefusedError
+	isRefusedWithoutForce := errors.As(err, &refused) && refused.Verdict == gueststate.Force
+	needsForce := apierrors.IsStillRunning(err) || isRefusedWithoutForce
+	if !o.ForceStop || !needsForce {
+		return err
+	}
+	o.ShutdownTimeout = 0
+	if err = stopAndStart(ctx, c, guest, o); err == nil && o.Forced != nil {
+		o.Forced()
+	}
+	return err
 }
 
 // stopAndStart stops a guest and starts it again. It marks the guest as unfinished while it is down, so that the next
@@ -103,6 +116,11 @@ func reboot(
 			if done, err := rebooted(ctx, c, own, lost, o); done || err != nil {
 				return err
 			}
+		}
+		if slices.ContainsFunc(own.Config().PendingKeys(), func(key string) bool {
+			return guestconfig.IsMount(key) && codec.RequestsVolume(own.Config().Wanted(key))
+		}) {
+			return errPendingVolume
 		}
 		found, err := ReadState(ctx, c, own.Config())
 		if err == nil && found.IsUp { // PVE would shut a VM down even if HA is not going to start it.

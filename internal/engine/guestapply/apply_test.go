@@ -108,9 +108,11 @@ func TestStopOptionsAndDefaults(t *testing.T) {
 		timeout time.Duration
 		force   bool
 	}{
-		"defaults":   {nil, time.Minute, true},
+		"defaults":   {nil, 90 * time.Second, false},
 		"configured": {stop("5m", types.BoolValue(false)), 5 * time.Minute, false},
-		"at once":    {stop("0s", types.BoolNull()), 0, true},
+		"at once":    {stop("0s", types.BoolNull()), 0, false},
+		"forced":     {stop("", types.BoolValue(true)), time.Minute, true},
+		"unknown":    {stop("5m", types.BoolUnknown()), 5 * time.Minute, true},
 	} {
 		options := guests.StopOptions(settings.Document{Values: map[string]attr.Value{"stop": test.stop}})
 		timeout, force := options.ShutdownTimeout, options.ForceStop

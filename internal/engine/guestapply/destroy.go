@@ -216,8 +216,9 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
 		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
 	}
-	stop := guests.StopOptions(d.State)
+	stop := guests.DestroyStopOptions(d.State)
 	o.ShutdownTimeout, o.ForceStop = stop.ShutdownTimeout, stop.ForceStop
+	o.Forced = func() { warnOfPowerCut(d.Diags, d.kind.Describe(d.State)) }
 	// The checks below make API calls. If those take so long that the proof of ownership expires, the checks are called
 	// again. These variables remember which checks have passed, so that their calls are not repeated.
 	checkedStorages, checkedRequest := false, false

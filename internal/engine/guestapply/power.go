@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -124,7 +125,7 @@ func (p *Power) whileStopped(ctx context.Context, change, start func(context.Con
 	if err := p.Replicas.removeAllJobs(ctx); err != nil { // Removing the jobs takes up to a minute, so it comes before the shutdown.
 		return err
 	}
-	if err := p.checkGuestState(ctx, guests.StopOptions(p.Plan).Steps(gueststate.Restart)); err != nil {
+	if err := p.checkGuestState(ctx, p.Options(ctx).Steps(gueststate.Restart)); err != nil {
 		return err
 	}
 	err := p.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -295,7 +296,11 @@ func (p *Power) Set(ctx context.Context, want lifecycle.PowerState) error {
 // setWith is like [Power.Set], but takes a proof of ownership for its first request. The proof may be nil.
 func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
 	p.Permission.Take() // Drop the unused proof of ownership: a stop applies pending changes, which outdates it.
-	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, p.Options(ctx))
+	options := p.Options(ctx)
+	if p.Kind.IsForcedByHA(p.State) && options.AsksTwice {
+		options.ShutdownTimeout *= 2 // HA's one request is the last.
+	}
+	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, options)
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
@@ -309,11 +314,34 @@ func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.
 	return nil
 }
 
-// Options returns the planned options for power changes.
+// Options returns the planned options for power changes. Until a reinstall has started the new system, they are the
+// [Power.DiscardOptions].
 func (p *Power) Options(ctx context.Context) lifecycle.PowerOptions {
-	options := guests.StopOptions(p.Plan)
+	if p.Decided.ReplacesVolumes && !p.Started {
+		return p.DiscardOptions(ctx)
+	}
+	return p.reporting(ctx, guests.StopOptions(p.Managed))
+}
+
+// DiscardOptions returns the options for stopping a system that is discarded: see [guests.DiscardOptions].
+func (p *Power) DiscardOptions(ctx context.Context) lifecycle.PowerOptions {
+	return p.reporting(ctx, guests.DiscardOptions(p.Managed))
+}
+
+// reporting connects the options' callbacks to the apply.
+func (p *Power) reporting(ctx context.Context, options lifecycle.PowerOptions) lifecycle.PowerOptions {
 	options.Progress, options.Located = progress(ctx), func(node string) { p.Guest.Node = node }
+	options.Forced = func() {
+		warnOfPowerCut(p.Diags, proxmox.NameGuest(p.Kind.Kind, p.Guest.VMID, p.Plan.Text(p.Kind.NameAttribute), ""))
+	}
 	return options
+}
+
+// warnOfPowerCut reports that the apply has forced a guest to stop.
+func warnOfPowerCut(diags *diag.Diagnostics, who string) {
+	diags.AddWarning("A guest was powered off, because it did not shut down",
+		consequences.Capitalized(who)+" may have lost what it had not yet written to its volumes. To give it more time, increase stop.shutdown_timeout. "+
+			"To let the apply fail instead, set stop.force = false.")
 }
 
 // Status returns the guest's last known power state.

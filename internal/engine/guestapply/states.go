@@ -94,7 +94,7 @@ func (a *Apply) awaitState(ctx context.Context, steps gueststate.Steps) error {
 // checkGuestState returns an error if the guest could not be shut down for its destroy. It makes API calls only if a
 // forced stop is not allowed. The destroy itself checks the lock, and reports a guest that cannot be read.
 func (d *Deletion) checkGuestState(ctx context.Context, guest proxmox.Guest) error {
-	steps := guests.StopOptions(d.State).Steps(gueststate.Destroy)
+	steps := guests.DestroyStopOptions(d.State).Steps(gueststate.Destroy)
 	if !steps.DependOnQEMU(d.kind.Kind) {
 		return nil
 	}

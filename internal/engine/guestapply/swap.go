@@ -57,7 +57,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return swap, err
 	}
 	// Copying the new disks may have taken a long time. A VM that was stopped or fenced in the meantime is not started.
-	wasUp, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, s.Permission.Take(), s.Power.Options(ctx))
+	wasUp, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, s.Permission.Take(), s.Power.DiscardOptions(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
@@ -144,7 +144,7 @@ func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
 // RollBack attaches the disks that a VM had before its reinstall again, and starts the VM. It returns the VM's
 // configuration from before the rollback.
 func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig.Config, error) {
-	before, options := s.lastRead(), s.Power.Options(ctx)
+	before, options := s.lastRead(), s.Power.DiscardOptions(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	s.Permission.Forget()
 	outgoing := s.readOutgoing(ctx, before, true)

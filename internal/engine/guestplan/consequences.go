@@ -58,7 +58,7 @@ type announcement struct {
 // seed image.
 func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	ofReinstall, otherDeletions := a.deletions(ctx)
-	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + ofReinstall}}
+	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + a.describePowerCut(consequences.Reinstall) + ofReinstall}}
 	var others []consequences.Statement
 	if guests.WasSeenUp(a.State) {
 		outages = append(outages, a.restart(), a.migrationWithDowntime(), a.disconnection())
@@ -91,7 +91,7 @@ func (a announcement) restart() consequences.Statement {
 	default:
 		s.Detail = fmt.Sprintf("The apply first tries %s in the running %s, and restarts it if the guest does not cooperate.%s", cause, a.Kind, allowed)
 	}
-	s.Detail += a.describeEarlierChanges(strings.Contains(s.Detail, pendingChangeOf))
+	s.Detail += a.describeEarlierChanges(strings.Contains(s.Detail, pendingChangeOf)) + a.describePowerCut(s.Of)
 	return s
 }
 
@@ -161,6 +161,7 @@ func (a announcement) shutdown() consequences.Statement {
 	default:
 		s.Detail = `It was started although power is "stopped". To keep it running, set power = "running".`
 	}
+	s.Detail += a.describePowerCut(s.Of)
 	return s
 }
 

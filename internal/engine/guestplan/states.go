@@ -10,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
@@ -26,6 +27,30 @@ func (d *Draft) planResume() {
 	}
 }
 
+// stopOptions returns how the update shuts its guest down.
+func (c *Change) stopOptions() lifecycle.PowerOptions {
+	if c.RunsReinstall && c.Reinstall.Happens != predict.No {
+		return guests.DiscardOptions(c.Config)
+	}
+	return guests.StopOptions(c.Config)
+}
+
+// describePowerCut returns a sentence, with a leading space, if a consequence can cut the guest's power.
+func (c *Change) describePowerCut(of consequences.Consequence) string {
+	stop, configured := c.stopOptions(), c.Config.Values["stop"]
+	switch {
+	case !guests.WasSeenUp(c.State), guests.HasUnknownStop(c.Config):
+	case of == consequences.Shutdown && !guests.Stops(c.Plan, c.State): // HA stops it, with a timeout of its own.
+	case stop.ShutdownTimeout == 0:
+		return fmt.Sprintf(" Its power is cut without a shutdown, because stop.shutdown_timeout is %q.", settings.TextOf(settings.Field(configured, "shutdown_timeout")))
+	case stop.ForceStop:
+		return " Its power is cut if it does not shut down in time."
+	case c.Kind.IsForcedByHA(c.State) && (of != consequences.Restart || c.Decided.StopsToMove):
+		return " HA cuts its power if it does not shut down in time, whatever stop.force is."
+	}
+	return ""
+}
+
 // operations returns what an update is certain to do to its guest, in the order of the apply.
 func (c *Change) operations() []gueststate.Operation {
 	var all []gueststate.Operation
@@ -34,7 +59,7 @@ func (c *Change) operations() []gueststate.Operation {
 			all = append(all, operations...)
 		}
 	}
-	stop := guests.StopOptions(c.Plan)
+	stop := c.stopOptions()
 	after := c.After()
 	add(c.Decided.Resumes, gueststate.Start)
 	add(guests.Stops(c.Plan, c.State) && !c.Recreates(), stop.StopOperation())
@@ -79,7 +104,7 @@ func (c *Change) deferredReboot() (_ gueststate.Judgment, isDeferred bool) {
 	if c.states == (gueststate.States{}) {
 		return gueststate.Judgment{}, false
 	}
-	stop := guests.StopOptions(c.Plan)
+	stop := c.stopOptions()
 	judged := c.Kind.Found(c.State, c.states).Judge(stop.Steps(append(c.powerOperations(), stop.RestartOperation(c.Kind.Kind))...))
 	return judged, judged.Verdict == gueststate.Pending
 }
@@ -91,7 +116,7 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	if !c.UpdatesInPlace() || c.Unfinished() || c.IsLost() {
 		return gueststate.Steps{}
 	}
-	steps := guests.StopOptions(c.Plan).Steps(c.operations()...)
+	steps := c.stopOptions().Steps(c.operations()...)
 	judged := judge(ctx, c.Client, c.Kind.Found(c.State, c.states), steps, c.WasRead())
 	switch refused := judged.Refusal(); {
 	case refused != nil:
@@ -120,7 +145,7 @@ func judge(ctx context.Context, client *proxmox.Client, found gueststate.Found, 
 func destroyRefusals(ctx context.Context, r *guests.Resource, state settings.Document, states gueststate.States) []guests.Refusal {
 	client := r.Data.Client
 	_, isFresh := client.View.CachedConfig(r.Kind.Kind, state.Node(), state.VMID())
-	refused := judge(ctx, client, r.Kind.Found(state, states), guests.StopOptions(state).Steps(gueststate.Destroy), isFresh).Refusal()
+	refused := judge(ctx, client, r.Kind.Found(state, states), guests.DestroyStopOptions(state).Steps(gueststate.Destroy), isFresh).Refusal()
 	if refused == nil {
 		return nil
 	}

@@ -4,12 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
-
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -74,16 +70,4 @@ func (f *Refresh) recordStates(ctx context.Context) {
 // guest's lock, QEMU status and HA state.
 func (k *Kind) Found(state settings.Document, states gueststate.States) gueststate.Found {
 	return gueststate.Found{States: states, Kind: k.Kind, VMID: state.VMID(), Node: state.Node(), IsUp: WasSeenUp(state)}
-}
-
-// StopOptions returns the guest's shutdown timeout, and whether to force a stop after it.
-func StopOptions(d settings.Document) lifecycle.PowerOptions {
-	attributes := settings.Fields(d.Values["stop"])
-	// The value is already validated. It is missing after an import, where the default is fine.
-	timeout, err := time.ParseDuration(settings.TextOf(attributes["shutdown_timeout"]))
-	if err != nil {
-		timeout = time.Minute
-	}
-	flag, known := attributes["force"].(types.Bool)
-	return lifecycle.PowerOptions{ShutdownTimeout: timeout, ForceStop: !known || flag.IsNull() || flag.ValueBool()}
 }

@@ -132,27 +132,32 @@ func RestoreMarker(kind, identity string) settings.Setting {
 func StopGroup(kind, whose string) *settings.Group {
 	return &settings.Group{
 		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped, also for a reboot.", kind),
+		// An import writes the values with which a destroy stops the guest, as earlier releases did for every guest.
 		Settings: []settings.Setting{
 			{
-				Name: "shutdown_timeout", Source: settings.Local, Absent: types.StringValue("60s"),
-				Form: settings.Text{Validators: []validator.String{validators.Duration()}},
-				Doc: fmt.Sprintf("How long to wait for %s to shut down. `0s` stops it immediately. "+
-					"A VM's reboot waits up to twice as long, because it repeats the request, which a system ignores while it boots.", whose),
+				Name: "shutdown_timeout", Source: settings.Local, Form: duration, ForGuest: settings.ForGuest{Imported: types.StringValue("60s")},
+				Doc: fmt.Sprintf("How long to wait for %s to shut down. `0s` cuts its power at once, also in a restart. "+
+					"A VM's reboot, and a shutdown that is not forced, wait up to twice as long. "+
+					"Defaults to `60s` if the stop is forced, and otherwise to `90s`, so that the apply fails after three minutes.", whose),
 			},
 			{
-				Name: "force", Source: settings.Local, Absent: types.BoolValue(true), Form: settings.Boolean{},
-				Doc: "Whether to force a stop when the shutdown times out. Otherwise the timeout is an error.",
+				Name: "force", Source: settings.Local, Form: settings.Boolean{}, ForGuest: settings.ForGuest{Imported: types.BoolValue(true)},
+				Doc: fmt.Sprintf("Whether to cut the power if the %[1]s does not shut down in time. Otherwise the apply fails, and the %[1]s keeps running. "+
+					"Defaults to `false` in a restart and for `power = \"stopped\"`, and to `true` where the system is discarded: in a destroy, replacement, reinstall, restore or rollback. "+
+					"See [Shutdowns](../guides/guest-states.md#shutdowns) for guests in HA.", kind),
 			},
 		},
 	}
 }
+
+var duration = settings.Text{Validators: []validator.String{validators.Duration()}}
 
 // OnDestroyGroup returns the settings of on_destroy. The arguments are texts for the descriptions. The argument when
 // names the occasions on which the settings apply, and the argument unknown defines which disks count as unknown.
 func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 	return &settings.Group{
 		Name: "on_destroy",
-		Doc:  fmt.Sprintf("What is deleted with the %s when it is %s. A destroy reads these options from the state, so after changing them, apply before you destroy.", kind, when),
+		Doc:  fmt.Sprintf("What happens to the %s when it is %s. A destroy reads these options from the state, so after changing them, apply before you destroy.", kind, when),
 		Settings: []settings.Setting{
 			{
 				Name: "unknown_disks", Source: settings.Local, Absent: types.StringValue(unknownRefuse), Form: settings.Choice(unknownRefuse, UnknownDestroy),
@@ -166,6 +171,10 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 				Name: "purge", Source: settings.Local, Absent: types.BoolValue(false), Form: settings.Boolean{},
 				Doc: fmt.Sprintf("Whether to remove the %[1]s from HA, replication and backup jobs. Its own `ha` and `replication` are always removed. "+
 					"Without this, destroying a %[1]s fails if it has HA or replication that is not configured here.", kind),
+			},
+			{
+				Name: "shutdown_timeout", Source: settings.Local, Form: duration,
+				Doc: fmt.Sprintf("How long a destroy or a replacement waits for the %s to shut down. `0s` cuts its power at once. Defaults to `stop.shutdown_timeout`.", kind),
 			},
 		},
 	}

@@ -52,7 +52,7 @@ var (
 	textRunning     = lazyregexp.New(`\b(VM|CT) \d+ is running\b|\balready running\b|container is running` +
 		`|the source CT is running`)
 	textSameSize     = lazyregexp.New(`disk is already at specified size`)
-	textStillRunning = lazyregexp.New(`VM quit/powerdown failed - got timeout`)
+	textStillRunning = lazyregexp.New(`VM quit/powerdown failed|container did not stop`)
 	textPaused       = lazyregexp.New(`VM is paused - cannot shutdown`)
 	// A hotplug that fails only because the VM is running.
 	textNeedsRestart = lazyregexp.New(`error on hot-unplugging device|error unplug memory module|error unplugging cpu|can't unplug bootdisk` +
@@ -234,7 +234,7 @@ func IsExists(err error) bool { return matchesAny(reasons(err), textExists) }
 // IsRunning reports whether a call or task failed because the guest is running.
 func IsRunning(err error) bool { return matchesAny(reasons(err), textRunning) }
 
-// IsStillRunning reports whether a VM did not shut down in time.
+// IsStillRunning reports whether a guest did not shut down in time.
 func IsStillRunning(err error) bool { return matchesAny(reasons(err), textStillRunning) }
 
 // IsPaused reports whether a VM cannot be shut down or rebooted because it is paused.

@@ -160,7 +160,7 @@ func (j Judgment) Refusal() *RefusedError {
 	case j.Verdict <= Wait:
 		return nil
 	case j.Verdict == Force:
-		j.Remedy += " Or allow a forced stop."
+		j.Remedy += " Or allow a forced stop with `stop.force = true`, which is `force_stop` in an action."
 	}
 	return &RefusedError{j}
 }

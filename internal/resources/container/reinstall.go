@@ -48,7 +48,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		return err
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.Power.Options(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
+		Guest: a.Guest, Keep: kept, New: made, Power: a.Power.DiscardOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:      a.Power.RunsAfterReinstall(),
 		ForceHolder:     ctmodel.ForcesHolder(a.Plan),
 		ChangesTemplate: ctmodel.ChangesTemplate(a.Plan, a.State),

@@ -14,7 +14,7 @@ import (
 // the plan showed as stopped is changed before it starts, and starts even if a change fails.
 func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstall.Holder) error {
 	for _, holder := range holders {
-		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.Options(ctx))
+		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.DiscardOptions(ctx))
 		for _, warning := range warnings {
 			a.Diags.AddWarning("The reinstall was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
 		}
@@ -52,7 +52,7 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 func (a *containerApply) finishUndo(ctx context.Context, holders []ctreinstall.Holder) error {
 	mayStart := a.Plan.Power() != guests.PowerStopped && guests.HAPower(a.Plan) != guests.PowerStopped
 	for _, holder := range holders {
-		if err := ctreinstall.FinishUndo(ctx, a.Client, a.Guest, holder, mayStart, a.Power.Options(ctx)); err != nil {
+		if err := ctreinstall.FinishUndo(ctx, a.Client, a.Guest, holder, mayStart, a.Power.DiscardOptions(ctx)); err != nil {
 			return err
 		}
 		if mayStart && holder.WasRunning {

@@ -137,7 +137,7 @@ func (a *containerApply) leaveStopped(step func() error) error {
 func (a *containerApply) setup(ctx context.Context) ctsetup.Setup {
 	script, _ := a.script()
 	return ctsetup.Setup{
-		Client: a.Client, Guest: a.Guest, Script: script, Timeout: ctmodel.SetupTimeout(a.Plan), Power: a.Power.Options(ctx),
+		Client: a.Client, Guest: a.Guest, Script: script, Timeout: ctmodel.SetupTimeout(a.Plan), Power: a.Power.DiscardOptions(ctx),
 		Network: networkOf,
 	}
 }

@@ -154,8 +154,8 @@ func TestRebootHonorsStop(t *testing.T) {
 		fails   bool
 	}{
 		"at once":    {block{"shutdown_timeout": "0s"}, 0, false},
-		"forced":     {block{"shutdown_timeout": "2s"}, 2, false},
-		"not forced": {block{"shutdown_timeout": "2s", "force": false}, 2, true},
+		"forced":     {block{"shutdown_timeout": "2s", "force": true}, 2, false},
+		"not forced": {block{"shutdown_timeout": "2s"}, 2, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

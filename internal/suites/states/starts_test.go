@@ -30,8 +30,8 @@ func (w *world) try() protocol.Diagnostics {
 func TestFailedStartFailsTheApply(t *testing.T) {
 	t.Parallel()
 	restarts := func(w *world) {
-		if w.set(needsRestart(w)); w.kind == container { // Its forced reboot has no start task.
-			w.set(o{"features": o{"nesting": true}, "stop": o{"force": false}})
+		if w.set(needsRestart(w)); w.kind == container {
+			w.set(o{"features": o{"nesting": true}})
 		}
 	}
 	starts := func(w *world) { w.set(o{"power": "running"}) }

@@ -32,6 +32,7 @@ type scenario struct {
 func changes(attributes o) func(*world) o { return func(*world) o { return attributes } }
 
 var (
+	forced   = o{"stop": o{"force": true}}
 	unforced = o{"stop": o{"force": false}}
 	isDown   = func(w *world) bool { return !w.isUp() }
 	isGone   = func(w *world) bool { return w.listed("node") == "" }
@@ -42,8 +43,8 @@ var scenarios = []scenario{
 		name: "edit", steps: []gueststate.Operation{gueststate.Edit}, change: changes(o{"tags": []any{"new"}}),
 		isDone: func(w *world) bool { return w.current("tags") == "new" },
 	},
-	{name: "restart", steps: []gueststate.Operation{gueststate.Edit, gueststate.Reboot}, change: needsRestart, isDone: hasRestarted},
-	{name: "unforced restart", before: unforced, steps: []gueststate.Operation{gueststate.Edit, gueststate.Restart}, change: needsRestart, isDone: hasRestarted},
+	{name: "forced restart", before: forced, steps: []gueststate.Operation{gueststate.Edit, gueststate.Reboot}, change: needsRestart, isDone: hasRestarted},
+	{name: "restart", steps: []gueststate.Operation{gueststate.Edit, gueststate.Restart}, change: needsRestart, isDone: hasRestarted},
 	{
 		name: "migration", steps: []gueststate.Operation{gueststate.Migrate}, change: changes(o{"node": target, "allowed_nodes": nil}),
 		isDone: func(w *world) bool { return w.listed("node") == target },
@@ -52,8 +53,8 @@ var scenarios = []scenario{
 		name: "reinstall", steps: []gueststate.Operation{gueststate.Reinstall}, change: changes(o{"reinstall": o{"trigger": "2"}}),
 		isDone: func(w *world) bool { return w.guest.State.At(w.t, "reinstall")["trigger"] == "2" },
 	},
+	{name: "forced shutdown", before: forced, steps: []gueststate.Operation{gueststate.Shutdown}, change: changes(o{"power": "stopped"}), isDone: isDown, stops: true},
 	{name: "shutdown", steps: []gueststate.Operation{gueststate.Shutdown}, change: changes(o{"power": "stopped"}), isDone: isDown, stops: true},
-	{name: "unforced shutdown", before: unforced, steps: []gueststate.Operation{gueststate.Shutdown}, change: changes(o{"power": "stopped"}), isDone: isDown, stops: true},
 	{name: "start", before: o{"power": "stopped"}, steps: []gueststate.Operation{gueststate.Start}, change: changes(o{"power": "running"}), isDone: (*world).isUp},
 	{
 		name: "HA stop", before: o{"power": nil}, steps: []gueststate.Operation{gueststate.StopByHA}, change: changes(o{"ha": o{"state": "stopped"}}),
@@ -229,8 +230,8 @@ func (tr trial) verdict() gueststate.Verdict {
 	*map[gueststate.Source]*string{
 		gueststate.Lock: &found.Lock, gueststate.HA: &found.HA, gueststate.Disarm: &found.Disarm, gueststate.QEMU: &found.QEMU, gueststate.Maintenance: &found.TargetInMaintenance,
 	}[tr.row.Source] = tr.value
-	steps := gueststate.Steps{Operations: tr.steps, MayForce: tr.before["stop"] == nil && tr.act == nil}
-	if tr.name == "unforced restart" && tr.kind == vm {
+	steps := gueststate.Steps{Operations: tr.steps, MayForce: slices.Contains([]string{"forced restart", "forced shutdown", "reinstall", "destroy"}, tr.name)}
+	if tr.name == "restart" && tr.kind == vm {
 		steps.Operations = []gueststate.Operation{gueststate.Edit, gueststate.Reboot}
 	}
 	verdict := found.Judge(steps).Verdict

@@ -329,8 +329,8 @@ func conflict(err error) (explanation, bool) {
 	case apierrors.IsStillRunning(err):
 		return explanation{
 			cause: "the guest did not shut down in time",
-			remedy: "Its operating system hangs or ignores the shutdown request. Increase stop.shutdown_timeout, or force a stop in Proxmox VE. " +
-				"If this was a reboot to apply pending changes, start the guest there afterwards.",
+			remedy: "It keeps running: its operating system is slow, hangs or ignores the request. Increase stop.shutdown_timeout, or set stop.force = true to cut its power, and apply again. " +
+				"An action has shutdown_timeout and force_stop instead. If the guest still shuts down although it was to be restarted, start it in Proxmox VE.",
 		}, true
 	case apierrors.IsPaused(err):
 		return explanation{cause: "the VM is paused", remedy: "Resume it in Proxmox VE, and apply again."}, true
