@@ -250,7 +250,7 @@ func (cr *ctCreation) build(t *task) error {
 	} else {
 		t.logf("Total bytes read: 2191360 (2.1MiB, 93MiB/s)")
 	}
-	cr.detect(t.logf)
+	cr.detect(t.logf, reference != "")
 	t.lab.locked(func() { cr.write(conf) })
 	if err := t.sleep(allocTime); err != nil {
 		return err
@@ -261,12 +261,18 @@ func (cr *ctCreation) build(t *task) error {
 
 // detect sets ostype and arch from the template. An explicit arch is kept even if it is wrong. An
 // explicit ostype is kept only if it is "unmanaged", which also disables arch detection.
-func (cr *ctCreation) detect(log logger) {
+func (cr *ctCreation) detect(log logger, isOCI bool) {
 	given, found := cr.set["ostype"], templateOS(cr.template)
 	switch {
-	case given == "":
+	case given == "unmanaged":
+	case found == "unmanaged":
+		log("/etc/os-release file not found and autodetection failed, falling back to 'unmanaged'")
 		cr.set["ostype"] = found
-	case given != "unmanaged" && found != "unmanaged" && given != found: // If the template's name reveals no OS, the lab trusts the request.
+	case given == "" && isOCI:
+		cr.set["ostype"] = cmp.Or(found, "unmanaged")
+	case given == "":
+		cr.set["ostype"] = cmp.Or(found, "debian")
+	case found != "" && given != found: // If the template's name reveals no OS, the lab trusts the request.
 		log("got unexpected ostype (%s != %s)", found, given)
 		cr.set["ostype"] = found
 	}
@@ -387,16 +393,17 @@ func (l *Lab) allocCT(node string, vmid int, storageID string, size int64, log l
 	return v, nil
 }
 
-// templateOS infers the operating system from a template's name.
+// templateOS infers the operating system from a template's name, or returns "". An archive whose name starts with
+// "nosystem-" has none.
 func templateOS(volid string) string {
 	name, _, _ := strings.Cut(path.Base(volid), "-")
-	if name == "lab" {
-		return "alpine"
+	if system, isAlias := map[string]string{"lab": "alpine", "rockylinux": "centos", "almalinux": "centos", "nosystem": "unmanaged"}[name]; isAlias {
+		return system
 	}
 	if slices.Contains(words("debian devuan ubuntu centos fedora opensuse archlinux alpine gentoo nixos"), name) {
 		return name
 	}
-	return "unmanaged"
+	return ""
 }
 
 func templateArch(volid string) string {

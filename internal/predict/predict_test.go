@@ -201,8 +201,8 @@ func TestFateOfAVolume(t *testing.T) {
 		"destroyed, running container":   {start: container(yes, nil), steps: destroying("mp0"), unused: yes, isOutgoing: true},
 		"replaced by a VM's reinstall":   {start: vm(yes, nil), steps: predict.Steps{Swap: predict.Swap{Least: 1, Most: 1}, Volumes: replacing("scsi1")}, deleted: yes},
 		"replaced, and kept":             {start: vm(yes, nil), steps: predict.Steps{Swap: predict.Swap{Least: 1, Most: 1, KeepsOld: yes}, Volumes: replacing("scsi1")}, unused: yes},
-		"rebuilt with its container":     {start: container(yes, nil), steps: predict.Steps{Recreate: predict.Recreate{Happens: yes, Mounts: []string{"mp0"}}, Volumes: replacing("mp0")}, deleted: yes},
-		"kept when its container is not": {start: container(yes, nil), steps: predict.Steps{Recreate: predict.Recreate{Happens: yes, Mounts: []string{"mp0"}}}},
+		"rebuilt with its container":     {start: container(yes, nil), steps: predict.Steps{Recreate: predict.Recreate{Happens: yes}, Volumes: replacing("mp0")}, deleted: yes},
+		"kept when its container is not": {start: container(yes, nil), steps: predict.Steps{Recreate: predict.Recreate{Happens: yes}}},
 	} {
 		got := predict.Apply(c.start, c.steps)
 		if got.Deleted[dataDisk] != c.deleted || got.Unused[dataDisk] != c.unused || (len(got.Outgoing.Texts()) > 0) != c.isOutgoing {

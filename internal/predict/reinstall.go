@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // discardStaged frees the spare slots of a VM's unfinished reinstall, and lists the old disks that the guest lacks.
@@ -57,20 +56,16 @@ func (r *run) swapDisks() (old []string) {
 	return old
 }
 
-// recreate destroys a container, and leaves the new one only the mount points that it is to have.
+// recreate destroys a container, with the volumes that the new one is not to have.
 func (r *run) recreate() {
 	r.stop()
 	r.applyPending()
-	for _, slot := range r.Wanted.Keys(slices.Concat(guestconfig.MountSlots, guestconfig.UnusedSlots)) {
-		if slices.Contains(r.steps.Recreate.Mounts, slot) {
-			continue
-		}
+	for _, slot := range r.steps.Recreate.Drops {
 		if device := r.Wanted.Get(slot); r.Owns(slot, device) {
 			r.Deleted[device.Volume()] = Yes
 		}
 		r.set(slot, Value{})
 	}
-	r.detached = nil
 }
 
 // releaseReplaced records what becomes of the volumes in whose slots a reinstall puts others.

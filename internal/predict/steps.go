@@ -105,8 +105,8 @@ type Swap struct {
 // Recreate is a container's reinstall, which destroys it and creates it again.
 type Recreate struct {
 	Happens Fact
-	// Mounts are the mount points that the new container has.
-	Mounts []string
+	// Drops are the slots that the new container lacks. It keeps or rebuilds all others.
+	Drops []string
 }
 
 // Result is the guest after a successful apply, and what happens to it on the way.

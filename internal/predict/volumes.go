@@ -264,7 +264,7 @@ func (r *run) finished(slot string, device Value, isOutgoing bool) Value {
 		device = device.withVolume(Unnamed+":"+Unnamed).Without("format", "size")
 	case v.Storage != "" && v.Storage != storage, v.Format != "" && v.Format != disk.VolumeFormat(), v.HasUnknownFormat, v.Replaced != No:
 		device = device.withVolume(cmp.Or(v.Storage, storage, Unnamed) + ":" + Unnamed).Without("format")
-	case (r.scenario.migrates || v.Renamed) && !disk.IsLinked():
+	case (r.scenario.migrates || r.scenario.recreates || v.Renamed) && !disk.IsLinked():
 		device = device.withVolume(cmp.Or(storage, Unnamed) + ":" + Unnamed).Without("format")
 	}
 	if v.Format != "" && !device.Knows("format") {

@@ -189,7 +189,7 @@ type unusedVolume struct {
 // unusedVolumes returns the guest's own volumes that are unused disks after the apply, or at the time when the update
 // creates a replication job.
 func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
-	if c.Creates() || c.Recreates() || c.ResumesReinstall { // A reinstall destroys the container with its unused volumes.
+	if c.Creates() {
 		return nil
 	}
 	devices := guests.DevicesIn(c.State)

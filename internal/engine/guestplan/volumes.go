@@ -214,9 +214,3 @@ func (c *Change) Outgoing() map[string]string {
 	}
 	return volumes
 }
-
-// PlanOutgoingDeletions plans the deletion of the volumes that [Change.Outgoing] returns. The argument when is as in
-// [Draft.PlanDeletion].
-func (d *Draft) PlanOutgoingDeletions(when string) {
-	d.PlanUnusedDeletion(when, slices.Sorted(maps.Values(d.Outgoing()))...)
-}

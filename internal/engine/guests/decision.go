@@ -44,6 +44,8 @@ type Decision struct {
 	RunsReinstall bool `json:"Rebuilds"`
 	// ReplacesVolumes is set if the reinstall of RunsReinstall replaces volumes.
 	ReplacesVolumes bool `json:"Reinstalls"`
+	// Keeps lists the mount points that a container keeps while it is destroyed and created again.
+	Keeps []string `json:",omitempty"`
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
 	// reinstall.
 	UndoesReinstall bool
@@ -121,7 +123,7 @@ const (
 
 // Clone returns a decision that shares no list or map with this one.
 func (d Decision) Clone() Decision {
-	for _, list := range []*[]string{&d.Touches, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges, &d.ARMNodes} {
+	for _, list := range []*[]string{&d.Touches, &d.Keeps, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges, &d.ARMNodes} {
 		*list = slices.Clone(*list)
 	}
 	d.StorageMap, d.DiskStorages = maps.Clone(d.StorageMap), maps.Clone(d.DiskStorages)

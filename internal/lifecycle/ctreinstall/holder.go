@@ -1,6 +1,7 @@
 package ctreinstall
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -172,6 +173,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
 			r.holder, r.holdsAccess, r.savedConfig, r.replicas = holder.Guest, holder.HasAccess, holder.OldConfig, holder.replicas
 			r.recordsStopped = !holder.WasRunning
+			r.spec.Keep = slices.Compact(slices.Sorted(slices.Values(append(mountSlots(holder.Slots), r.spec.Keep...))))
 			continue
 		}
 		if len(holder.Slots) > 0 {
@@ -201,9 +203,9 @@ func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
 }
 
 // prepareHolder creates the holder container if the reinstall needs one, and copies the old container's firewall and
-// ACL to it. The argument marker is the old container's ownership marker.
-func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marker) error {
-	if r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
+// ACL to it. The argument config is the old container's configuration.
+func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.Config) error {
+	if marker, _ := config.Marker(); r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
 		// The existing container is not the original: an interrupted reinstall has created it. So the holder
 		// container's copy of the original firewall and ACL must not be overwritten.
 		return nil
@@ -216,7 +218,9 @@ func (r *reinstallation) prepareHolder(ctx context.Context, marker records.Marke
 		if err := r.findReplicas(ctx); err != nil {
 			return err
 		}
-		isNeeded := len(r.spec.Keep)+len(r.foreign)+len(r.replicas) > 0 || r.spec.ForceHolder || !access.isEmpty()
+		keepsVolumes := len(r.spec.Keep)+len(r.foreign) > 0 || hasUnusedVolumes(config)
+		keepsSettings := len(r.replicas) > 0 || !access.isEmpty()
+		isNeeded := keepsVolumes || keepsSettings || r.spec.ForceHolder
 		if !isNeeded && !r.spec.ChangesTemplate {
 			return nil
 		}
@@ -306,19 +310,19 @@ func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 	}
 	spec.Description += records.OldConfigLine(r.spec.OldConfig, len(spec.Description))
 	spec.Settings = map[string]string{rootSlot: root, "memory": "16", "swap": "0"}
-	if system := r.spec.New.Settings["ostype"]; system == "unmanaged" {
+	if system := r.spec.New.Settings["ostype"]; system == unmanagedSystem {
 		spec.Settings["ostype"] = system // Otherwise PVE detects the template's system, and rejects one that it does not support.
 	}
 	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
 	var begun *lifecycle.UnfinishedError
 	if errors.As(err, &begun) {
-		return r.adoptHolder(ctx, err)
+		return cmp.Or(r.adoptHolder(ctx, err), r.requireSystem(ctx))
 	}
 	if err != nil {
 		return fmt.Errorf("the container was not stopped, because a temporary container cannot be created from the new template: %w", err)
 	}
 	r.holder = created.Guest
-	return nil
+	return r.requireSystem(ctx)
 }
 
 // adoptHolder takes over a holder container that an earlier run started to create.

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // taskMove is the type of the task that reassigns a volume. Its ID names both containers:
@@ -33,7 +34,7 @@ type misplacedError struct {
 func (e *misplacedError) Error() string { return e.text }
 
 // moveVolume reassigns a volume from one container to the same slot of another. It does nothing if
-// only the target has it.
+// only the target has it. An unused volume gets another slot if its own is taken.
 func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string) error {
 	idle := false
 	return c.Retry(ctx, func() (again bool, _ error) {
@@ -75,11 +76,15 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 	if err != nil {
 		return err
 	}
-	here, there := source.Config().Get(slot), target.Config().Get(slot)
+	targetSlot, isUnused := slot, guestconfig.UnusedSlots.Has(slot)
+	for n := 0; isUnused && target.Config().Get(targetSlot) != ""; n++ {
+		targetSlot = "unused" + strconv.Itoa(n)
+	}
+	here, there := source.Config().Get(slot), target.Config().Get(targetSlot)
 	switch {
 	case here != "" && (lifecycle.IsProtected(source.Config()) || lifecycle.IsProtected(target.Config())):
 		return fmt.Errorf("cannot move %s from %s to %s: %w", slot, from, to, errProtectedMove)
-	case here == "" && there != "":
+	case here == "" && (there != "" || isUnused):
 		return nil
 	case here == "":
 		return &misplacedError{text: fmt.Sprintf("%s is in neither %s nor %s", slot, from, to)}
@@ -90,7 +95,7 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 	if err != nil {
 		return err
 	}
-	upid, err := c.Containers.Reassign(ctx, volume, target, slot)
+	upid, err := c.Containers.Reassign(ctx, volume, target, targetSlot)
 	if err == nil {
 		_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{})
 	}

@@ -56,7 +56,7 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 			},
 			is: func(err error) bool { return errors.Is(err, lifecycle.ErrProtected) },
 		},
-		"a kept volume does not exist": {keep: []string{"mp0", "mp7"}, says: "mp7 is in reinstall.keep, but its volume is in neither"},
+		"a kept volume does not exist": {keep: []string{"mp0", "mp7"}, says: "mp7 is to be kept, but its volume is in neither"},
 		"the container is gone": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 				t.Helper()
@@ -78,7 +78,7 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 				createTestHolder(t, c, guest, map[string]string{"mp1": "local-lvm:1,mp=/a"})
 				destroyed(t, c, guest)
 			},
-			says: "mp0 is in reinstall.keep, but its volume is in neither",
+			says: "mp0 is to be kept, but its volume is in neither",
 		},
 		"an unfinished container has the holder's name": {
 			setup: func(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {

@@ -9,12 +9,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -40,11 +38,12 @@ import (
 // ReinstallSpec describes how to rebuild a container.
 type ReinstallSpec struct {
 	Guest proxmox.Guest
-	// Keep lists the mount points whose volumes are kept ("mp0"). A volume owned by another guest
-	// is not moved; the new container mounts it again.
+	// Keep lists the mount points whose volumes are kept ("mp0"). A bind mount, or a volume owned by another guest, is
+	// not moved; the new container mounts it again. Unused volumes, and those that an earlier run has moved to the
+	// holder container, are always kept.
 	Keep []string
-	// New is the container to create. It gets the guest's VMID, UID and node. Its settings must
-	// omit the kept mount points.
+	// New is the container to create. It gets the guest's VMID, UID and node, and no new volume for a kept
+	// mount point.
 	New lifecycle.ContainerSpec
 	// ForceHolder creates the temporary holder container even if there is nothing to keep, so that the container's
 	// VMID stays in the state after a killed run. HA rules and replication jobs refer to that VMID.
@@ -200,8 +199,11 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.migrateHolderToGuest(ctx); err != nil {
 		return err
 	}
+	if err := r.discardUselessHolder(ctx); err != nil {
+		return err
+	}
 	hadHolder := r.holder.VMID != 0
-	if err := r.prepareHolder(ctx, marker); err != nil {
+	if err := r.prepareHolder(ctx, config); err != nil {
 		return err
 	}
 	claimed, err := r.claimRoom(ctx, r.requestedRoom(), config, false)
@@ -233,10 +235,8 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if _, err := lifecycle.Stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
 		return fmt.Errorf("cannot stop the container: %w", err)
 	}
-	for _, slot := range r.spec.Keep {
-		if err := r.move(ctx, r.guest, r.holder, slot); err != nil {
-			return err
-		}
+	if err := r.moveKept(ctx, r.guest, r.holder); err != nil {
+		return err
 	}
 	claimed.isDestroying.Store(true)
 	destroyed, err := lifecycle.Destroy(ctx, r.c, r.guest, lifecycle.DestroyOptions{
@@ -253,29 +253,11 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	return r.build(ctx)
 }
 
-// dropPending reverts pending changes to the kept mount points. Stopping would apply them, and a
-// pending removal would detach the volume. The new container gets its settings anyway.
-func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Config) error {
-	waiting := func(config *guestconfig.Config) []string {
-		return slices.DeleteFunc(config.PendingKeys(), func(key string) bool { return !slices.Contains(r.spec.Keep, key) })
-	}
-	if len(waiting(config)) == 0 {
-		return nil
-	}
-	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return proxmox.ConfigUpdate{Revert: waiting(config)}, nil
-	})
-	if err != nil {
-		return fmt.Errorf("cannot revert the pending changes to %s: %w", strings.Join(waiting(config), ", "), err)
-	}
-	return nil
-}
-
 // checkDestroyable returns an error if the container still has a kept volume.
 func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	for _, slot := range r.spec.Keep {
 		if config.Get(slot) != "" || config.Pending[slot] != "" {
-			return fmt.Errorf("%s is in reinstall.keep, but is still attached to the container", slot)
+			return fmt.Errorf("%s is to be kept, but is still attached to the container", slot)
 		}
 	}
 	if r.spec.Check != nil {
@@ -289,42 +271,6 @@ func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	return r.spec.Renew(config, &r.spec.New)
 }
 
-// KeptVolumeMissingError reports that a volume in reinstall.keep is neither in the container nor in its holder
-// container, because the volume was detached or its container was destroyed.
-type KeptVolumeMissingError struct {
-	// Slot is the mount point, such as mp0.
-	Slot string
-}
-
-func (e *KeptVolumeMissingError) Error() string {
-	return e.Slot + " is in reinstall.keep, but its volume is in neither the container nor the temporary container that holds the kept volumes during a reinstall"
-}
-
-// checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
-func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconfig.Config) error {
-	held := map[string]codec.Mount{}
-	if r.holder.VMID != 0 {
-		holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
-		if err != nil {
-			return err
-		}
-		held = holder.Mounts()
-	}
-	for _, slot := range r.spec.Keep {
-		mount, here := config.Mounts()[slot]
-		_, there := held[slot]
-		switch {
-		case !here && !there:
-			return &KeptVolumeMissingError{Slot: slot}
-		case here && !mount.IsVolume():
-			return fmt.Errorf("%s is in reinstall.keep, but it mounts %s, which is not a storage volume", slot, mount.Volume)
-		case here && mount.IsDirectorySubvolume():
-			return fmt.Errorf("%s is in reinstall.keep, but Proxmox VE cannot reassign the subvolume %s", slot, mount.Volume)
-		}
-	}
-	return nil
-}
-
 // build recreates the container under its VMID.
 func (r *reinstallation) build(ctx context.Context) error {
 	spec := r.spec.New
@@ -333,6 +279,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 	// protection.
 	spec.Settings = maps.Clone(spec.Settings)
 	delete(spec.Settings, "protection")
+	maps.DeleteFunc(spec.Settings, func(slot, _ string) bool { return slices.Contains(r.spec.Keep, slot) })
 	if r.holder.VMID != 0 {
 		spec.Node = r.holder.Node // The volumes are on that node.
 		if err := r.checkHolderVolumes(ctx); err != nil {
@@ -354,11 +301,6 @@ func (r *reinstallation) build(ctx context.Context) error {
 	return r.moveBack(ctx)
 }
 
-// checkHolderVolumes returns an error if the holder container lacks a kept volume.
-func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
-	return r.checkKeptVolumes(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
-}
-
 // moveBack restores the firewall, the ACL and the kept volumes from the holder container to the new container, and
 // destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
@@ -377,10 +319,8 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 		if err := r.restoreAccess(ctx); err != nil {
 			return err
 		}
-		for _, slot := range r.spec.Keep {
-			if err := r.move(ctx, r.holder, r.guest, slot); err != nil {
-				return err
-			}
+		if err := r.moveKept(ctx, r.holder, r.guest); err != nil {
+			return err
 		}
 		if err := r.mountForeign(ctx); err != nil {
 			return err
@@ -413,74 +353,6 @@ func (r *reinstallation) restoreTags(ctx context.Context) error {
 	})
 	if err != nil {
 		return fmt.Errorf("cannot restore the tags: %w", err)
-	}
-	return nil
-}
-
-// excludeForeignVolumes removes the mount points whose volumes other guests own from the list of volumes to move, and
-// records them in r.foreign.
-func (r *reinstallation) excludeForeignVolumes() {
-	r.foreign = map[string]string{}
-	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
-		line := cmp.Or(r.spec.OldConfig[slot], r.savedConfig[slot])
-		if !codec.IsForeign(codec.VolumeIn(line), r.guest.VMID) {
-			return false
-		}
-		r.foreign[slot] = line
-		return true
-	})
-}
-
-// mountForeign mounts the kept volumes of other guests in the new container.
-func (r *reinstallation) mountForeign(ctx context.Context) error {
-	if len(r.foreign) == 0 {
-		return nil
-	}
-	_, err := lifecycle.Configure(ctx, r.c, r.guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		missing := maps.Clone(r.foreign)
-		maps.DeleteFunc(missing, func(slot, _ string) bool { return config.Get(slot) != "" })
-		return proxmox.ConfigUpdate{Set: missing}, nil
-	})
-	if err != nil {
-		return fmt.Errorf("cannot mount the volumes of other guests again: %w", err)
-	}
-	return nil
-}
-
-// move reassigns a volume from one container to the other. If a user or HA has started the source container in the
-// meantime, it is stopped again.
-func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
-	err := moveVolume(ctx, r.c, from, to, slot)
-	if misplaced, ok := errors.AsType[*misplacedError](err); ok && misplaced.isInBoth {
-		return fmt.Errorf("%w. That slot of %s has changed since the reinstall started: "+
-			"remove the new disk in slot %s in Proxmox VE, or reassign it to another container, and apply again", err, r.guest, slot)
-	}
-	if !apierrors.IsRunning(err) {
-		return err
-	}
-	if _, err := lifecycle.Stop(ctx, r.c, from, nil, r.spec.Power); err != nil {
-		return fmt.Errorf("cannot stop %s: %w", from, err)
-	}
-	return moveVolume(ctx, r.c, from, to, slot)
-}
-
-// errHolderNotEmpty prevents the destroy of a holder container that still has volumes other than its root volume.
-var errHolderNotEmpty = errors.New("the temporary container of the reinstall still has volumes")
-
-// heldSlots returns the slots of a holder container's volumes, except its root volume.
-func heldSlots(config *guestconfig.Config) []string {
-	slots := slices.Sorted(maps.Keys(config.Unused()))
-	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {
-		if slot != rootSlot {
-			slots = append(slots, slot)
-		}
-	}
-	return slots
-}
-
-func mustBeEmpty(config *guestconfig.Config) error {
-	if left := heldSlots(config); len(left) > 0 {
-		return fmt.Errorf("%w: %s", errHolderNotEmpty, strings.Join(left, ", "))
 	}
 	return nil
 }

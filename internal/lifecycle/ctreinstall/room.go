@@ -61,7 +61,7 @@ func roomOf(setting string) map[string]codec.Size {
 func (r *reinstallation) requestedRoom() map[string]codec.Size {
 	requested := map[string]codec.Size{}
 	for slot, value := range r.spec.New.Settings {
-		if guestconfig.IsMount(slot) {
+		if guestconfig.IsMount(slot) && !slices.Contains(r.spec.Keep, slot) {
 			mount := codec.ParseMount(value)
 			requested[mount.Storage()] += requestedSize(mount)
 		}
@@ -128,7 +128,7 @@ func (r *reinstallation) unpackedSize(ctx context.Context, storage string) codec
 // freedByDestroy returns the space that the destroy of the old container frees on a storage.
 func (r *reinstallation) freedByDestroy(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage) (freed codec.Size, isKnown bool) {
 	for slot, volid := range old.Volumes() {
-		survives := slices.Contains(r.spec.Keep, slot) || codec.IsForeign(volid, old.VMID)
+		survives := slices.Contains(r.spec.Keep, slot) || guestconfig.UnusedSlots.Has(slot) || codec.IsForeign(volid, old.VMID)
 		if survives || codec.ParseMount(volid).Storage() != storage.Storage {
 			continue
 		}

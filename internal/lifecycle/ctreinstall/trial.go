@@ -31,7 +31,7 @@ type trial struct {
 // isConclusive reports whether the trial's result holds for other containers. A timeout or a missing privilege is that
 // of the one container.
 func (t *trial) isConclusive() bool {
-	return t.failure == nil || errors.As(t.failure, new(*apierrors.TaskError))
+	return t.failure == nil || errors.As(t.failure, new(*apierrors.TaskError)) || errors.Is(t.failure, errNoSystem)
 }
 
 // tryTemplate proves that PVE can unpack the new template, by creating a holder container unless another reinstall of

@@ -89,8 +89,8 @@ func TestReinstallOfCloneRequiresTemplate(t *testing.T) {
 	if diagnostics := plan.Apply(t).Errors(); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
-	if guest.State["template"] != oldTemplate || guest.State["clone_from"] != nil || configOf(t, lab, 20000)["mp0"] != "" {
-		t.Errorf("configuration is %v, want a container reinstalled from the template, without mp0", configOf(t, lab, 20000))
+	if guest.State["template"] != oldTemplate || guest.State["clone_from"] != nil || configOf(t, lab, 20000)["mp0"] == "" {
+		t.Errorf("configuration is %v, want a container reinstalled from the template, with the inherited mp0", configOf(t, lab, 20000))
 	}
 }
 

@@ -117,7 +117,7 @@ func (a *containerApply) changedValues(name string) map[string]attr.Value {
 // in a reinstall, the others that it had, such as its interfaces' addresses.
 func (a *containerApply) initialSettings(had map[string]string) (map[string]string, error) {
 	w := &settings.Writer{IsNew: had == nil, Actual: map[string]string{}, Desired: map[string]string{}, Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
-		if a.State.Exists() && slices.Contains(ctmodel.KeptSlots(a.Plan), slot) {
+		if slices.Contains(a.Decided.Keeps, slot) {
 			return "", nil // The reinstall moves its volume back.
 		}
 		return a.newDevice(g, slot, settings.Fields(planned))

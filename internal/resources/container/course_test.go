@@ -147,7 +147,7 @@ func TestReinstallUpdatesInPlace(t *testing.T) {
 	wantEmpty(t, lab, guest, changed)
 
 	trigger := func(text string) object {
-		return keeping(object{"template": newTemplate, "reinstall": object{"keep": []any{"mp0"}, "trigger": text}})
+		return keeping(object{"template": newTemplate, "reinstall": object{"erase": []any{"mp1"}, "trigger": text}})
 	}
 	before = lab.Contents(20000)
 	apply(t, guest, trigger("1"))
@@ -239,7 +239,7 @@ func TestMissingKeptVolumeStopsReinstall(t *testing.T) {
 
 	lab.NextRun(t)
 	guest.Refresh(t)
-	guest.Apply(t, changed).WantContains(t, "a volume in reinstall.keep is missing", "remove mp0 from reinstall.keep")
+	guest.Apply(t, changed).WantContains(t, "a volume that is to be kept is missing", "take mp0 out of reinstall.keep")
 	if guest.State == nil || vmids(t, lab) != "[{20001}]" {
 		t.Fatalf("got containers %s and state %v, want only the holder, and the state kept", vmids(t, lab), guest.State)
 	}

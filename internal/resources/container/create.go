@@ -86,7 +86,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 			delete(values, "protection")
 		}
 	}
-	keepsVolumes := a.State.Exists() && len(ctmodel.KeptSlots(a.Plan)) > 0
+	keepsVolumes := len(a.Decided.Keeps) > 0
 	name, description := values["hostname"], values["description"]
 	delete(values, "hostname")
 	delete(values, "description")

@@ -143,7 +143,7 @@ func TestAllowedNodeIsPlanned(t *testing.T) {
 // keeping returns the configuration of a stopped container that keeps mp0 in a reinstall.
 func keeping(extra object) object {
 	config := placed(object{
-		"node": "pve1", "power": "stopped", "reinstall": object{"keep": []any{"mp0"}},
+		"node": "pve1", "power": "stopped", "reinstall": object{"keep": []any{"mp0"}, "erase": []any{"mp1"}},
 		"mount_points": object{"mp0": data(nil), "mp1": data(object{"path": "/cache", "backup": false})},
 	})
 	maps.Copy(config, extra)
@@ -160,7 +160,6 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 		rest     object
 		at, says string
 	}{
-		"an unlisted volume":      {false, byhand.Params{"mp7": "local-lvm:1,mp=/by-hand"}, nil, "reinstall", "mp7=local-lvm:vm-20000-disk-3"},
 		"protection":              {false, byhand.Params{"protection": 1}, nil, "protection", "Cannot reinstall the container: it is protected"},
 		"a bind mount":            {true, byhand.Params{"mp8": "/srv,mp=/srv"}, nil, "reinstall", "mp8 (bind mount or device)"},
 		"features":                {true, byhand.Params{"features": "nesting=1,keyctl=1"}, nil, "reinstall", "would lack them: features"},
@@ -168,7 +167,10 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 		"keep a network slot":     {false, nil, object{"reinstall": object{"keep": []any{"net0"}}}, "reinstall.keep", "net0 in reinstall.keep is not a mount point"},
 		"keep unconfigured slot":  {false, nil, object{"reinstall": object{"keep": []any{"mp5"}}}, "reinstall.keep", "mp5 is not in mount_points"},
 		"keep a missing volume":   {false, nil, object{"reinstall": object{"keep": []any{"mp4"}}, "mount_points": object{"mp4": data(nil)}}, "reinstall.keep", "mp4 in reinstall.keep does not exist"},
-		"keep a volume set by id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "reinstall.keep", "mp0 cannot be in reinstall.keep while its volume is set"},
+		"keep a volume set by id": {false, nil, mounted(object{"volume": "local-lvm:vm-20000-disk-1", "storage": nil, "size_gib": nil}), "mount_points.mp0.volume", "mp0 names one of its own volumes"},
+		"erase unconfigured slot": {false, nil, object{"reinstall": object{"erase": []any{"mp5"}}}, "reinstall.erase", "mp5 is not in mount_points"},
+		"erase a network slot":    {false, nil, object{"reinstall": object{"erase": []any{"net0"}}}, "reinstall.erase", "net0 in reinstall.erase is not a mount point"},
+		"keep and erase":          {false, nil, object{"reinstall": object{"keep": []any{"mp0"}, "erase": []any{"mp0"}}}, "reinstall.erase", "mp0 is in both"},
 		"shrink a kept volume":    {false, nil, mounted(object{"size_gib": 0.5}), "mount_points.mp0.size_gib", "mp0 cannot shrink"},
 	} {
 		t.Run(name, func(t *testing.T) {

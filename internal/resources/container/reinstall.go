@@ -43,12 +43,11 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 			return err
 		}
 	}
-	kept := ctmodel.KeptSlots(a.Plan)
 	if err := a.Services.Release(ctx); err != nil {
 		return err
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
-		Guest: a.Guest, Keep: kept, New: made, Power: a.Power.DiscardOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
+		Guest: a.Guest, Keep: a.Decided.Keeps, New: made, Power: a.Power.DiscardOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:      a.Power.RunsAfterReinstall(),
 		ForceHolder:     ctmodel.ForcesHolder(a.Plan),
 		ChangesTemplate: ctmodel.ChangesTemplate(a.Plan, a.State),
@@ -56,12 +55,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
 			return a.renew(ctx, had, config, made)
 		},
-		Check: func(config *guestconfig.Config) error {
-			if err := ctmodel.Kind.CheckUnknown(a.Plan, config, ctmodel.WithConfigured(a.Known, a.Managed, a.Plan), kept); err != nil {
-				return err
-			}
-			return a.Volumes.CheckDeletions(config)
-		},
+		Check: a.Volumes.CheckDeletions,
 	}))
 	if err != nil {
 		return err
@@ -79,7 +73,7 @@ func (a *containerApply) newContainer(ctx context.Context, had map[string]string
 	if err := a.keepLateChanges(&made, had); err != nil {
 		return made, err
 	}
-	for _, slot := range ctmodel.KeptSlots(a.Plan) {
+	for _, slot := range a.Decided.Keeps {
 		delete(made.Settings, slot)
 	}
 	return made, nil

@@ -12,12 +12,12 @@ import (
 func TestReinstallWithUnknownKeptVolumes(t *testing.T) {
 	t.Parallel()
 	lab, guest := labWithContainer(t, keeping(nil))
-	for _, path := range []string{"reinstall", "reinstall.keep", "reinstall.keep[0]", "mount_points"} {
+	for _, path := range []string{"reinstall", "reinstall.keep", "reinstall.keep[0]", "reinstall.erase", "reinstall.erase[0]", "mount_points"} {
 		t.Run(path, func(t *testing.T) {
 			next := keeping(object{"template": newTemplate}).With(t, "reinstall.trigger", path)
 			before := lab.Contents(20000)
 			mistyped := guest.Run(t, protocol.Step{Config: next.With(t, "reinstall.keep[0]", "mp5"), Unknown: []string{path}})
-			mistyped.Applying.Errors().WantContains(t, "mp5 is not in mount_points")
+			mistyped.Diagnostics().Errors().WantContains(t, "mp5 is not in mount_points")
 			wantData(t, lab, before)
 
 			saved := guest.Run(t, protocol.Step{Config: next, Unknown: []string{path}})
@@ -83,7 +83,7 @@ func TestReinstallWithAPendingVolume(t *testing.T) {
 	next := old.With(t, "template", newTemplate)
 	lab, guest := labWithContainer(t, old)
 	do(t, lab, "PUT", guestPath+"/config", "mp0", "local-lvm:1,mp=/data,backup=1")
-	rebuilt := next.With(t, "reinstall.keep", []any{}).With(t, "on_destroy.unknown_disks", "destroy")
+	rebuilt := next.With(t, "reinstall.keep", []any{}).With(t, "reinstall.erase", []any{"mp0"})
 	wantPlans(t, lab, guest, planCases{
 		"kept":           {config: next, verb: protocol.Refused, says: isPending},
 		"rebuilt larger": {config: rebuilt.With(t, "mount_points.mp0.size_gib", 2), verb: protocol.Update},
@@ -104,6 +104,7 @@ func TestReinstallRebuildsAVolumeThatAnOperatorHasDeleted(t *testing.T) {
 	wantPlans(t, lab, guest, planCases{
 		"an update":   {config: keeping(nil), verb: protocol.Refused, says: "mp1 was removed from the container outside Terraform"},
 		"a reinstall": {config: keeping(object{"template": newTemplate}), verb: protocol.Update},
+		"not erased":  {config: keeping(object{"template": newTemplate, "reinstall": object{}}), verb: protocol.Refused, says: "mp1 was removed from the container outside Terraform"},
 	})
 }
 
@@ -162,12 +163,12 @@ func TestReinstallOfAContainerWithAnotherGuestsVolume(t *testing.T) {
 	theirs := foreignVolumes(t, lab, "local-lvm")[0]
 	guest, given := lab.Manage(t, "proxmox_container"), keeping(nil).With(t, "mount_points.mp1", object{"volume": theirs, "path": "/a"})
 	apply(t, guest, given)
-	kept := given.With(t, "template", newTemplate)
+	kept := given.With(t, "template", newTemplate).With(t, "reinstall.erase", nil)
 	detached := kept.With(t, "mount_points.mp1", protocol.Omitted)
 	wantPlans(t, lab, guest, planCases{
 		"kept":                  {config: kept, verb: protocol.Update, says: "mp1: kept\n", omits: "if the container is reinstalled"},
 		"detached":              {config: detached, verb: protocol.Update, says: "mp1: detached (" + theirs + " does not belong to the container"},
-		"rebuilt elsewhere":     {config: kept.With(t, "mount_points.mp1", data(object{"storage": "local-zfs", "path": "/a"})), verb: protocol.Update, says: "mp1: rebuilt"},
+		"rebuilt elsewhere":     {config: kept.With(t, "reinstall.erase", []any{"mp1"}).With(t, "mount_points.mp1", data(object{"storage": "local-zfs", "path": "/a"})), verb: protocol.Update, says: "mp1: rebuilt"},
 		"kept and migrated":     {config: kept.With(t, "node", "pve2"), verb: protocol.Refused, says: "belongs to VMID 100 and is on a local storage"},
 		"detached and migrated": {config: detached.With(t, "node", "pve2"), verb: protocol.Update},
 	})

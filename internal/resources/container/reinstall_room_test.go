@@ -210,17 +210,17 @@ func TestReinstallWaitsForTheRoomOfATrial(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		oldGiB, newGiB int
-		keep           []any
+		erase          []any
 	}{
-		"for its larger volume": {oldGiB: 8, newGiB: 391},
-		"for its own holder":    {oldGiB: 386, newGiB: 386, keep: []any{"mp0"}},
+		"for its larger volume": {oldGiB: 8, newGiB: 391, erase: []any{"mp0"}},
+		"for its own holder":    {oldGiB: 386, newGiB: 386},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			protocol.OnFakeClock(t, func(t *testing.T) {
 				lab := labWithVersion(t, "9.2")
 				data := object{"mp0": object{"storage": lab.DiskStorage("lvm"), "size_gib": 1, "path": "/data"}}
-				old := thick(lab, "large", test.oldGiB).With(t, "mount_points", data).With(t, "reinstall.keep", test.keep)
+				old := thick(lab, "large", test.oldGiB).With(t, "mount_points", data).With(t, "reinstall.erase", test.erase)
 				large, small := lab.Manage(t, "proxmox_container"), lab.Manage(t, "proxmox_container")
 				apply(t, large, old)
 				apply(t, small, thick(lab, "small", 8))

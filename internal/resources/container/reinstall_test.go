@@ -110,7 +110,7 @@ func TestReinstallKeepsFirewallAfterEachFailure(t *testing.T) {
 			guest.Apply(t, changed).Errors().WantContains(t, "not now")
 
 			refresh(t, lab, guest)
-			changed["reinstall"] = object{"keep": []any{"mp0"}, "trigger": "again"}
+			changed["reinstall"] = object{"erase": []any{"mp1"}, "trigger": "again"}
 			apply(t, guest, changed)
 			wantRebuilt(t, lab, data)
 			if after := attachments(t, lab, members); after != before {
@@ -246,7 +246,7 @@ func TestReinstallRefusesOwnVolumeByID(t *testing.T) {
 	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	changed["mount_points"] = object{"mp0": data(nil), "mp1": object{"volume": "local-lvm:vm-20000-disk-2", "path": "/cache"}}
-	wantRefused(t, guest, changed, "mount_points.mp1.volume", "names a volume that the reinstall destroys")
+	wantRefused(t, guest, changed, "mount_points.mp1.volume", "names one of its own volumes")
 }
 
 func TestReinstallIgnoresTheSnapshotOfARunningBackup(t *testing.T) {

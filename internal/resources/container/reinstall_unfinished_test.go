@@ -42,12 +42,13 @@ func TestHeldVolumeMustStayConfigured(t *testing.T) {
 	failReinstall(t, lab, guest, old, destroyingOld)
 	without := func(config object, slot string) object { return config.With(t, "mount_points."+slot, protocol.Omitted) }
 	keep := func(config object, slots ...any) object {
-		return config.With(t, "reinstall.keep", append([]any{}, slots...))
+		return config.With(t, "reinstall", object{"keep": append([]any{}, slots...)})
 	}
 	wantPlans(t, lab, guest, planCases{
 		"not mounted":         {config: without(next, "mp0"), verb: protocol.Refused, says: "Add mp0 to mount_points again", omits: "is not in mount_points"},
-		"not kept":            {config: keep(next), verb: protocol.Refused, says: "Add mp0 to reinstall.keep again"},
-		"neither":             {config: keep(without(next, "mp0")), verb: protocol.Refused, says: "Add mp0 to mount_points and reinstall.keep again"},
+		"not listed":          {config: keep(next), verb: protocol.Update, says: isResumed},
+		"erased":              {config: keep(next).With(t, "reinstall.erase", []any{"mp0"}), verb: protocol.Refused, says: "Remove mp0 from reinstall.erase"},
+		"neither":             {config: keep(without(next, "mp0")), verb: protocol.Refused, says: "Add mp0 to mount_points again"},
 		"undone, not mounted": {config: without(old, "mp0"), verb: protocol.Refused, says: "Add mp0 to mount_points again"},
 		"undone, not kept":    {config: keep(old), verb: protocol.Update, says: isUndone},
 
@@ -131,7 +132,7 @@ func TestHolderWithoutARecordOfTheOldContainer(t *testing.T) {
 	editHolderNotes(t, lab, func(line string) bool { return records.OldConfigIn(line) != nil || records.OldSourceIn(line) != "" })
 	wantPlans(t, lab, guest, planCases{
 		"reverted": {config: old, verb: protocol.Update, says: isUndone},
-		"not kept": {config: next.With(t, "reinstall.keep", []any{}), verb: protocol.Refused, says: "Add mp0 to reinstall.keep again"},
+		"erased":   {config: next.With(t, "reinstall", object{"erase": []any{"mp0"}}), verb: protocol.Refused, says: "Remove mp0 from reinstall.erase"},
 	})
 	do(t, lab, "DELETE", guestPath)
 	lab.NextRun(t)
@@ -153,7 +154,7 @@ func TestVolumeThatOnlyTheFailedReinstallHasConfigured(t *testing.T) {
 	failReinstall(t, lab, &killed, both, destroyingOld)
 
 	wantPlans(t, lab, guest, planCases{
-		"resumed without it": {config: old.With(t, "template", newTemplate), verb: protocol.Refused, says: "Add mp4 to mount_points and reinstall.keep again"},
+		"resumed without it": {config: old.With(t, "template", newTemplate), verb: protocol.Update, says: isResumed},
 	})
 	run(t, guest, protocol.Step{Config: old})
 	wantData(t, lab, before)

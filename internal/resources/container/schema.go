@@ -33,7 +33,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages an LXC container.\n\nThe container is created from an OS template, cloned or restored from a backup, and is unprivileged by default. " +
 			"A setting that you remove from the configuration returns to its value in the source of a clone, or else to the Proxmox VE default. " +
 			"A marker line in the notes identifies the container; a container without that line is never changed or deleted. " +
-			"With `reinstall`, a changed template rebuilds the container under the same VMID and keeps the data of the listed mount " +
+			"With `reinstall`, a changed template rebuilds the container under the same VMID and keeps the data of its mount " +
 			"points.\n\nUnlike a VM's disks, mount points are backed up only with `backup = true`. " +
 			"The root volume is always backed up, bind mounts and devices never. `in_backup` reports this for each volume.",
 		Version:    guests.SchemaVersion,
@@ -91,7 +91,7 @@ func reportedAttributes() map[string]schema.Attribute {
 		"name":    computed.String("The same as `hostname`. The CLI shows it in each diff."),
 		"status":  computed.String("The actual power state: `running` or `stopped`. It is `gone` if the container no longer exists and a volume is not deleted yet, and null while an unfinished reinstall has yet to create it again."),
 		"devices": computed.StringMap("All volumes and network interfaces by slot, in Proxmox VE's own format, including unmanaged ones. Detached volumes are `unused0` and so on. A volume whose removal is pending has a key such as `mp0_until_reboot`."),
-		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for a volume, bind mount or device that the container does not own. " +
+		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for a removed mount point that keeps its data. " +
 			"The plan for a reinstall shows these values in advance."),
 	}
 }

@@ -23,12 +23,14 @@ func TestReinstallCannotKeepASubvolumeInADirectory(t *testing.T) {
 		lab := labWithVersion(t, "9.2")
 		guest := lab.Manage(t, "proxmox_container")
 		with := func(storage, trigger string) object {
-			return stoppedWith(storage, 0, object{"reinstall": object{"keep": []any{"mp0"}, "trigger": trigger}})
+			return stoppedWith(storage, 0, object{"reinstall": object{"trigger": trigger}})
 		}
 		storage := lab.DiskStorage(kind)
 		apply(t, guest, with(storage, "a"))
-		wantRefused(t, guest, with(storage, "b"), "reinstall.keep", "it is a subvolume")
-		apply(t, guest, with("local-zfs", "a"))
+		wantRefused(t, guest, with(storage, "b"), "reinstall", "in reinstall.erase")
+		run(t, guest, protocol.Step{Config: with(storage, "erased").With(t, "reinstall.erase", []any{"mp0"})})
+		guest.State.At(t, "reinstallation").Want(t, object{"mp0": "rebuilt"})
+		apply(t, guest, with("local-zfs", "erased"))
 		apply(t, guest, with("local-zfs", "b"))
 	}
 }

@@ -204,6 +204,9 @@ var containerSamples = map[string]sample{
 	"container.reinstall.keep": of("mp0", "mp1").and(o{"/mount_points": o{
 		"mp0": o{"path": "/a", "size_gib": 1, "storage": "local-zfs"}, "mp1": o{"path": "/b", "size_gib": 1, "storage": "local-zfs"},
 	}}),
+	"container.reinstall.erase": of("mp0", "mp1").and(o{"/mount_points": o{
+		"mp0": o{"path": "/a", "size_gib": 1, "storage": "local-zfs"}, "mp1": o{"path": "/b", "size_gib": 1, "storage": "local-zfs"},
+	}}),
 	"mount_options":                 of("noatime", "nodev"),
 	"entrypoint":                    of("/bin/sh", "/bin/bash"),
 	"setup":                         {content: o{"script": "true"}},

@@ -57,7 +57,7 @@ func (s said) givesUp(slot string, isOperators bool) bool {
 	case !s.asksForReinstall(), slices.Contains(list(s.block, "reinstall.keep"), any(slot)):
 		return false
 	case isContainer:
-		return isConfigured || s.knows(slot) || get(s.block, unknownDisks) == "destroy"
+		return slot == "rootfs" || slices.Contains(list(s.block, "reinstall.erase"), any(slot))
 	}
 	hasNewImage := isConfigured && s.isEdited(attribute+".import_from")
 	return slot == "scsi0" || hasNewImage || slices.Contains(list(s.block, "reinstall.erase"), any(slot))

@@ -104,15 +104,12 @@ var remedies = []struct {
 		r.edit("reinstall.keep", append(list(r.config[r.address], "reinstall.keep"), r.match[1]))
 	}},
 	{regexp.MustCompile(`(from|slot in) reinstall.keep`), func(r refusal) { r.edit("reinstall.keep", nil) }},
-	{regexp.MustCompile(`Add (mp\d+) to (mount_points)?(?: and )?(reinstall.keep)? again`), func(r refusal) {
+	{regexp.MustCompile(`Add (mp\d+) to mount_points again`), func(r refusal) {
 		path := r.attributeOf(r.match[1])
 		for _, block := range r.said.inForce {
-			if r.match[2] != "" && get(block, path) != nil {
+			if get(block, path) != nil {
 				r.edit(path, get(block, path))
 			}
-		}
-		if r.match[3] != "" {
-			r.edit("reinstall.keep", append(list(r.config[r.address], "reinstall.keep"), r.match[1]))
 		}
 	}},
 	{regexp.MustCompile(`[Ss]et protection = false`), func(r refusal) { r.edit("protection", false) }},

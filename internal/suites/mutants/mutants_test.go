@@ -177,7 +177,7 @@ var mutants = []mutant{
 		{"resources/vm/vmplan/reinstall_old_disks.go", "return guests.KeepOldDisks", "if !PLANTED { OLD }"},
 	}},
 	{name: "container-ignores-keep", edits: []edit{
-		{"resources/container/ctmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
+		{"resources/container/ctplan/reinstall_volumes.go", "erased := ctmodel.ErasedSlots(c.Plan)", "OLD; if isConfigured(c, slot) && PLANTED { return predict.Yes }"},
 	}},
 	{name: "vm-ignores-keep", edits: []edit{
 		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},

@@ -86,16 +86,11 @@ func TestContainer(t *testing.T) {
 			either(do(stopped, apply, destroy), do(set("reboot", "auto"), apply, destroy)),
 		},
 		{"Remove the slot from reinstall.keep.", do(reinstall, data, set("reinstall.keep", list{"mp0"})), either(omit("reinstall.keep"))},
+		{"the provider then mounts the volume again", do(data, reinstall, byID), either(omit("mount_points.mp0.volume"))},
 		{
-			"add them to mount_points and to reinstall.keep",
-			do(reinstall, configured(params{"mp0": "local-zfs:1,mp=/data"})),
-			either(do(data, set("reinstall.keep", list{"mp0"}))),
-		},
-		{"the provider then mounts the volume again", do(data, reinstall, byID), either(do(omit("mount_points.mp0.volume"), set("reinstall.keep", list{"mp0"})))},
-		{
-			"A kept volume is renamed during the reinstall",
-			do(data, reinstall, byID, set("reinstall.keep", list{"mp0"})),
-			either(omit("mount_points.mp0.volume")),
+			"Remove it from one of the two lists",
+			do(data, reinstall, set("reinstall.keep", list{"mp0"}, "reinstall.erase", list{"mp0"})),
+			either(omit("reinstall.keep"), omit("reinstall.erase")),
 		},
 		{
 			"Configure ha and apply that first",

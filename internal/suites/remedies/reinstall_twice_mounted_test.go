@@ -18,6 +18,6 @@ func TestAReinstallKeepsAVolumeThatIsMountedTwiceInOneSlot(t *testing.T) {
 			{advice, do(isMountedTwice, keepsBoth), removes},
 			{advice, do(isMountedTwice, keepsBoth, bySize), removes},
 		})
-		story(t, container, isMountedTwice, keepsOne, bySize, isAnnounced, keepsDataIn([]string{"mp0"}, apply), isSettled)
+		story(t, container, isMountedTwice, keepsOne, bySize, set("reinstall.erase", []any{"mp1"}), isAnnounced, keepsDataIn([]string{"mp0"}, apply), isSettled)
 	}
 }

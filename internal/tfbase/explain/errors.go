@@ -86,9 +86,9 @@ func keptVolumeMissing(err error) (explanation, bool) {
 		return explanation{}, false
 	}
 	return explanation{
-		cause: "a volume in reinstall.keep is missing",
+		cause: "a volume that is to be kept is missing",
 		remedy: fmt.Sprintf("The container that had %[1]s was destroyed, or the volume was removed from it, outside Terraform. Nothing was changed. "+
-			"If the volume cannot be recovered, remove %[1]s from reinstall.keep and apply: the container gets a new, empty volume there.", lost.Slot),
+			"If the volume cannot be recovered, take %[1]s out of reinstall.keep if it is there. Then add it to reinstall.erase, for a new, empty volume, or remove it from mount_points.", lost.Slot),
 	}, true
 }
 

@@ -2,13 +2,10 @@ package ctmodel
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -31,14 +28,14 @@ func ForcesHolder(plan settings.Document) bool {
 	return hasServices || guests.PolicyOf(plan).Group != ""
 }
 
-// KeptSlots returns the sorted mount points that a reinstall keeps.
+// KeptSlots returns the sorted entries of reinstall.keep.
 func KeptSlots(d settings.Document) []string {
 	return settings.ItemsOf(d.Reinstall()["keep"])
 }
 
-// WithConfigured adds the configured and the kept mount points to the known slots.
-func WithConfigured(known proxmox.KnownVolumes, config, plan settings.Document) proxmox.KnownVolumes {
-	return known.WithSlots(slices.AppendSeq(KeptSlots(plan), maps.Keys(config.MountPoints()))...)
+// ErasedSlots returns the sorted entries of reinstall.erase.
+func ErasedSlots(d settings.Document) []string {
+	return settings.ItemsOf(d.Reinstall()["erase"])
 }
 
 // IsFromImage reports whether PVE writes a raw key itself when it unpacks an OCI image.

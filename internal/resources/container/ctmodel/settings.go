@@ -206,13 +206,16 @@ var stopGroup = guestschema.StopGroup("container", "the container")
 // ReinstallGroup is the reinstall attribute.
 var ReinstallGroup = &settings.Group{
 	Name: "reinstall", Presence: true,
-	Doc: "Rebuilds the container under the same VMID when `template` changes: a new root volume is unpacked from the template, the mount points " +
-		"in `keep` keep their data, and the container's other volumes are destroyed and created again. " +
-		"Firewall, ACL entries, HA, replication and backup jobs stay. Without `reinstall`, a changed template **destroys and recreates** the container.",
+	Doc: "Rebuilds the container under the same VMID when `template` changes: **the root volume and the mount points in `erase` lose their data**, " +
+		"and all other volumes are kept. Firewall, ACL entries, HA, replication and backup jobs stay too.",
 	Settings: []settings.Setting{
 		{
 			Name: "keep", Source: settings.Local, Absent: types.SetNull(types.StringType), Form: settings.TextSet{Spelling: settings.BlankList},
-			Doc: "The mount points whose volumes a reinstall keeps, such as `[\"mp0\"]`.",
+			Doc: "Mount points that must exist and keep their data, such as `[\"mp0\"]`. A reinstall keeps them without this too, unless they are in `erase`.",
+		},
+		{
+			Name: "erase", Source: settings.Local, Absent: types.SetNull(types.StringType), Form: settings.TextSet{Spelling: settings.BlankList},
+			Doc: "The mount points that a reinstall replaces with empty volumes, such as `[\"mp1\"]`. **Their data is deleted.**",
 		},
 		{
 			Name: "trigger", Source: settings.Local, Absent: types.StringNull(), Form: settings.Text{},
@@ -222,5 +225,5 @@ var ReinstallGroup = &settings.Group{
 }
 
 // DestroyGroup is the on_destroy attribute.
-var DestroyGroup = guestschema.OnDestroyGroup("container", "destroyed, replaced or reinstalled",
+var DestroyGroup = guestschema.OnDestroyGroup("container", "destroyed or replaced",
 	"Volumes that this configuration did not create, such as `unused0` or a mount point added manually")

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -70,7 +71,7 @@ func warnOfUnusedSource(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 func checkMount(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, mount map[string]attr.Value) {
 	volume := mount["volume"]
 	isNew := settings.IsNull(volume) && isNewVolume(c, slot)
-	keepsFinishedContainer := !c.Creates() && !c.Unfinished() && !c.RunsReinstall
+	keepsFinishedContainer := !c.Creates() && !c.Unfinished() && (!c.RunsReinstall || isErased(c, slot) == predict.No)
 	switch {
 	case isNew && c.Applied.Has(at) && keepsFinishedContainer:
 		f.AddAttributeError(at, slot+" was removed from the container outside Terraform",

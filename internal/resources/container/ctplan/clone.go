@@ -119,7 +119,7 @@ func deviceOf(c *guestplan.Change, slot string) string {
 // and for kept volumes that an interrupted reinstall left in its holder.
 func isNewVolume(c *guestplan.Change, slot string) bool {
 	unseen := c.Creates() && inherits(c.Config) && c.Source == nil
-	inHolder := c.Unfinished() && slices.Contains(ctmodel.KeptSlots(c.Plan), slot) && c.Applied.Has(ctmodel.VolumeAt(slot))
+	inHolder := c.Unfinished() && slices.Contains(c.Decided.Keeps, slot) && (c.Held[slot] != "" || c.Applied.Has(ctmodel.VolumeAt(slot)))
 	return !unseen && !inHolder && deviceOf(c, slot) == ""
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -80,6 +79,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planHolder()
 	d.planResumedDeletions(ctx)
 	d.checkResumedKeep()
+	d.planKeeps()
 	d.planSetup()
 	d.PlanMoves(ctx, needsStop)
 	d.planProtectedMoves(ctx)
@@ -161,8 +161,8 @@ func (d *containerDraft) decideReinstall(wanted, possible bool) {
 
 // knowsKeptVolumes reports whether the plan knows which volumes a reinstall keeps.
 func knowsKeptVolumes(c *guestplan.Change) bool {
-	isKeepUnknown := isUnknown(c.Plan.At(settings.At("reinstall").AtName("keep"))) || slices.Contains(ctmodel.KeptSlots(c.Plan), "")
-	return !isKeepUnknown && !c.HasUnknown("reinstall") && !c.HasUnknown("mount_points")
+	knowsLists := settings.IsFullyKnown(c.Plan.Reinstall()["keep"]) && settings.IsFullyKnown(c.Plan.Reinstall()["erase"])
+	return knowsLists && !c.HasUnknown("reinstall") && !c.HasUnknown("mount_points")
 }
 
 func isUnknown(value attr.Value) bool { return value != nil && value.IsUnknown() }

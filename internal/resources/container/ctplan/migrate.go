@@ -40,7 +40,7 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (guestcheck.Rou
 		var volids []string
 		effects := effectsOf(c)
 		for slot, mount := range mounts {
-			if !c.RunsReinstall || effects[slot] == volumeKept { // The reinstall runs first.
+			if !c.RunsReinstall || isCarriedOver(c, slot, effects[slot]) { // The reinstall runs first.
 				volids = append(volids, mount.Volume)
 			}
 		}

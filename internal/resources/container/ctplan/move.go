@@ -54,7 +54,7 @@ func (d *containerDraft) planProtectedMoves(ctx context.Context) {
 
 // keepsVolume reports whether a slot has the same volume after the update.
 func keepsVolume(c *guestplan.Change, slot string) bool {
-	return !c.RunsReinstall || effectsOf(c)[slot] == volumeKept
+	return !c.RunsReinstall || keepsData(effectsOf(c)[slot])
 }
 
 // needsStop tells whether the update moves or deletes a volume, which PVE cannot do while the container runs.

@@ -2,8 +2,6 @@ package ctplan
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -67,10 +65,7 @@ func (predictor) WriteBaseline(_ *guestplan.Change, _ *guestplan.Origin, _ *pred
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && !settings.IsNull(c.Config.Values["reinstall"])
 	mayReinstall := c.RunsReinstall && !c.Decided.ReplacesVolumes
-	steps.Recreate = predict.Recreate{
-		Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume),
-		Mounts:  slices.Collect(maps.Keys(c.Config.MountPoints())),
-	}
+	steps.Recreate = predict.Recreate{Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume)}
 	addSetupSteps(c, steps)
 	steps.Gateways = ctmodel.GatewaysIn(c.Config)
 	isUnpacked := createsFromOSTemplate(c) || steps.Recreate.Happens != predict.No
@@ -92,7 +87,13 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 	}
 	for slot, effect := range effectsOf(c) {
 		volume := steps.Volumes[slot]
-		if volume.Renamed = true; effect != volumeKept {
+		switch {
+		case isCarriedOver(c, slot, effect):
+		case effect != volumeRebuilt:
+			steps.Recreate.Drops = append(steps.Recreate.Drops, slot)
+		case isErased(c, slot) == predict.Maybe:
+			volume.Replaced = predict.Maybe
+		default:
 			volume.Replaced = steps.Recreate.Happens
 		}
 		volume.IsRebuilt = effect == volumeRebuilt && settings.IsNull(settings.Field(c.Config.MountPoints()[slot], "volume"))

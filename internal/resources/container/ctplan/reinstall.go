@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
@@ -27,14 +25,6 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// Effects of a reinstall on a volume.
-const (
-	volumeKept      = "kept"
-	volumeRebuilt   = "rebuilt"
-	volumeDestroyed = "destroyed"
-	volumeDetached  = "detached"
-)
-
 // planReinstall shows in the plan what happens to each volume of a container that is, or may be,
 // reinstalled.
 func (d *containerDraft) planReinstall(happens predict.Fact) {
@@ -44,8 +34,13 @@ func (d *containerDraft) planReinstall(happens predict.Fact) {
 	for _, slot := range slices.Sorted(maps.Keys(effects)) {
 		values[slot] = types.StringValue(effects[slot])
 		line := fmt.Sprintf("  %s: %s", slot, effects[slot])
-		if mount := codec.ParseMount(deviceOf(d.Change, slot)); survives(d.Change, mount) && effects[slot] != volumeKept {
+		switch mount := codec.ParseMount(deviceOf(d.Change, slot)); {
+		case effects[slot] != volumeKept && survives(d.Change, mount):
 			line += fmt.Sprintf(" (%s does not belong to the container, and keeps its data)", mount.Volume)
+		case effects[slot] == volumeDetached:
+			line += " (it stays as an unused volume)"
+		case effects[slot] == volumeRebuilt && isErased(d.Change, slot) == predict.Maybe:
+			line += " " + ifErased
 		}
 		lines = append(lines, line)
 	}
@@ -65,59 +60,20 @@ func (d *containerDraft) planReinstallDeletions() {
 	effects := effectsOf(d.Change)
 	for slot := range volumesOf(d.Change) {
 		switch keeping := slotThatKeeps(d.Change, d.OwnVolume(slot)); {
-		case effects[slot] == volumeKept:
+		case keepsData(effects[slot]):
 			d.Decided.Touches = append(d.Decided.Touches, slot)
 			d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(slot))
 		case keeping != "":
 			d.PlanDeletion(slot, "but its data is kept in "+keeping+", under a new name")
+		case when == "" && isErased(d.Change, slot) == predict.Maybe:
+			d.PlanDeletion(slot, ifErased)
 		default:
 			d.PlanDeletion(slot, when)
 		}
 	}
-	d.PlanOutgoingDeletions(when)
 }
 
-// volumesOf iterates over the container's mounted and detached volumes, bind mounts and devices,
-// sorted by slot.
-func volumesOf(c *guestplan.Change) iter.Seq2[string, codec.Mount] {
-	devices := c.State.Devices()
-	return func(yield func(string, codec.Mount) bool) {
-		for _, slot := range slices.Sorted(maps.Keys(devices)) {
-			if (slot == ctmodel.RootSlot || ctmodel.OtherVolumes.Has(slot)) && !yield(slot, codec.ParseMount(deviceOf(c, slot))) {
-				return
-			}
-		}
-	}
-}
-
-// effectsOf returns the effect of a reinstall on each volume, by slot.
-func effectsOf(c *guestplan.Change) map[string]string {
-	effects := map[string]string{ctmodel.RootSlot: volumeRebuilt}
-	kept := ctmodel.KeptSlots(c.Plan)
-	wanted := c.Config.MountPoints()
-	for slot, mount := range volumesOf(c) {
-		configured, stays := wanted[slot]
-		byID := !settings.IsNull(settings.Fields(configured)["volume"])
-		switch {
-		case slot == ctmodel.RootSlot:
-		case slices.Contains(kept, slot), byID && survives(c, mount):
-			effects[slot] = volumeKept
-		case stays:
-			effects[slot] = volumeRebuilt
-		case survives(c, mount):
-			effects[slot] = volumeDetached
-		default:
-			effects[slot] = volumeDestroyed
-		}
-	}
-	return effects
-}
-
-// survives reports whether a mount's data outlives the container: another guest's volume, a bind
-// mount or a device.
-func survives(c *guestplan.Change, mount codec.Mount) bool {
-	return !mount.IsVolume() || codec.IsForeign(mount.Volume, c.State.VMID())
-}
+const ifErased = "if the configuration, which is unknown until apply, asks for that"
 
 // setVolumesUnknown marks the IDs of the renamed volumes as unknown. A volume gets a new name when it
 // is moved back from a holder or to another storage.
@@ -157,8 +113,8 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	here, vmid := settings.At("reinstall"), c.State.VMID()
 	checkTemplate(ctx, c, f)
 	if !rejectKeptTwice(c, f) {
+		checkLists(c, f)
 		checkKept(c, f)
-		checkByID(c, f)
 	}
 	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
 	if err != nil {
@@ -173,7 +129,6 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
 	checkPendingKept(c, f, config)
-	checkUnmanagedVolumes(c, config, &f.Diagnostics)
 	checkSnapshots(ctx, c, f, config)
 	checkRawLines(ctx, c, f)
 	checkUnmanagedHA(ctx, c, f)
@@ -189,7 +144,7 @@ func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.
 	guestcheck.VMIDIsReusable(ctx, c, f, settings.At("reinstall"), c.State.VMID(), explain.NextIDRemedy+" Or revert the edit that causes the reinstall.")
 	switch {
 	case c.HasHolder, f.HasError():
-	case len(ctmodel.KeptSlots(c.Plan)) > 0:
+	case keepsVolumes(c):
 		guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary container of the reinstall")
 	case ctmodel.ChangesTemplate(c.Plan, c.State):
 		warnOfUntriedTemplate(ctx, c, f)
@@ -209,14 +164,6 @@ func warnOfUntriedTemplate(ctx context.Context, c *guestplan.Change, f *guestpla
 		f.AddAttributeWarning(settings.At("template"), "A reinstall cannot try the new template first",
 			fmt.Sprintf("No VMID can be spared for a temporary container. If Proxmox VE rejects the template, %s is already destroyed. %s",
 				ctmodel.Kind.Describe(c.State), explain.Sentence(err.Error())))
-	}
-}
-
-// checkUnmanagedVolumes rejects a reinstall that would destroy volumes that are not configured.
-func checkUnmanagedVolumes(c *guestplan.Change, config *guestconfig.Config, diags *diag.Diagnostics) {
-	if err := ctmodel.Kind.CheckUnknown(c.Plan, config, ctmodel.WithConfigured(c.Known, c.Config, c.Plan), ctmodel.KeptSlots(c.Plan)); err != nil {
-		diags.AddAttributeError(settings.At("reinstall"), "Cannot reinstall the container: it has unmanaged volumes", "A reinstall would destroy them: "+err.Error()+
-			". To keep them in this container, add them to mount_points and to reinstall.keep.")
 	}
 }
 

@@ -1,6 +1,7 @@
 package ctplan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,30 +10,24 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
-
-// slotThatKeeps returns the first slot of reinstall.keep that has one of the container's own volumes, or "".
-func slotThatKeeps(c *guestplan.Change, volid string) string {
-	for _, slot := range ctmodel.KeptSlots(c.Plan) {
-		if volid != "" && c.OwnVolume(slot) == volid {
-			return slot
-		}
-	}
-	return ""
-}
 
 // rejectKeptTwice rejects a second mount point for a kept volume, and reports whether there is one. PVE renames
 // the volume when it leaves the first slot, and does not update the other.
 func rejectKeptTwice(c *guestplan.Change, f *guestplan.Findings) (found bool) {
 	for slot, mount := range c.Elements("mount_points") {
 		volid, lists := settings.TextOf(mount["volume"]), "mount_points"
-		if slices.Contains(ctmodel.KeptSlots(c.Plan), slot) {
-			volid, lists = c.OwnVolume(slot), "mount_points and from reinstall.keep"
+		if volid == "" && isErased(c, slot) == predict.No {
+			volid = c.OwnVolume(slot)
 		}
-		if keeping := slotThatKeeps(c, volid); keeping != "" && keeping != slot {
+		if slices.Contains(ctmodel.KeptSlots(c.Plan), slot) {
+			lists = "mount_points and from reinstall.keep"
+		}
+		if keeping := slotThatKeeps(c, volid); ctmodel.MountGroup.Has(keeping) && keeping != slot {
 			found = true
 			f.AddAttributeError(ctmodel.VolumeAt(slot), "Cannot reinstall the container: "+slot+" mounts the kept volume of "+keeping,
 				fmt.Sprintf("A reinstall renames %s, so it can keep that volume in only one mount point. Remove %s from %s. "+
@@ -47,41 +42,49 @@ func rejectKeptTwice(c *guestplan.Change, f *guestplan.Findings) (found bool) {
 const ignoredVolume = "\n\nignore_changes on mount_points, or on a whole slot, also sets volume. " +
 	`Ignore single attributes instead, such as mount_points["mp0"].size_gib.`
 
-// checkKept rejects entries of reinstall.keep that do not exist, or whose configured volume ID
-// would change.
-func checkKept(c *guestplan.Change, f *guestplan.Findings) {
-	here := settings.At("reinstall").AtName("keep")
-	configured := c.Config.MountPoints()
-	knowsSlots := settings.IsFullyKnown(c.Plan.At(here)) && !settings.IsUnknown(c.Config.Values["mount_points"])
-	for _, slot := range ctmodel.KeptSlots(c.Plan) {
-		mount, listed := configured[slot]
+// checkLists rejects the entries of reinstall.keep and reinstall.erase that name no configured mount point, and those of
+// reinstall.keep that have no volume.
+func checkLists(c *guestplan.Change, f *guestplan.Findings) {
+	kept := ctmodel.KeptSlots(c.Plan)
+	check := func(list, slot string) {
 		switch {
-		case !listed && !knowsSlots: // The repeated plan checks it.
-		case !listed:
-			rejectUnlistedKept(slot, &f.Diagnostics)
-		case deviceOf(c, slot) == "":
+		case slot == "", !isConfigured(c, slot) && c.HasUnknown("mount_points"): // The repeated plan checks it.
+		case !isConfigured(c, slot):
+			rejectUnlisted(list, slot, &f.Diagnostics)
+		case list == "keep" && deviceOf(c, slot) == "":
 			rejectMissingKept(slot, &f.Diagnostics)
-		case codec.IsForeign(codec.VolumeIn(deviceOf(c, slot)), c.State.VMID()):
-		case codec.ParseMount(deviceOf(c, slot)).IsDirectorySubvolume():
-			f.AddAttributeError(here, "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
-				"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+
-					"Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size.")
-		case !settings.IsNull(settings.Fields(mount)["volume"]):
-			f.AddAttributeError(here, slot+" cannot be in reinstall.keep while its volume is set",
-				"A kept volume is renamed during the reinstall. Remove the volume attribute. "+
-					"A bind mount or a device keeps its data anyway: for one of those, remove the slot from reinstall.keep instead."+ignoredVolume)
+		case list == "erase" && slices.Contains(kept, slot):
+			f.AddAttributeError(settings.At("reinstall").AtName(list), slot+" is in both reinstall.keep and reinstall.erase", "Remove it from one of the two lists.")
 		}
+	}
+	for _, slot := range kept {
+		check("keep", slot)
+	}
+	for _, slot := range ctmodel.ErasedSlots(c.Plan) {
+		check("erase", slot)
 	}
 }
 
-// checkByID rejects a mount point that names a volume which the reinstall destroys.
-func checkByID(c *guestplan.Change, f *guestplan.Findings) {
+// checkKept rejects the volumes that cannot move to a holder, and mount points that name a volume whose ID changes.
+func checkKept(c *guestplan.Change, f *guestplan.Findings) {
+	effects := effectsOf(c)
+	for slot, mount := range volumesOf(c) {
+		if !keepsData(effects[slot]) || survives(c, mount) || !mount.IsDirectorySubvolume() {
+			continue
+		}
+		remedy := "Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size. To delete its data instead, have " +
+			slot + " in mount_points and in reinstall.erase."
+		if guests.IsDetached(slot) {
+			remedy = "Delete it in Proxmox VE, or mount it and move it to a ZFS storage."
+		}
+		f.AddAttributeError(settings.At("reinstall"), "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
+			"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+remedy)
+	}
 	for slot, mount := range c.Elements("mount_points") {
-		volid := settings.TextOf(mount["volume"])
-		if codec.MayBelongTo(volid, c.State.VMID()) && !slices.Contains(ctmodel.KeptSlots(c.Plan), slot) {
-			f.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names a volume that the reinstall destroys",
-				fmt.Sprintf("The reinstall would destroy %s, so the new container could not mount it. Remove the volume attribute. To keep the data, "+
-					"also add %s to reinstall.keep: the provider then mounts the volume again under a new name.", volid, slot)+ignoredVolume)
+		if volid := settings.TextOf(mount["volume"]); codec.MayBelongTo(volid, c.State.VMID()) {
+			f.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names one of its own volumes",
+				fmt.Sprintf("The reinstall renames %s, or deletes it if reinstall.erase has its slot, so the new container could not mount it by that name. "+
+					"Remove the volume attribute: the provider then mounts the volume again under a new name.", volid)+ignoredVolume)
 		}
 	}
 }
@@ -89,25 +92,26 @@ func checkByID(c *guestplan.Change, f *guestplan.Findings) {
 // checkPendingKept rejects keeping a slot that a pending change gives another volume. The plan shows that one, but
 // the reinstall would keep the present one.
 func checkPendingKept(c *guestplan.Change, f *guestplan.Findings, config *guestconfig.Config) {
-	for _, slot := range ctmodel.KeptSlots(c.Plan) {
-		if guests.IsOutgoing(config, slot) && guests.IsIncoming(config, slot) {
-			f.AddAttributeError(settings.At("reinstall").AtName("keep"), "Cannot keep "+slot+" in a reinstall: it has a pending volume change",
-				fmt.Sprintf("The slot has %s now, and %s from the next start on. Reboot the container first, or revert the pending change in Proxmox VE.",
-					codec.VolumeIn(config.Get(slot)), codec.VolumeIn(config.Wanted(slot))))
+	for _, slot := range c.Decided.Keeps {
+		if guests.IsIncoming(config, slot) {
+			f.AddAttributeError(settings.At("reinstall"), "Cannot keep "+slot+" in a reinstall: it has a pending volume change",
+				fmt.Sprintf("The slot has %s now, and %s from the next start on. Reboot the container first, revert the pending change in Proxmox VE, or add %s to reinstall.erase.",
+					cmp.Or(codec.VolumeIn(config.Get(slot)), "no volume"), codec.VolumeIn(config.Wanted(slot)), slot))
 		}
 	}
 }
 
-// rejectUnlistedKept rejects an entry of reinstall.keep that mount_points lacks.
-func rejectUnlistedKept(slot string, diags *diag.Diagnostics) {
-	here := settings.At("reinstall").AtName("keep")
+// rejectUnlisted rejects an entry of reinstall.keep or reinstall.erase that mount_points lacks.
+func rejectUnlisted(list, slot string, diags *diag.Diagnostics) {
+	here := settings.At("reinstall").AtName(list)
 	switch {
-	case slot == ctmodel.RootSlot:
+	case slot == ctmodel.RootSlot && list == "keep":
 		diags.AddAttributeError(here, "Cannot keep the root volume in a reinstall", "A reinstall always replaces the root volume. Keep data on mount points.")
+	case slot == ctmodel.RootSlot: // It is erased anyway.
 	case !ctmodel.MountGroup.Has(slot):
-		diags.AddAttributeError(here, slot+" in reinstall.keep is not a mount point", "Use slots such as mp0.")
+		diags.AddAttributeError(here, slot+" in reinstall."+list+" is not a mount point", "Use slots such as mp0.")
 	default:
-		diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall.keep must be configured in mount_points.")
+		diags.AddAttributeError(here, slot+" is not in mount_points", "Every slot in reinstall."+list+" must be configured in mount_points.")
 	}
 }
 

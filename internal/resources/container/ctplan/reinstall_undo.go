@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -101,7 +100,7 @@ func heldMountPoints(holders []ctreinstall.Holder) (slots []string) {
 	return slots
 }
 
-// checkResumedKeep rejects the edits of reinstall.keep and mount_points that an unfinished reinstall cannot
+// checkResumedKeep rejects the edits of reinstall and mount_points that an unfinished reinstall cannot
 // follow. The state lacks a held volume, so no plan can show that it is removed or rebuilt.
 func (d *containerDraft) checkResumedKeep() {
 	hasUnfinishedReinstall := d.HasHolder || d.ResumesReinstall
@@ -111,22 +110,20 @@ func (d *containerDraft) checkResumedKeep() {
 	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.UndoesReinstall
 	held := heldMountPoints(d.holders)
 	for _, slot := range held {
-		var lacking []string
-		if configured[slot] == nil && (goesOn || d.Applied.Has(ctmodel.VolumeAt(slot))) {
-			lacking = append(lacking, "mount_points")
-		}
-		if goesOn && !slices.Contains(kept, slot) {
-			lacking = append(lacking, "reinstall.keep")
-		}
-		if len(lacking) > 0 {
-			d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot remove "+slot+" during an unfinished reinstall",
-				fmt.Sprintf("The reinstall of container %d has moved this volume to a temporary container, and has to move it back first. "+
-					"Add %s to %s again and apply. You can remove it in the apply after that.", d.State.VMID(), slot, strings.Join(lacking, " and ")))
+		const cause = "The reinstall of container %d has moved this volume to a temporary container, and has to move it back first. "
+		isRemoved := configured[slot] == nil && d.Applied.Has(ctmodel.VolumeAt(slot))
+		switch {
+		case isRemoved:
+			d.Diags.AddAttributeError(settings.At("mount_points"), "Cannot remove "+slot+" during an unfinished reinstall",
+				fmt.Sprintf(cause+"Add %s to mount_points again and apply. You can remove it in the apply after that.", d.State.VMID(), slot))
+		case goesOn && isErased(d.Change, slot) == predict.Yes:
+			d.Diags.AddAttributeError(settings.At("reinstall").AtName("erase"), "Cannot erase "+slot+" during an unfinished reinstall",
+				fmt.Sprintf(cause+"Remove %s from reinstall.erase and apply. A later reinstall can erase it.", d.State.VMID(), slot))
 		}
 	}
 	for _, slot := range kept {
 		if goesOn && configured[slot] == nil && !slices.Contains(held, slot) {
-			rejectUnlistedKept(slot, d.Diags)
+			rejectUnlisted("keep", slot, d.Diags)
 		}
 	}
 }
@@ -150,7 +147,6 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		d.Reinstall.How = cmp.Or(d.Reinstall.How, "An unfinished reinstall goes on. The container is stopped, destroyed and created again under its VMID, with its kept volumes.")
 		d.planReinstallDeletions()
 		d.checkVolumesInState(config)
-		checkUnmanagedVolumes(d.Change, config, d.Diags)
 	}
 }
 
@@ -180,7 +176,7 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", records.Reopened, ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
 		d.Decided.ReplacesVolumes = true
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "An unfinished reinstall has created it from another template or trigger. " +
-			"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted."}
+			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}
 	}
 }
 

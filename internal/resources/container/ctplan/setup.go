@@ -33,11 +33,11 @@ func (d *containerDraft) planFailedSetup() {
 	case !settings.IsNull(d.Plan.Values["reinstall"]) && !settings.IsNull(d.Config.Values["template"]):
 		d.Decided.ReplacesVolumes = true
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "Its setup script has failed, so it starts again from a new root volume. " +
-			"It is created again from the configured template, with its kept volumes. The data on its other volumes is deleted."}
+			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}
 	case d.setupStage == ctmodel.SetupFailedWithData:
 		d.Diags.AddAttributeError(settings.At("reinstall"), "Cannot finish "+who+" without reinstall: its setup script has failed",
 			"It needs a new root volume, and a replacement would delete the volumes that its last reinstall has kept. "+
-				"Set template, and reinstall with these mount points in keep. You can remove reinstall in the apply after that.")
+				"Set template and reinstall. You can remove reinstall in the apply after that.")
 	default:
 		d.ReplaceAsAsked(settings.At("provisioned"))
 		d.Diags.AddWarning("A container is replaced, because its setup script has failed",
