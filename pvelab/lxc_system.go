@@ -31,7 +31,8 @@ func (cr *ctCreation) checkUnpack(template *volume, root guestconf.Mount) error 
 	case target.storage.kind == typeZFS:
 		needed /= 2
 	}
-	if s := target.storage; s.kind == typeThin && s.used(cr.c.node)+needed > s.total { // The files count only if they fill the pool.
+	dropsWrites := target.storage.kind == typeThin || target.isLoopMounted()
+	if s := target.storage; dropsWrites && s.used(cr.c.node)+needed > s.total { // The files count only if they fill the storage.
 		target.fillThroughCache(cr.c.node, needed)
 	}
 	if target.size == 0 || needed <= target.size {

@@ -237,7 +237,7 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 func (l *Lab) copyCTVolume(node string, vmid int, from *volume, storageID string, log logger) (*volume, error) {
 	to, err := l.allocCT(node, vmid, orDefault(storageID, from.storageID), from.size, log)
 	if err == nil {
-		err = to.receive(node, from, false)
+		err = to.receiveFiles(node, from)
 	}
 	if err != nil {
 		return nil, err

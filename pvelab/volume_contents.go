@@ -25,7 +25,7 @@ type Volume struct {
 	// Size is in bytes.
 	Size     int64
 	Contents VolumeContents
-	// Damaged is set for a copy that has lost data, because its LVM-thin pool ran full. The API does not show that.
+	// Damaged is set for a copy that has lost data, because its storage ran full. The API does not show that.
 	Damaged bool
 }
 

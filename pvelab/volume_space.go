@@ -42,8 +42,12 @@ func (v *volume) copyFrom(node string, source *volume, isMirror bool) error {
 	return nil
 }
 
-// fillThroughCache writes data into a new volume of a thin pool, which drops what does not fit. qemu-img, dd, tar and
-// rsync write to the page cache, and do not wait for the result.
+// isLoopMounted reports whether a container's volume is an image file, which PVE mounts through a loop device. The file
+// is sparse, so the file system in it accepts writes for which the storage has no room.
+func (v *volume) isLoopMounted() bool { return v.storage.path != "" && v.format == "raw" }
+
+// fillThroughCache writes data into a new volume of a thin pool or behind a loop device, which drops what does not fit.
+// qemu-img, dd, tar and rsync write to the page cache, and do not wait for the result.
 func (v *volume) fillThroughCache(node string, bytes int64) {
 	bytes = min(bytes, v.size)
 	v.filled = min(bytes, v.storage.total-v.storage.used(node))
@@ -59,6 +63,16 @@ func (v *volume) receive(node string, source *volume, isMirror bool) error {
 	return err
 }
 
+// receiveFiles is like receive for the files of a container's volume, which rsync copies.
+func (v *volume) receiveFiles(node string, source *volume) error {
+	if !v.isLoopMounted() {
+		return v.receive(node, source, false)
+	}
+	v.isDamaged = source.isDamaged
+	v.fillThroughCache(node, source.filled)
+	return nil
+}
+
 // inflates reports whether the migration allocates all of a volume on a storage. Unlike a clone or a move, its mirror
 // does not know that the target is empty. It writes the zeros, which a thin pool stores even if the drive has discard.
 func (v localVolume) inflates(s *storage) bool {
@@ -68,6 +82,13 @@ func (v localVolume) inflates(s *storage) bool {
 // restore writes the data of a backup into a new volume. It takes space only in a thin pool.
 func (v *volume) restore(node string, saved savedVolume) {
 	if v.storage.kind == typeThin {
+		v.fillThroughCache(node, saved.filled)
+	}
+}
+
+// restoreFiles is like restore for a container's volume, which also takes space behind a loop device.
+func (v *volume) restoreFiles(node string, saved savedVolume) {
+	if v.storage.kind == typeThin || v.isLoopMounted() {
 		v.fillThroughCache(node, saved.filled)
 	}
 }

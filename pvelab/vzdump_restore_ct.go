@@ -124,7 +124,7 @@ func (cr *ctCreation) merge(held *backupContent, conf guestConfig) error {
 	for key, data := range held.volumes {
 		if v, err := l.volume(cr.c.node, guestconf.ParseMount(conf[key]).Volume()); err == nil {
 			v.contentID, v.unpacked, v.contents = data.contentID, data.unpacked, data.contents
-			v.restore(cr.c.node, data)
+			v.restoreFiles(cr.c.node, data)
 		}
 	}
 	l.adoptPendingUID(l.guests[cr.vmid], cr.unique)

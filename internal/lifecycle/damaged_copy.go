@@ -14,8 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// [proxmox.Client.ProveCopy] detects a copy of a disk that may be damaged because its thin pool was full. Such a copy
-// is deleted at once. That frees the pool for its other guests, and once the pool has room again, no later apply
+// [proxmox.Client.ProveCopy] detects a copy of a disk that may be damaged because its storage was full. Such a copy
+// is deleted at once. That frees the storage for its other guests, and once it has room again, no later apply
 // could distinguish the damaged copy from a good copy.
 
 // StoragesOfVolumes returns the storages of the volumes that a guest owns and has attached.
@@ -60,7 +60,7 @@ func importsIn(settings map[string]string) map[string]string {
 // checkImports checks the disks that an update has imported, and deletes them if they may be damaged. The argument
 // before is the guest's PVE configuration from before the update.
 func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, imports map[string]string, began time.Time) error {
-	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began})
+	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began, WritesImages: true})
 	if !proxmox.IsDamagedCopy(cause) {
 		return cause
 	}

@@ -13,9 +13,10 @@ import (
 )
 
 // PVE's move of a volume deletes the source in the same task, before anybody can see that the copy is damaged. So
-// when a stopped guest's volume moves to LVM-thin, the provider keeps the source as an unused volume, and deletes it
-// once the copy is known to be intact. A run that ends in between keeps both volumes. A running VM's disk is mirrored
-// instead, and the mirror usually fails if a write fails: see [mirrorNoticesErrors].
+// when a stopped guest's volume moves to a storage that may drop writes, the provider keeps the source as an unused
+// volume, and deletes it once the copy is known to be intact. A run that ends in between keeps both volumes. A VM's image
+// file is checked too, because NFS and SMB report a failed write only at a flush, which qemu-img omits. A running VM's
+// disk is mirrored instead, and the mirror usually fails if a write fails: see [mirrorNoticesErrors].
 
 // keptSource is the source volume of a move, which is kept until the copy has been checked for damage.
 type keptSource struct {
@@ -97,8 +98,8 @@ func (k *keptSource) settle(ctx context.Context, c *proxmox.Client, guest proxmo
 // uncheckedError returns the error for a move whose task is still running when the apply ends. It explains how to
 // check the copy by hand.
 func (k *keptSource) uncheckedError(guest proxmox.Guest) error {
-	return fmt.Errorf("the copy is not checked, so its source stays as an unused volume. When the task has ended, run `lvs` on the node. "+
-		"If the thin pool is full, the copy may be damaged: put the source back with `%s`", k.putBackCommand(guest))
+	return fmt.Errorf("the copy is not checked, so its source stays as an unused volume. When the task has ended, run `pvesm status` on the node. "+
+		"If the new storage is full, the copy may be damaged: put the source back with `%s`", k.putBackCommand(guest))
 }
 
 func (k *keptSource) putBackCommand(guest proxmox.Guest) string {

@@ -11,15 +11,20 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// PVE copies to LVM-thin through the page cache, and does not ask whether the data has arrived. A full pool drops the
-// writes, and the task ends OK. The only sign is that the pool is full afterwards. LVM reports 100% only if no block is
-// free, so a pool that is nearly full has taken the copy.
+// PVE copies through the page cache, and does not ask whether the data has arrived. A full storage then drops the writes,
+// and the task ends OK. That happens on LVM-thin, and on each storage with a path, where a container's volume is a sparse
+// file behind a loop device. The only sign is that the storage is full afterwards.
 //
-// The node runs lvs for each request, so its response is current. The cluster's resource list and the [View] are not.
+// The node runs lvs or df for each request, so its response is current. The cluster's resource list and the [View] are not.
+
+// LeastRoom is the free space below which a storage counts as full. A file system rejects writes before its last block is
+// taken, and returns what it had reserved for them.
+const LeastRoom codec.Size = 64 << 20
 
 // Copy is data that a finished task has written to new volumes.
 type Copy struct {
@@ -27,9 +32,12 @@ type Copy struct {
 	Storages []string
 	// Began is when the task was requested.
 	Began time.Time
+	// WritesImages is set if the task used no loop device, as for the new disks of a VM and in a migration. Only thin
+	// pools are checked then.
+	WritesImages bool
 }
 
-// DamagedCopyError reports a copy to LVM-thin that may lack some of its data.
+// DamagedCopyError reports a copy that may lack some of its data.
 type DamagedCopyError struct {
 	Node, Storage string
 	// Unread is why the storage's usage is unknown, or nil if the storage was full.
@@ -37,7 +45,7 @@ type DamagedCopyError struct {
 }
 
 func (e *DamagedCopyError) Error() string {
-	const why = "a full LVM-thin pool drops writes, although the task ends OK"
+	const why = "a full storage can drop writes, although the task ends OK"
 	if e.Unread != nil {
 		return fmt.Sprintf("node %s did not report whether storage %s is full (%v), so the copy may be damaged: %s", e.Node, e.Storage, e.Unread, why)
 	}
@@ -47,10 +55,10 @@ func (e *DamagedCopyError) Error() string {
 // IsDamagedCopy reports whether an error contains a [*DamagedCopyError].
 func IsDamagedCopy(err error) bool { return errors.As(err, new(*DamagedCopyError)) }
 
-// thinPools has what a run has seen of its thin pools.
-type thinPools struct {
-	// lastFull maps a [nodeStorage] to the time at which it was last seen full. Deleting one damaged copy frees
-	// space, which would hide the damage of those that ran beside it.
+// copyTargets has what a run has seen of the storages that may drop writes.
+type copyTargets struct {
+	// lastFull maps a [nodeStorage] to the time at which it was last seen full. A shared storage has no node there.
+	// Deleting one damaged copy frees space, which would hide the damage of those that ran beside it.
 	lastFull sync.Map
 	// lastTimeout maps a node to the time at which its last report has timed out.
 	lastTimeout sync.Map
@@ -75,27 +83,48 @@ func (v *View) typeOf(ctx context.Context, storage string) (storageType, error) 
 	return storageType{plugin: config.Type, content: strings.Join(config.Content, ",")}, err
 }
 
-// MayDropWrites reports whether a storage is LVM-thin, or may be. Who may allocate a volume may also see its storage.
+// MayDropWrites reports whether a storage is LVM-thin or has a path, or may be such a storage.
 func (v *View) MayDropWrites(ctx context.Context, storage string) bool {
+	return v.mayDamage(ctx, Copy{}, storage)
+}
+
+// mayDamage reports whether a storage may drop the writes of a copy. Who may allocate a volume may also see its storage.
+func (v *View) mayDamage(ctx context.Context, copied Copy, storage string) bool {
 	found, err := v.typeOf(ctx, storage)
-	return err != nil || found.plugin == "lvmthin"
+	return err != nil || v.dropsWrites(ctx, copied, storage, found.plugin)
+}
+
+// dropsWrites is [View.mayDamage] for a storage whose plugin is known.
+func (v *View) dropsWrites(ctx context.Context, copied Copy, storage, plugin string) bool {
+	if plugin == "lvmthin" || copied.WritesImages {
+		return plugin == "lvmthin"
+	}
+	if features, isKnown := storageFeatures[plugin]; isKnown {
+		return features.Files || features.RawImages
+	}
+	config, _, err := v.StorageConfig(ctx, storage)
+	return err != nil || config.Path != ""
 }
 
 // ProveCopy returns a [*DamagedCopyError] unless a copy is proven to be whole. Call it before the copy replaces data.
-// It makes one call for each storage of type LVM-thin.
+// It makes one call for each storage that may drop its writes.
 func (c *Client) ProveCopy(ctx context.Context, copied Copy) error {
 	var unread error
-	pools := runfacts.Of[thinPools](c.Facts)
+	lastFull := &runfacts.Of[copyTargets](c.Facts).lastFull
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(copied.Storages))) {
-		if name == "" || !c.View.MayDropWrites(ctx, name) {
+		if name == "" || !c.View.mayDamage(ctx, copied, name) {
 			continue
 		}
-		pool := nodeStorage{copied.Node, name}
-		isFull, err := c.isFullPool(ctx, pool)
-		if isFull {
-			pools.lastFull.Store(pool, c.Clock.Now())
+		place := nodeStorage{copied.Node, name}
+		storage, err := c.currentUsage(ctx, place)
+		if storage.Shared {
+			place.node = ""
 		}
-		if isFull || isAfter(&pools.lastFull, pool, copied.Began) {
+		isFull := err == nil && storage.hasRunFull() && c.View.dropsWrites(ctx, copied, name, storage.Type)
+		if isFull {
+			lastFull.Store(place, c.Clock.Now())
+		}
+		if isFull || isAfter(lastFull, place, copied.Began) {
 			return &DamagedCopyError{Node: copied.Node, Storage: name}
 		}
 		if err != nil {
@@ -108,8 +137,8 @@ func (c *Client) ProveCopy(ctx context.Context, copied Copy) error {
 // CheckCopy is [Client.ProveCopy] for a copy that replaces nothing: a usage that cannot be read only adds a warning to the
 // context's [FailureLog]. If the context ends first, it returns the context's error.
 func (c *Client) CheckCopy(ctx context.Context, copied Copy) error {
-	pools := runfacts.Of[thinPools](c.Facts)
-	if isAfter(&pools.lastTimeout, copied.Node, c.Clock.Now().Add(-slowStoragesTTL)) {
+	targets := runfacts.Of[copyTargets](c.Facts)
+	if isAfter(&targets.lastTimeout, copied.Node, c.Clock.Now().Add(-slowStoragesTTL)) {
 		return nil // The run has warned of this node, and each further request would block one of its workers.
 	}
 	err := c.ProveCopy(wire.WithoutTimeoutRetry(ctx), copied)
@@ -120,30 +149,42 @@ func (c *Client) CheckCopy(ctx context.Context, copied Copy) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case apierrors.IsReadTimeout(damaged.Unread):
-		pools.lastTimeout.Store(copied.Node, c.Clock.Now())
+		targets.lastTimeout.Store(copied.Node, c.Clock.Now())
 	}
 	failureLogOf(ctx).addFailure(LoggedFailure{
-		Effect: "The provider could not check a copy to LVM-thin",
-		Remedy: fmt.Sprintf("Node %s did not report whether storage %s is full: %v. A full LVM-thin pool drops writes, although the task ends OK. "+
-			"Run `lvs` on the node. If the pool's Data%% is 100, free space, and replace the guests and disks that this run has copied there.",
+		Effect: "The provider could not check a copy for damage",
+		Remedy: fmt.Sprintf("Node %s did not report whether storage %s is full: %v. A full storage can drop writes, although the task ends OK. "+
+			"Run `pvesm status` on the node. If the storage is full, free space, and replace the guests and disks that this run has copied there.",
 			damaged.Node, damaged.Storage, damaged.Unread),
 	})
 	return nil
 }
 
-// isFullPool asks a node whether a storage is a thin pool without free space. The node probes all storages that pass the
-// content filter, so the filter keeps an unresponsive storage for backups or ISO images out of the way.
-func (c *Client) isFullPool(ctx context.Context, pool nodeStorage) (bool, error) {
-	params := url.Values{"storage": {pool.storage}}
-	found, _ := c.View.typeOf(ctx, pool.storage) // The filter is optional.
-	setNonEmpty(params, "content", found.content)
+// hasRunFull reports whether a storage may have rejected a write. LVM reports 100% only if no block is free, so a thin
+// pool that is nearly full has taken the copy.
+func (s NodeStorage) hasRunFull() bool {
+	if s.Type == "lvmthin" {
+		return s.Avail <= 0
+	}
+	return codec.Size(s.Avail) < LeastRoom
+}
+
+// currentUsage asks a node for the usage of a storage. The node probes all storages that pass the content filter, so the
+// filter keeps an unresponsive storage for backups or ISO images out of the way.
+func (c *Client) currentUsage(ctx context.Context, place nodeStorage) (NodeStorage, error) {
+	params := url.Values{"storage": {place.storage}}
+	found, _ := c.View.typeOf(ctx, place.storage) // The filter is optional.
+	isForFiles := func(content string) bool {
+		return slices.Contains([]string{"backup", "iso", "vztmpl", "snippets", "import"}, content)
+	}
+	setNonEmpty(params, "content", strings.Join(slices.DeleteFunc(strings.Split(found.content, ","), isForFiles), ","))
 	var listed NodeStorages
-	if err := c.get(ctx, at("nodes", pool.node, "storage"), params, &listed); err != nil {
-		return false, err
+	if err := c.get(ctx, at("nodes", place.node, "storage"), params, &listed); err != nil {
+		return NodeStorage{}, err
 	}
-	storage := listed.Named(pool.storage)
+	storage := listed.Named(place.storage)
 	if storage.Total == 0 {
-		return false, errors.New("it is not listed as active")
+		return storage, errors.New("it is not listed as active")
 	}
-	return storage.Type == "lvmthin" && storage.Avail <= 0, nil
+	return storage, nil
 }

@@ -17,20 +17,37 @@ func TestCopyIsProvenOnlyByAPoolWithRoom(t *testing.T) {
 	for name, test := range map[string]struct {
 		storage, plugin string
 		total, avail    int
+		writesImages    bool
 		want            string
 	}{
-		"the pool has room":         {"tank", "lvmthin", 8, 1, "<nil>"},
-		"the pool is full":          {"tank", "lvmthin", 8, 0, "has run full"},
-		"the pool is not active":    {"tank", "lvmthin", 0, 0, "did not report whether storage tank is full"},
-		"a full storage of ZFS":     {"tank", "zfspool", 8, 0, "<nil>"},
-		"a disk that is on no pool": {"", "lvmthin", 8, 0, "<nil>"},
+		"the pool has room":                    {"tank", "lvmthin", 8, 1, false, "<nil>"},
+		"a full directory":                     {"tank", "dir", 1 << 30, 1 << 20, false, "has run full"},
+		"a directory with room":                {"tank", "dir", 1 << 30, 64 << 20, false, "<nil>"},
+		"a full directory, and no loop device": {"tank", "dir", 1 << 30, 0, true, "<nil>"},
+		"a full pool, and no loop device":      {"tank", "lvmthin", 8, 0, true, "has run full"},
+		"the pool is full":                     {"tank", "lvmthin", 8, 0, false, "has run full"},
+		"the pool is not active":               {"tank", "lvmthin", 0, 0, false, "did not report whether storage tank is full"},
+		"a full storage of ZFS":                {"tank", "zfspool", 8, 0, false, "<nil>"},
+		"a disk that is on no pool":            {"", "lvmthin", 8, 0, false, "<nil>"},
 	} {
 		cluster := clienttest.NewCluster()
 		cluster["/storage"] = pvetest.On("").Fail(http.StatusBadRequest, "injected failure") // Any storage may be LVM-thin.
 		cluster["/nodes/pve1/storage"] = []clienttest.Entry{{"storage": "tank", "type": test.plugin, "total": test.total, "avail": test.avail}}
-		err := cluster.Client(t).ProveCopy(t.Context(), proxmox.Copy{Node: "pve1", Storages: []string{test.storage}})
+		err := cluster.Client(t).ProveCopy(t.Context(), proxmox.Copy{Node: "pve1", Storages: []string{test.storage}, WritesImages: test.writesImages})
 		if !strings.Contains(fmt.Sprint(err), test.want) {
 			t.Errorf("%s: got %v, want %s", name, err, test.want)
+		}
+	}
+}
+
+func TestOtherPluginDropsWritesIfItHasAPath(t *testing.T) {
+	t.Parallel()
+	for path, want := range map[string]bool{"/mnt/tank": true, "": false} {
+		cluster := clienttest.NewCluster()
+		storage := cluster.Find("/storage", "tank")
+		storage["type"], storage["path"] = "moosefs", path
+		if got := cluster.Client(t).View.MayDropWrites(t.Context(), "tank"); got != want {
+			t.Errorf("path %q: got %v, want %v", path, got, want)
 		}
 	}
 }

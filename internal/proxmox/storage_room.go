@@ -109,6 +109,19 @@ func (v *View) usageOf(ctx context.Context, node, volid string) usage {
 	return found
 }
 
+// DataShortage describes, as a clause, that volumes on a node use more space than a storage has free. It returns "" if
+// they fit, or if their storages do not report what they use.
+func (v *View) DataShortage(ctx context.Context, node string, volids []string, to NodeStorage) string {
+	var used codec.Size
+	for _, volid := range volids {
+		used += v.usageOf(ctx, node, volid).used
+	}
+	if to.Total == 0 || used <= codec.Size(to.Avail) {
+		return ""
+	}
+	return fmt.Sprintf("the data takes %s, and storage %s on %s has %s free", InGiB(used), to.Storage, node, InGiB(codec.Size(to.Avail)))
+}
+
 // Shortage is a storage's lack of room. The zero value means that everything fits.
 type Shortage struct {
 	Storage string

@@ -18,7 +18,7 @@ import (
 //	qmdestroy, vzdestroy, qmconfig, qmmove, move_volume  a volume is not deleted: TaskLog.Volumes, lifecycle.VolumeTracker
 //	qmmove                                               the volume gets another format: guestapply.Apply.Move
 //	qmclone, qmcreate, qmrestore, vzcreate, vzrestore    options are dropped: the configuration, and the task's warnings
-//	each task that copies to LVM-thin                    a full pool drops writes: Client.ProveCopy
+//	each task that copies to LVM-thin or a loop device   a full storage drops writes: Client.ProveCopy
 //	qmtemplate, vztemplate                               a volume is not converted: the configuration
 //	qmstart, vzstart, vzreboot                           a pending change is not applied: reboot_required
 //	qmreboot, hastart, hastop, hamigrate                 another task does the work: the guest's status and node

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -30,6 +31,7 @@ func (c *createdGuest) checkResumedCopy(ctx context.Context) error {
 		return err
 	}
 	copied := proxmox.Copy{Node: config.Node, Storages: lifecycle.StoragesOfVolumes(config), Began: c.Client.Clock.Now()}
+	copied.WritesImages = config.Kind == guestconfig.KindVM
 	return c.recordDamage(ctx, c.Client.CheckCopy(ctx, copied))
 }
 

@@ -20,15 +20,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// leastRoom is the free space below which a thin storage counts as full.
-const leastRoom codec.Size = 64 << 20
-
 // demand is the space that an apply needs on one storage.
 type demand struct {
 	// slots are the slots of the volumes that are created on the storage, move to it, or grow on it.
 	slots []string
 	// size is the total size of those volumes. growth is the part of size that is not on the storage yet.
 	size, growth codec.Size
+	// moved has the IDs of the volumes that are copied to the storage by a move or a change of format, by slot.
+	moved map[string]string
+}
+
+// peak returns the most space that the volumes take during the apply. A copy exists beside its source.
+func (d demand) peak() codec.Size {
+	if len(d.moved) > 0 {
+		return d.size
+	}
+	return d.growth
 }
 
 // RoomForVolumes rejects volumes that are larger than the total size of their thick-provisioned storage. Too little
@@ -44,7 +51,7 @@ func RoomForVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	demands := demandsOf(c)
 	for _, name := range slices.Sorted(maps.Keys(demands)) {
 		d := demands[name]
-		if !c.Recreates() && c.Client.View.ListsRoom(ctx, c.Node, name, max(d.growth, leastRoom)) {
+		if !c.Recreates() && c.Client.View.ListsRoom(ctx, c.Node, name, max(d.peak(), proxmox.LeastRoom)) {
 			continue
 		}
 		storages, err := c.Client.View.Storages(ctx, c.Node)
@@ -64,13 +71,25 @@ func RoomForVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 			f.AddAttributeWarning(at, "A storage has too little free space for a guest's volumes",
 				fmt.Sprintf("Free space on storage %s, lower size_gib, or choose another storage. The %s %q needs %s more for %s, and %s are free on node %s.%s",
 					name, c.Kind, c.Plan.Text(c.Kind.NameAttribute), proxmox.InGiB(d.growth), slots, proxmox.InGiB(free), c.Node, riskOfDestroy(c)))
-		case !isThick && free < leastRoom:
+		case !isThick && free < proxmox.LeastRoom:
 			f.AddAttributeWarning(at, "A guest's storage is full",
 				fmt.Sprintf("Free space on storage %s, or choose another storage. It is full on node %s, so the apply may fail to write %s of the %s %q.%s",
 					name, c.Node, slots, c.Kind, c.Plan.Text(c.Kind.NameAttribute), riskOfDestroy(c)))
+		case !isThick && len(d.moved) > 0 && d.peak() > free:
+			warnOfMovedData(ctx, c, f, storage, d)
 		case !isThick && d.growth > free:
 			warnOfClonedData(ctx, c, f, storage, d)
 		}
+	}
+}
+
+// warnOfMovedData warns if the data of the volumes that move exceeds the free space of a thin storage.
+func warnOfMovedData(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage proxmox.NodeStorage, d demand) {
+	slots := slices.Sorted(maps.Keys(d.moved))
+	if shortage := c.Client.View.DataShortage(ctx, c.Node, slices.Collect(maps.Values(d.moved)), storage); shortage != "" {
+		f.AddAttributeWarning(pathOfVolume(c, slots[0]), "A storage has too little free space for a guest's volumes",
+			fmt.Sprintf("Free space on storage %s, or choose another storage. The apply copies %s of the %s %q there, but %s.",
+				storage.Storage, strings.Join(slots, ", "), c.Kind, c.Plan.Text(c.Kind.NameAttribute), shortage))
 	}
 }
 
@@ -106,6 +125,8 @@ func demandsOf(c *guestplan.Change) map[string]demand {
 		former := c.Before().Wanted.Get(slot)
 		size := guestconfig.SizeIn(volume.Text)
 		growth, isNew := size, predict.IsUnnamed(volume.Volume())
+		keepsGuest := !c.Creates() && !c.RunsReinstall
+		isMoved := keepsGuest && isNew && c.OwnVolume(slot) != ""
 		switch {
 		case isLinked(c, slot):
 			size -= guestconfig.SizeIn(former.Text)
@@ -116,8 +137,14 @@ func demandsOf(c *guestplan.Change) map[string]demand {
 		case !isNew, !c.Creates() && former.Storage() == storage: // The volume exists, and its size is not known.
 			continue
 		}
-		if isNew || growth > 0 {
-			d := demands[storage]
+		if isNew || isMoved || growth > 0 {
+			d, exists := demands[storage]
+			if !exists {
+				d.moved = map[string]string{}
+			}
+			if isMoved {
+				d.moved[slot] = c.OwnVolume(slot)
+			}
 			d.slots = append(d.slots, slot)
 			slices.Sort(d.slots)
 			d.size += size

@@ -107,9 +107,9 @@ func (c LeftoverCheck) warnOfUnproven(ctx context.Context, volid, slot string) {
 	if slot != "" {
 		remedy = "remove " + slot + " in Proxmox VE. Until then, a destroy of the guest follows on_destroy.unknown_disks."
 	}
-	isThin := func(storage string) bool { return c.Client.View.MayDropWrites(ctx, storage) }
-	if slot != "" && slices.ContainsFunc(lifecycle.StoragesOfVolumes(c.Config), isThin) {
-		remedy += "\n\nIf it is the source of an interrupted move to LVM-thin, first run `lvs` on the node. If that pool has run full, the moved disk " +
+	mayDropWrites := func(storage string) bool { return c.Client.View.MayDropWrites(ctx, storage) }
+	if slot != "" && slices.ContainsFunc(lifecycle.StoragesOfVolumes(c.Config), mayDropWrites) {
+		remedy += "\n\nIf it is the source of an interrupted move, first run `pvesm status` on the node. If the new storage has run full, the moved disk " +
 			"may be damaged, so attach this volume in its place."
 	}
 	c.Diags.AddWarning("A volume that may be a leftover is kept",

@@ -92,7 +92,7 @@ func keptVolumeMissing(err error) (explanation, bool) {
 	}, true
 }
 
-// damagedCopy explains a copy to LVM-thin that may lack data. The error's own text tells what became of the copy.
+// damagedCopy explains a copy that may lack data. The error's own text tells what became of the copy.
 func damagedCopy(err error) (explanation, bool) {
 	damaged, isDamaged := errors.AsType[*proxmox.DamagedCopyError](err)
 	switch {
@@ -106,8 +106,8 @@ func damagedCopy(err error) (explanation, bool) {
 	}
 	return explanation{
 		cause: "the storage is full, and the copy may be damaged", message: Sentence(err.Error()),
-		remedy: fmt.Sprintf("Free space on storage %s, extend its pool with `lvextend`, or choose another storage. Then apply again. "+
-			"Other guests on this pool may have lost writes too.", damaged.Storage),
+		remedy: fmt.Sprintf("Free space on storage %s, enlarge it, or choose another storage. Then apply again. "+
+			"Other guests on this storage may have lost writes too.", damaged.Storage),
 	}, true
 }
 
