@@ -88,3 +88,27 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 	}
 	return before, t.CleanUp(ctx, err)
 }
+
+// MoveKeepingSource is like [Move] for a stopped VM's disk, but keeps the source as an unused volume in any case. The
+// caller deletes the source, or after an error the copy. It does nothing unless the slot has the volume source.
+func MoveKeepingSource(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, slot, source, storage, format string) error {
+	t := NewVolumeTracker(c, guest)
+	t.writesTo(storage)
+	storages := func(*guestconfig.Config) []string { return append(storagesIn(source), storage) }
+	began := c.Clock.Now()
+	before, err := performOn(ctx, c, guest, nil, storages, func(own *proxmox.Owned) error {
+		if codec.VolumeIn(own.Config().Get(slot)) != source {
+			return nil
+		}
+		volume, err := c.Gate.OwnVolume(ctx, own, slot)
+		if err != nil {
+			return err
+		}
+		began = c.Clock.Now()
+		return t.delete(ctx, own, nil, nil, func() (codec.UPID, error) { return c.VMs.MoveDisk(ctx, volume, storage, format, true) })
+	})
+	if err == nil {
+		err = c.ProveCopy(ctx, proxmox.Copy{Node: before.Node, Storages: []string{storage}, Began: began})
+	}
+	return t.CleanUp(ctx, err)
+}

@@ -5,7 +5,7 @@ import "terraform-provider-proxmox/internal/proxmox/records"
 // volumes are the capabilities of volumes that outlive their VMs.
 var volumes = []Capability{
 	{
-		Name: "volume", Doc: "Create, grow and delete volumes that outlive their VMs: `proxmox_volume`",
+		Name: "volume", Doc: "Create, grow, move and delete volumes that outlive their VMs: `proxmox_volume`",
 		Needs: []Need{NeedAllocate, NeedAudit, needOptions, needAddDisk, needNewDisk},
 	},
 	{

@@ -40,6 +40,8 @@ type HeldVolume struct {
 	// user is the VMID of the VM that attached the volume last, or [records.NeverAttached], as recorded in the holder
 	// VM's notes. It may be "".
 	user string
+	// move is the last move that the holder VM's notes record for the slot.
+	move records.Move
 	// config is the holder VM's configuration.
 	config *guestconfig.Config
 }
@@ -90,12 +92,14 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	isFinished := marked && !marker.Creating
 	neverBootsData := config.Get("onboot") != "1" && config.Wanted("boot") == bootNetwork
 	safe := isFinished && lifecycle.IsProtected(config) && neverBootsData
-	noted, disks := records.VolumesIn(config.Description()), config.Disks()
+	noted, moves := records.VolumesIn(config.Description()), records.MovesIn(config.Description())
+	disks := disksWithSources(config, moves)
 	var volumes []HeldVolume
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		v := HeldVolume{Holder: holder, Slot: slot, Disk: disks[slot], Name: noted[slot].Name, user: noted[slot].User, config: config}
+		v := HeldVolume{Holder: holder, Slot: slot, Disk: disks[slot], Name: noted[slot].Name, user: noted[slot].User, move: moves[slot], config: config}
 		backup, _ := v.Disk.Get("backup")
-		v.Secured = safe && v.Name != "" && backup == "0"
+		isSettled := v.Name != "" && !v.IsMoving()
+		v.Secured = safe && isSettled && backup == "0"
 		if v.Disk.Storage() != "" && !codec.IsForeign(v.ID(), config.VMID) {
 			volumes = append(volumes, v)
 		}
@@ -103,13 +107,16 @@ func OwnDisks(config *guestconfig.Config) []HeldVolume {
 	return volumes
 }
 
-// FindVolume finds a holder VM's volume by ID, or else by name, because a move to another storage changes the ID. name
-// may be "".
+// FindVolume finds a holder VM's volume by ID, or else by name, because a move to another storage changes the ID. If
+// name is "", only the current ID counts.
 func FindVolume(config *guestconfig.Config, volid, name string) (HeldVolume, bool) {
 	volumes := OwnDisks(config)
 	i := slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.ID() == volid })
 	if i < 0 && name != "" {
 		i = slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.Name == name })
+	}
+	if i < 0 && name != "" { // One apply may have both moved and renamed it.
+		i = slices.IndexFunc(volumes, func(v HeldVolume) bool { return v.move.IsDone && codec.VolumeIn(v.move.Source) == volid })
 	}
 	if i < 0 {
 		return HeldVolume{}, false

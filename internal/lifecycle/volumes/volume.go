@@ -299,7 +299,12 @@ func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through p
 
 // DeleteVolume deletes a volume that no guest references, together with its [HeldVolume.OldCopies]. It also destroys
 // the holder VM, unless the holder has other disks. After a failure, the holder's protection is restored.
-func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
+func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (err error) {
+	if v.IsMoving() {
+		if v, err = UndoMove(ctx, c, v); err != nil {
+			return err
+		}
+	}
 	for _, volid := range append(v.OldCopies(), v.ID()) {
 		each := v
 		each.Disk = codec.Disk{Volume: volid}
@@ -349,7 +354,7 @@ func checkHoldsOnly(config *guestconfig.Config, v HeldVolume) error {
 
 // otherVolumes returns the sorted IDs of a holder VM's own disks, except v and its old copies.
 func otherVolumes(config *guestconfig.Config, v HeldVolume) []string {
-	disks, copies := config.Disks(), v.OldCopies()
+	disks, copies := config.Disks(), append(v.OldCopies(), v.unprovenCopy())
 	maps.Copy(disks, config.Unused())
 	var others []string
 	for _, disk := range disks {

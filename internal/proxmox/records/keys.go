@@ -21,6 +21,8 @@ const (
 	volumeKey = "terraform-proxmox-volume="
 	// snapshotsKey lists the snapshots in those volumes, which no API call returns.
 	snapshotsKey = "terraform-proxmox-snapshots="
+	// moveKey has the last move of one of those volumes.
+	moveKey = "terraform-proxmox-move="
 )
 
 // Words in the marker.

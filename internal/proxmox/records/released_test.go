@@ -191,6 +191,11 @@ func TestReleasedVolumeHolders(t *testing.T) {
 	checkBothWays(t, single(func(text string) []Snapshots { return SnapshotsIn(text, fileDisk) }), Snapshots.String, map[string]Snapshots{
 		"terraform-proxmox-snapshots=" + fileDisk + " " + uid + " a,b": {Volume: fileDisk, UID: uid, Names: []string{"a", "b"}},
 	})
+
+	checkBothWays(t, func(text string) Move { return MovesIn(text)["scsi0"] }, Move.String, map[string]Move{
+		"terraform-proxmox-move=scsi0 copying " + fileDisk + ",backup=0": {Slot: "scsi0", Source: fileDisk + ",backup=0"},
+		"terraform-proxmox-move=scsi0 done " + fileDisk:                  {Slot: "scsi0", Source: fileDisk, IsDone: true},
+	})
 }
 
 func TestReleasedTags(t *testing.T) {

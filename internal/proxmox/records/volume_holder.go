@@ -33,8 +33,11 @@ func VolumesIn(description string) map[string]Volume {
 }
 
 // WithVolumeLine returns a holder's notes without the marker and with the slot's line replaced. An
-// empty line removes it.
+// empty line removes it, together with the slot's [Move].
 func WithVolumeLine(description, slot, line string) string {
+	if line == "" {
+		description = WithMove(description, Move{Slot: slot})
+	}
 	var lines []string
 	for each := range strings.Lines(SplitDescription(description)) {
 		each = strings.TrimRight(each, "\r\n")
@@ -86,6 +89,45 @@ func WithSnapshots(description string, s Snapshots, isGone func(volid string) bo
 	})
 	if len(s.Names) > 0 {
 		lines = append(lines, s.String())
+	}
+	return strings.TrimSpace(strings.Join(lines, "\n"))
+}
+
+// Move is the line in a holder's notes for the last move of the volume in a slot:
+//
+//	terraform-proxmox-move=<slot> copying|done <the slot's value before the move>
+type Move struct {
+	Slot, Source string
+	// IsDone is set once the copy has become the volume. Until then, the source is the volume.
+	IsDone bool
+}
+
+func (m Move) String() string {
+	if m.IsDone {
+		return moveKey + m.Slot + " done " + m.Source
+	}
+	return moveKey + m.Slot + " copying " + m.Source
+}
+
+// MovesIn parses the moves in a holder's notes, by slot.
+func MovesIn(description string) map[string]Move {
+	all := map[string]Move{}
+	for value := range valuesOf(description, moveKey) {
+		if fields := strings.SplitN(value, " ", 3); len(fields) == 3 {
+			all[fields[0]] = Move{Slot: fields[0], IsDone: fields[1] == "done", Source: fields[2]}
+		}
+	}
+	return all
+}
+
+// WithMove returns a holder's notes without the marker, and with m in place of the line for its slot. Without a source,
+// that line is removed.
+func WithMove(description string, m Move) string {
+	lines := slices.DeleteFunc(strings.Split(SplitDescription(description), "\n"), func(line string) bool {
+		return strings.HasPrefix(strings.TrimSpace(line), moveKey+m.Slot+" ")
+	})
+	if m.Source != "" {
+		lines = append(lines, m.String())
 	}
 	return strings.TrimSpace(strings.Join(lines, "\n"))
 }

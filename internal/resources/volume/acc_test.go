@@ -118,6 +118,47 @@ func TestAccVolume_replacedVM(t *testing.T) {
 	}
 }
 
+// TestAccVolume_moved checks that one apply moves a volume and starts its VM with it, and that a new address needs a
+// moved block.
+func TestAccVolume_moved(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
+	workspace := target.Workspace(t)
+	write := func(blocks string) { acctest.Must(t, workspace.Write(target.Provider()+blocks)) }
+	withPower := func(power string) string { return vmBlock(target, fmt.Sprintf("%s\n  power = %q", attached, power)) }
+	moved := strings.Replace(volumeBlock(1), "local-lvm", "shared-nfs", 1)
+	write(volumeBlock(1) + withPower("running"))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	data := dataIn(t, target, holderOf(t, target), "scsi0")
+
+	write(moved + withPower("running"))
+	wantFailure(t, workspace, `apply power = "stopped"`, "plan")
+	write(volumeBlock(1) + withPower("stopped"))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	write(moved + withPower("running"))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
+
+	renamed := strings.NewReplacer(`"data"`, `"database"`, ".data.", ".database.").Replace(moved + withPower("running"))
+	write(renamed)
+	wantFailure(t, workspace, "without a moved block", "plan")
+	write(renamed + "moved {\n  from = proxmox_volume.data\n  to = proxmox_volume.database\n}\n")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
+
+	vmid, _ := acctest.Resource(t, workspace, "proxmox_vm.db").Values["vmid"].(float64)
+	got := dataIn(t, target, int(vmid), "scsi1")
+	if target.Lab == nil { // There, the ID stands for the data.
+		data = dataIn(t, target, holderOf(t, target), "scsi0")
+	}
+	if _, sources := inventory(t, target); got != data || len(sources) != 0 {
+		t.Errorf("the VM has %q and local-lvm %v, want the volume's data %q and no source", got, sources, data)
+	}
+
+	write(moved + withPower("running")) // A new address does not block a destroy.
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}
+
 // TestAccVolume_killed kills the provider after each mutating call in a volume's lifecycle. The
 // next apply finishes the step, and there is never a second volume.
 func TestAccVolume_killed(t *testing.T) {

@@ -80,6 +80,11 @@ func warnOfUnseen(state *model, diags *diag.Diagnostics) {
 // planHolder plans the update that gives a volume its holder again. isPlaced is set if node is configured.
 func (r *Resource) planHolder(ctx context.Context, plan, state *model, isPlaced bool, diags *diag.Diagnostics) {
 	view := r.Data.Client.View
+	if moves(plan, state) {
+		diags.AddAttributeError(pathOfMove(plan, state), fmt.Sprintf("Cannot move %s: it has no holder VM", state),
+			fmt.Sprintf("Apply with storage = %s and format = %s first, which gives the volume a holder again.", state.Storage, state.Format))
+		return
+	}
 	r.Data.PlanVMID(ctx, int(state.HolderVMID.ValueInt64()), diags)
 	isUnchanged := !changesVolume(plan, state) && plan.Timeouts.Equal(state.Timeouts)
 	switch {

@@ -50,15 +50,41 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	case diags.HasError():
 	case req.Plan.Raw.IsNull():
 		r.RecordDestroyed("volume", state.VolumeID.ValueString())
+		r.rejectNewAddress(&state, &destroyedNames, &createdNames, diags)
 		if r.Ready() && r.Data.RequireQuorum(ctx, diags) {
 			r.checkDelete(ctx, &state, state.reference(ctx, req.Private, diags), diags)
 		}
 	case req.State.Raw.IsNull():
 		plan := r.planCreate(ctx, config, req, diags)
-		diags.Append(resp.Plan.Set(ctx, &plan)...)
+		setPlan(ctx, resp, plan)
 	default:
 		plan := r.planUpdate(ctx, config, &state, req, resp)
-		diags.Append(resp.Plan.Set(ctx, &plan)...)
+		setPlan(ctx, resp, plan)
+	}
+}
+
+// setPlan stores a plan. A format that is still null there is left to the storage.
+func setPlan(ctx context.Context, resp *resource.ModifyPlanResponse, plan model) {
+	if plan.Format.IsNull() && plan.VolumeID.IsUnknown() {
+		plan.Format = types.StringUnknown()
+	}
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
+}
+
+// The names of the volumes that the run has yet to destroy, and to create at a new address.
+var destroyedNames, createdNames runfacts.Set[string]
+
+// rejectNewAddress adds a volume's name to one of these sets, and fails if the other has it. The CLI plans the two
+// addresses in either order.
+func (r *Resource) rejectNewAddress(m *model, own, other *runfacts.Set[string], diags *diag.Diagnostics) {
+	if !r.Ready() || !settings.IsKnown(m.Name) {
+		return
+	}
+	if own.Add(r.Data.Facts, m.String()); other.Has(r.Data.Facts, m.String()) {
+		diags.AddError(fmt.Sprintf("Cannot give %s a new address without a moved block", m),
+			"This plan destroys the volume with its data, and creates an empty one with the same name at another address. To keep the data, add:\n\n"+
+				"  moved {\n    from = <the old address>\n    to   = <the new address>\n  }\n\n"+
+				"To start with an empty volume, give the new one another name, or remove the old one in a separate apply first.")
 	}
 }
 
@@ -93,9 +119,6 @@ func (r *Resource) newClaimant(plan *model) string {
 
 func (r *Resource) planCreate(ctx context.Context, plan model, req resource.ModifyPlanRequest, diags *diag.Diagnostics) model {
 	plan.VolumeID, plan.HolderVMID, plan.UID, plan.Protected = types.StringUnknown(), types.Int64Unknown(), types.StringUnknown(), types.BoolValue(true)
-	if plan.Format.IsNull() {
-		plan.Format = types.StringUnknown()
-	}
 	placed := !plan.Node.IsNull()
 	if !placed {
 		plan.Node = types.StringUnknown()
@@ -107,23 +130,17 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	r.claimName(&plan, run.VolumeClaim{By: cmp.Or(old, r.newClaimant(&plan))}, diags)
 	if old != "" {
 		r.checkReplaced(ctx, old, diags)
+	} else {
+		r.rejectNewAddress(&plan, &createdNames, &destroyedNames, diags)
 	}
 	if !placed {
 		plan.Node = r.defaultNode(ctx, plan.Storage, diags)
 	}
-	var where run.NewVolume
-	if storage, ok := r.checkStorage(ctx, &plan, diags); ok && storage.Type != "" {
-		if !bool(storage.Shared) {
-			where.Node = plan.Node.ValueString()
-		}
-		// A file in PVE's default format, raw, would prevent snapshots of the VM that uses it.
-		if tfbase.Get[model](ctx, req.Config, diags).Format.IsNull() && storage.Features().Files {
-			plan.Format = types.StringValue("qcow2")
-		}
+	storage, ok := r.checkStorage(ctx, &plan, diags)
+	if ok && storage.Type != "" {
 		r.warnUnguarded(ctx, &plan, diags)
 	}
-	where.Planned = run.PlannedVolume{Storage: plan.Storage.ValueString(), Format: plan.Format.ValueString()}
-	r.Data.Volumes().Create(plan.Name.ValueString(), where)
+	r.Data.Volumes().Create(plan.Name.ValueString(), placeOn(storage, &plan))
 	r.Data.PlanVMID(ctx, 0, diags)
 	ids := r.Data.Client.IDs
 	explain.AddError(diags, "find a VMID for the helper VM that will own "+plan.String(), cmp.Or(ids.CheckAvailable(ctx), ids.CheckAllowed(ctx)))
@@ -213,8 +230,11 @@ func updated(config, state *model) model {
 	if !config.Node.IsNull() {
 		plan.Node = config.Node
 	}
-	if !config.Format.IsNull() {
+	if !config.Format.IsNull() || !config.Storage.Equal(state.Storage) { // Another storage has its own default.
 		plan.Format = config.Format
+	}
+	if moves(&plan, state) {
+		plan.VolumeID = types.StringUnknown()
 	}
 	if state.UID.IsNull() {
 		plan.UID = types.StringUnknown()
@@ -222,50 +242,20 @@ func updated(config, state *model) model {
 	return plan
 }
 
-// forcing returns the attributes that force replacement. An unknown value does not, so that data is
-// never destroyed on a guess.
-func forcing(plan, state *model) (paths path.Paths) {
-	if !plan.Storage.IsUnknown() && !plan.Storage.Equal(state.Storage) {
-		paths.Append(path.Root("storage"))
-	}
-	if !plan.Format.IsUnknown() && !plan.Format.Equal(state.Format) {
-		paths.Append(path.Root("format"))
-	}
-	return paths
-}
-
 func (r *Resource) planUpdate(ctx context.Context, config model, state *model, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) model {
 	diags := &resp.Diagnostics
 	plan := updated(&config, state)
-	resp.RequiresReplace.Append(forcing(&plan, state)...)
-	if len(resp.RequiresReplace) == 0 {
-		keepOutgrown(ctx, req.Private, &plan, state, diags)
-	}
+	keepOutgrown(ctx, req.Private, &plan, state, diags)
 	plannedPredecessor.Set(ctx, resp.Private, state.VolumeID.ValueString(), diags)
 	if !r.Ready() {
 		return plan
 	}
 	r.claimName(&plan, run.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
 	run.Managed.Add(r.Data.Facts, state.VolumeID.ValueString())
-	replaces := len(resp.RequiresReplace) > 0
-	if !replaces {
-		r.keepImmovableHolder(ctx, &plan, state, diags)
+	r.keepImmovableHolder(ctx, &plan, state, diags)
+	if updates := changesVolume(&plan, state) || !state.Protected.ValueBool(); updates && r.Data.RequireQuorum(ctx, diags) {
+		r.planInPlace(ctx, &plan, state, state.reference(ctx, req.Private, diags), !config.Node.IsNull(), resp)
 	}
-	updates := changesVolume(&plan, state) || !state.Protected.ValueBool()
-	if changes := updates || replaces; !changes || !r.Data.RequireQuorum(ctx, diags) {
-		return plan
-	}
-	ref := state.reference(ctx, req.Private, diags)
-	if replaces {
-		diags.AddWarning("Replacing a volume destroys its data: "+state.String(),
-			fmt.Sprintf("Changing storage or format replaces %s (%s) with an empty volume. To keep the data: remove the volume from the "+
-				"disks of the VM that uses it and apply; then, in Proxmox VE, move the disk of VM %d, the stopped helper VM that owns the volume, to the new "+
-				"storage or format; then plan again.",
-				state, state.VolumeID.ValueString(), ref.holder.VMID))
-		r.checkDelete(ctx, state, ref, diags)
-		return plan
-	}
-	r.planInPlace(ctx, &plan, state, ref, !config.Node.IsNull(), resp)
 	return plan
 }
 
@@ -276,9 +266,8 @@ func (r *Resource) keepImmovableHolder(ctx context.Context, plan, state *model, 
 	if plan.Node.IsUnknown() || plan.Node.Equal(state.Node) {
 		return
 	}
-	storages, _ := client.View.Storages(ctx, node) // The checks of the update report what cannot be read.
-	isShared := bool(storages.Named(state.Storage.ValueString()).Shared)
-	if _, err := client.View.Permissions(ctx); err != nil || !isShared || holderMigration(state).IsGranted(ctx, client) {
+	staysShared := plan.Storage.Equal(state.Storage) && isOnSharedStorage(ctx, client, state)
+	if _, err := client.View.Permissions(ctx); err != nil || !staysShared || holderMigration(state).IsGranted(ctx, client) {
 		return
 	}
 	diags.AddAttributeWarning(path.Root("node"), "The holder VM of a volume is not migrated",
@@ -286,6 +275,11 @@ func (r *Resource) keepImmovableHolder(ctx context.Context, plan, state *model, 
 			"The storage is shared, so the volume stays usable. Remove node or set it to %[3]q, or grant that privilege.",
 			state.HolderVMID.ValueInt64(), state, node, plan.Node.ValueString()))
 	plan.Node = state.Node
+}
+
+func isOnSharedStorage(ctx context.Context, client *proxmox.Client, state *model) bool {
+	storages, _ := client.View.Storages(ctx, state.Node.ValueString()) // The checks of the update report what cannot be read.
+	return bool(storages.Named(state.Storage.ValueString()).Shared)
 }
 
 func holderMigration(state *model) tfbase.Use {
@@ -345,13 +339,16 @@ func (r *Resource) checkUpdate(ctx context.Context, plan, state *model, actual v
 	}
 	storage, ok := r.checkStorage(ctx, plan, diags)
 	if ok && !plan.Node.Equal(state.Node) {
-		if !bool(storage.Shared) {
+		if !bool(storage.Shared) && !isOnSharedStorage(ctx, client, state) {
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot move %s to another node: its storage is local", state),
-				fmt.Sprintf("Its data is on storage %s of node %s. Set node = %[2]q. If its holder, VM %d, was migrated outside Terraform, migrate it "+
+				fmt.Sprintf("Its data is on storage %s of node %s. Set node = %[2]q, or move the volume to a shared storage. If its holder, VM %d, was migrated outside Terraform, migrate it "+
 					"back to %s instead; a running VM there may still have the deleted volume open, so first copy the data that it wrote since.",
-					storage.Storage, state.Node.ValueString(), v.Holder.VMID, plan.Node.ValueString()))
+					state.Storage.ValueString(), state.Node.ValueString(), v.Holder.VMID, plan.Node.ValueString()))
 		}
 		holderMigration(state).Check(ctx, client, diags)
+	}
+	if moves(plan, state) && !diags.HasError() {
+		r.planMove(ctx, plan, state, v, storage, diags)
 	}
 	if settings.IsKnown(plan.SizeGiB) && !plan.SizeGiB.Equal(state.SizeGiB) {
 		checkGrowth(ctx, client, v, plan, state, diags)
@@ -445,5 +442,6 @@ func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
 
 // changesVolume reports whether the plan renames, resizes or moves the volume.
 func changesVolume(plan, state *model) bool {
-	return !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || !plan.Node.Equal(state.Node)
+	isRelocated := !plan.Node.Equal(state.Node) || moves(plan, state)
+	return !plan.Name.Equal(state.Name) || !plan.SizeGiB.Equal(state.SizeGiB) || isRelocated
 }

@@ -25,7 +25,7 @@ var _ tfbase.Importable = (*Resource)(nil)
 // Resource is proxmox_volume.
 type Resource struct{ tfbase.ResourceBase }
 
-// New returns the resource. Its identity changes if someone moves the volume to another storage.
+// New returns the resource. Its identity changes when the volume moves.
 func New() *Resource { return &Resource{tfbase.ResourceBase{Name: "volume", MutableIdentity: true}} }
 
 // Create creates the holder with its volume. After an error nothing is saved to the state, and the
@@ -36,6 +36,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if client == nil {
 		return
 	}
+	createdNames.Delete(r.Data.Facts, plan.String())
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Create, r.Data.Timeouts.Create, diags)
 	defer cancel()
 	if plan.Node.IsUnknown() {
@@ -175,7 +176,7 @@ func warnOfState(state *model, v volumes.VolumeState, diags *diag.Diagnostics) {
 	diags.AddWarning("A volume no longer exists", detail)
 }
 
-// Update stops, marks and protects the holder, renames and grows the volume, and migrates the holder.
+// Update stops, marks and protects the holder, renames, moves and grows the volume, and migrates the holder.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	diags := &resp.Diagnostics
 	plan := tfbase.Get[model](ctx, req.Plan, diags)
@@ -189,9 +190,15 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer r.Data.Volumes().LockHolder(ref.holder.VMID)()
 	v, err := r.locateWithHolder(bounded, &state, ref, plan.Node.ValueString())
 	if err == nil {
-		plan.UID, err = change(bounded, client, v, &plan, &state)
+		v, err = change(bounded, client, v, &plan, &state, diags)
 	}
-	if err != nil {
+	if err == nil {
+		plan.UID = types.StringValue(v.Holder.UID)
+		if plan.VolumeID.IsUnknown() {
+			plan.VolumeID, plan.Format = types.StringValue(v.ID()), types.StringValue(v.Disk.VolumeFormat())
+			privateFormer.SetOrDrop(context.WithoutCancel(ctx), resp.Private, v.Former, diags)
+		}
+	} else {
 		explain.AddError(diags, "update "+state.String(), err)
 		plan = state // The next refresh shows what has changed.
 	}
@@ -199,42 +206,66 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan.identify(context.WithoutCancel(ctx), resp.Identity, diags)
 }
 
-// change applies the plan to a volume, and returns the holder's uid.
-func change(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, plan, state *model) (uid types.String, err error) {
+// change applies the plan to a volume, and returns the result.
+func change(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, plan, state *model, diags *diag.Diagnostics) (_ volumes.HeldVolume, err error) {
 	if v.Holder.UID == "" {
 		v.Name, v.Holder.UID = plan.Name.ValueString(), state.UID.ValueString()
 		if v.Holder.UID == "" {
 			v.Holder.UID = records.NewUID()
 		}
 		if v.Holder.UID, err = volumes.AdoptVolume(ctx, client, v); err != nil {
-			return uid, fmt.Errorf("cannot add a marker to the notes of the VM that owns the volume: %w", err)
+			return v, fmt.Errorf("cannot add a marker to the notes of the VM that owns the volume: %w", err)
+		}
+	}
+	if v.IsMoving() {
+		if v, err = volumes.UndoMove(ctx, client, v); err != nil {
+			return v, err
 		}
 	}
 	resizes := !plan.SizeGiB.Equal(state.SizeGiB)
 	actual, err := volumes.ReadVolume(ctx, client, v)
 	if err != nil && resizes {
-		return uid, err
+		return v, err
 	}
 	if actual.Started {
 		// A shutdown would let an operating system that booted from the volume write to it.
 		if _, err := lifecycle.Power(ctx, client, v.Holder, nil, lifecycle.PowerStopped, lifecycle.PowerOptions{}); err != nil {
-			return uid, fmt.Errorf("cannot stop the VM that owns the volume: %w", err)
+			return v, fmt.Errorf("cannot stop the VM that owns the volume: %w", err)
 		}
 	}
 	if err := volumes.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
-		return uid, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
+		return v, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
+	}
+	v = actual.HeldVolume
+	// The holder migrates while the volume is on a shared storage, which may be before or after a move.
+	if moves(plan, state) && isOnSharedStorage(ctx, client, state) {
+		if v.Holder, err = migrateHolder(ctx, client, v.Holder, plan, state); err != nil {
+			return v, err
+		}
+	}
+	if moves(plan, state) {
+		if v, err = move(ctx, client, v, plan, diags); err != nil {
+			return v, err
+		}
 	}
 	if resizes {
-		if err := volumes.GrowVolume(ctx, client, actual.HeldVolume, plan.size()); err != nil {
-			return uid, fmt.Errorf("grow it: %w", err)
+		if err := volumes.GrowVolume(ctx, client, v, plan.size()); err != nil {
+			return v, fmt.Errorf("grow it: %w", err)
 		}
 	}
-	if !plan.Node.Equal(state.Node) && plan.Node.ValueString() != v.Holder.Node {
-		if _, err := lifecycle.Migrate(ctx, client, v.Holder, nil, plan.Node.ValueString(), "", lifecycle.PowerOptions{}); err != nil {
-			return uid, err
-		}
+	v.Holder, err = migrateHolder(ctx, client, v.Holder, plan, state)
+	return v, err
+}
+
+// migrateHolder migrates a holder if the plan changes its node, and returns it.
+func migrateHolder(ctx context.Context, client *proxmox.Client, holder proxmox.Guest, plan, state *model) (proxmox.Guest, error) {
+	node := plan.Node.ValueString()
+	if plan.Node.Equal(state.Node) || node == holder.Node {
+		return holder, nil
 	}
-	return types.StringValue(v.Holder.UID), nil
+	_, err := lifecycle.Migrate(ctx, client, holder, nil, node, "", lifecycle.PowerOptions{})
+	holder.Node = node
+	return holder, err
 }
 
 // Delete deletes the volume unless a guest uses it. It succeeds if the volume is already gone.
@@ -244,6 +275,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if client == nil {
 		return
 	}
+	destroyedNames.Delete(r.Data.Facts, state.String())
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)

@@ -36,8 +36,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			},
 			"storage": schema.StringAttribute{
 				Required: true, Validators: []validator.String{validators.StorageName()},
-				MarkdownDescription: "The storage, which must allow the content type `images`. Changing this **destroys the volume and " +
-					"its data**, and creates an empty one.",
+				MarkdownDescription: "The storage, which must allow the content type `images`. Changing this moves the volume with " +
+					"its data, and gives it a new `volume_id`. The VM that uses it must be stopped, and no snapshot may include it.",
 			},
 			"size_gib": schema.Float64Attribute{
 				Required: true, Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}},
@@ -48,14 +48,14 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
 				MarkdownDescription: "The node of the holder VM. On a local storage, the data is on this node too. Defaults to the provider's " +
 					"`defaults.node`, or else to the first node that has the shared storage. The node can be changed only if the " +
-					"storage is shared; the holder VM is then migrated or, if the token lacks `VM.Migrate`, stays where it is with a warning.",
+					"old or the new storage is shared; the holder VM is then migrated or, if the token lacks `VM.Migrate`, stays where it is with a warning.",
 			},
 			"format": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{stringvalidator.OneOf("raw", "qcow2", "vmdk")},
 				MarkdownDescription: "The disk format: `raw`, `qcow2` or `vmdk`, if the storage supports it. Defaults to `qcow2` on directory, NFS and SMB " +
-					"storages, where `raw` prevents snapshots of the VM that uses the volume, and otherwise to the storage's format. Changing this **destroys the volume and its data**, and creates an empty one.",
+					"storages, where `raw` prevents snapshots of the VM that uses the volume, and otherwise to the storage's format. Changing this converts the volume, under the same conditions as a change of `storage`.",
 			},
-			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM."),
+			"volume_id":   computed.String("The volume's id, such as `ceph:vm-20001-disk-0`, for `disks.*.volume` of a VM. It changes when the volume moves."),
 			"holder_vmid": computed.Int64("The VMID of the holder VM, which owns the volume."),
 			"uid":         computed.String("The random id in the holder VM's marker."),
 			"protected": computed.Bool("Whether the holder VM has its marker, is stopped and protected, cannot be started " +

@@ -188,11 +188,6 @@ func TestVolumePlanRejectsInvalidConfig(t *testing.T) {
 	wantRefused(t, volume, volumeOn("local-lvm", object{"size_gib": 0.5}), "Cannot shrink")
 	wantRefused(t, volume, volumeOn("local-lvm", object{"node": "pve2"}), "its storage is local")
 	wantRefused(t, lab.Manage(t, "proxmox_volume"), volumeOn("local-lvm", nil), "Two volumes have the name")
-	plan, diagnostics := volume.Plan(t, volumeOn("local-zfs", nil))
-	diagnostics.Warnings().WantContains(t, "Replacing a volume destroys its data")
-	if plan == nil || len(plan.Replace) != 1 {
-		t.Errorf("changing storage plans %v, want a replacement", plan)
-	}
 
 	do(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "100", "scsi3", volid)
 	do(t, lab, "POST", "/nodes/pve1/qemu/100/snapshot", "snapname", "old")
@@ -213,7 +208,7 @@ func TestVolumePlanRejectsInvalidConfig(t *testing.T) {
 
 	do(t, lab, "DELETE", "/nodes/pve1/qemu/100")
 	refresh(t, lab, volume)
-	plan, _ = volume.Plan(t, nil)
+	plan, _ := volume.Plan(t, nil)
 	do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "101", "ostemplate", "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "rootfs", "local-lvm:1", "mp0", volid+",mp=/data")
 	lab.NextRun(t)
 	plan.Apply(t).Errors().WantContains(t, "it is in use", "container 101")

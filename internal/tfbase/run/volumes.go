@@ -18,6 +18,10 @@ type Volumes struct {
 	// one.
 	created map[string]NewVolume
 	waiting map[string]bool
+	// moved contains the volumes to be moved, by their current IDs; pinned is the set of IDs that a VM keeps
+	// in its configuration.
+	moved   map[string]NewVolume
+	pinned  map[string]bool
 	holders map[int]*sync.Mutex
 }
 
@@ -29,7 +33,7 @@ type VolumeClaim struct {
 	Held bool
 }
 
-// NewVolume is a volume whose ID is not known until it is created.
+// NewVolume is a volume whose ID is not known until it is created or moved.
 type NewVolume struct {
 	// Node is the only node with access to the volume, or "" if all nodes have access or it is
 	// unknown.
@@ -43,6 +47,7 @@ func (r *Volumes) lock() (unlock func()) {
 	if r.deleted == nil {
 		r.deleted, r.kept, r.claims = map[string]bool{}, map[string]bool{}, map[string]VolumeClaim{}
 		r.created, r.waiting, r.holders = map[string]NewVolume{}, map[string]bool{}, map[int]*sync.Mutex{}
+		r.moved, r.pinned = map[string]NewVolume{}, map[string]bool{}
 	}
 	return r.mu.Unlock
 }
@@ -62,6 +67,34 @@ func (r *Volumes) Keep(volid string) (deleted bool) {
 	return r.deleted[volid]
 }
 
+// Move records where a volume moves to, and reports whether a VM keeps its current ID.
+func (r *Volumes) Move(volid string, to NewVolume) (pinned bool) {
+	defer r.lock()()
+	r.moved[volid] = to
+	return r.pinned[volid]
+}
+
+// Pin records that a VM keeps a volume under its current ID, and reports whether the volume is to be moved.
+func (r *Volumes) Pin(volid string) (moves bool) {
+	defer r.lock()()
+	r.pinned[volid] = true
+	_, moves = r.moved[volid]
+	return moves
+}
+
+// Destination returns where a volume is to be moved, if it is.
+func (r *Volumes) Destination(volid string) (to NewVolume, moves bool) {
+	defer r.lock()()
+	to, moves = r.moved[volid]
+	return to, moves
+}
+
+// PinnedVolumeAdvice explains the conflict between [Volumes.Move] and [Volumes.Pin].
+func PinnedVolumeAdvice(volid string) string {
+	return "The move gives " + volid + " a new id, and a VM with the old one cannot start. Set the volume attribute of its disk to " +
+		"proxmox_volume.<name>.volume_id, and do not list it in ignore_changes."
+}
+
 // Claim records a claim on a volume or a name. It returns the conflicting claimant, or "" if there
 // is none or both already have the object.
 func (r *Volumes) Claim(object string, claim VolumeClaim) (other string) {
@@ -77,7 +110,7 @@ func (r *Volumes) Claim(object string, claim VolumeClaim) (other string) {
 	return first.By
 }
 
-// Create records that a volume is to be created.
+// Create records that a volume is to be created, or gets a new ID by a move.
 func (r *Volumes) Create(name string, volume NewVolume) {
 	defer r.lock()()
 	r.created[name] = volume

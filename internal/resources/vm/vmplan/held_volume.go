@@ -60,6 +60,9 @@ func checkHeldInRun(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		claim := run.VolumeClaim{By: diskName(c, slot), Held: volid == codec.VolumeIn(c.Device(slot))}
 		if claim.Held && volid != "" {
 			checkAttachedHeld(ctx, c, f, slot, volid)
+			if c.Data.Volumes().Pin(volid) {
+				f.AddAttributeError(vmmodel.HeldAt(slot), fmt.Sprintf("Cannot keep the old id of the volume that moves in %s", slot), run.PinnedVolumeAdvice(volid))
+			}
 		}
 		if other := c.Data.Volumes().Claim(volid, claim); volid != "" && other != "" {
 			f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume twice", fmt.Sprintf("%s is configured for %s and for %s. Attaching a volume twice corrupts its data. Use a separate volume for each disk.", volid, other, claim.By))
@@ -99,6 +102,9 @@ func warnOfForgottenVolume(ctx context.Context, c *guestplan.Change, f *guestpla
 	had := codec.VolumeIn(c.Device(slot))
 	if had == volid || !codec.IsForeign(had, c.State.VMID()) || handover.PlanOf(ctx).InState(claim.Volume(had)) {
 		return
+	}
+	if codec.VolumeOwner(had) == codec.VolumeOwner(volid) && lacksVolume(ctx, c, had) {
+		return // It has moved.
 	}
 	f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume that may be in no state is swapped out",
 		fmt.Sprintf("%s has the volume %s in %s, and the apply puts another volume in its place. The old volume keeps its data, but is no longer "+
@@ -147,7 +153,7 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		return
 	}
 	checkVolumeReachable(ctx, c, f, slot, volid, v.Holder.Node)
-	warnMovedWhileAttached(c, f, slot, v)
+	warnMovedWhileAttached(ctx, c, f, slot, v)
 	clustercheck.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", &f.Diagnostics)
 	var inUse *volumes.VolumeInUseError
 	if err := volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID()); !errors.As(err, &inUse) {
@@ -200,17 +206,20 @@ func localConflict(c *guestplan.Change, node string) string {
 	return ""
 }
 
-// checkFutureVolume checks a volume that this run creates. Its ID is unknown, so it fails only if
+// checkFutureVolume checks a volume that this run creates or moves. Its ID is unknown, so it fails only if
 // none of the new volumes would fit. The check is repeated with the ID before the VM is changed.
 func checkFutureVolume(c *guestplan.Change, f *guestplan.Findings, slot string) {
 	volumes, disks := c.Data.Volumes().Await(diskName(c, slot))
 	fits := func(v run.NewVolume) bool { return v.Node == "" || localConflict(c, v.Node) == "" }
+	to, moves := c.Data.Volumes().Destination(codec.VolumeIn(c.Device(slot)))
 	switch {
 	case len(volumes) == 0:
 	case len(disks) > len(volumes):
 		f.AddAttributeError(vmmodel.HeldAt(slot), "Cannot attach a volume twice",
-			fmt.Sprintf("This plan creates fewer proxmox_volume resources than there are disks that refer to a new one: %s. Attaching a volume twice corrupts "+
+			fmt.Sprintf("This plan creates or moves fewer proxmox_volume resources than there are disks that refer to a new one: %s. Attaching a volume twice corrupts "+
 				"its data. Use a separate volume for each disk.", strings.Join(disks, ", ")))
+	case moves && !fits(to):
+		rejectLocal(c, f, slot, to.Node)
 	case !slices.ContainsFunc(volumes, fits):
 		rejectLocal(c, f, slot, volumes[0].Node)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -44,9 +45,11 @@ func checkAttachedHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 }
 
 // warnMovedWhileAttached warns if the VM switches to a copy of the volume that it has, which was
-// made by moving the holder's disk.
-func warnMovedWhileAttached(c *guestplan.Change, f *guestplan.Findings, slot string, v volumes.HeldVolume) {
-	if had := codec.VolumeIn(c.Device(slot)); codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had) {
+// made by moving the holder's disk. A stopped VM has nothing to save once the source is deleted.
+func warnMovedWhileAttached(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, v volumes.HeldVolume) {
+	had := codec.VolumeIn(c.Device(slot))
+	hasMoved := codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had)
+	if hasMoved && (c.State.Power() != string(lifecycle.PowerStopped) || !lacksVolume(ctx, c, had)) {
 		f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume was moved while it was attached",
 			fmt.Sprintf("%s still has %s in %s, and gets the copy %s. The copy lacks what the VM wrote after the move: save that data before you apply.",
 				vmmodel.Kind.Describe(c.State), had, slot, v.ID()))
