@@ -3,8 +3,6 @@ package guestplan
 import (
 	"context"
 	"fmt"
-	"net/url"
-	"path"
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -27,14 +25,14 @@ func (d *Draft) PlanRestore(ctx context.Context) {
 			d.Plan.Values[guestschema.EarlierUIDsName] = types.SetNull(types.StringType)
 		}
 	case settings.IsNull(config):
-		if d.Applied[name] { // The state keeps the backup, so only an update can record that the line is gone.
-			d.Plan.SetUnknown(settings.AppliedName)
+		if d.Applied[name] && guests.IsRestored(d.State) {
+			d.Plan.Values[name] = guests.RemovedBackup(d.State)
 		}
+	case config.Equal(d.State.Values[name]):
 	case d.Imported && !guests.IsRestored(d.State):
 		d.planImportedRestore()
-	case !guests.IsRestored(d.State) || d.Applied[removedRestore(d.State)]:
+	case !guests.IsRestored(d.State) || d.State.Values[name].Equal(guests.RemovedBackup(d.State)):
 		d.planRequestedRestore(ctx)
-	case config.Equal(d.State.Values[name]):
 	case settings.IsKnown(config) && d.followsNewSource():
 		d.planFollowedBackup(ctx)
 	default:
@@ -67,7 +65,6 @@ func (d *Draft) planRequestedRestore(ctx context.Context) {
 			fmt.Sprintf("This apply does not restore %s, and the next plan does. To restore it now, first apply what restore_from depends on with -target. "+
 				`The apply fails if this plan also updates the guest, which the CLI calls an "inconsistent final plan".`, d.Kind.Describe(d.State)))
 		d.keepSource(ctx, here)
-		d.Config.SetNullAt(name) // The request is still open after this apply.
 		return
 	}
 	d.Plan.Values[name] = config
@@ -77,7 +74,6 @@ func (d *Draft) planRequestedRestore(ctx context.Context) {
 		d.ReplaceAsAsked(here)
 	case d.isOwnBackup(ctx):
 		d.Restores = true
-		d.Plan.SetUnknown(settings.AppliedName) // The backup may be the one that the state has.
 	default:
 		d.Replaces.Append(here)
 	}
@@ -123,22 +119,6 @@ func (d *Draft) isOwnBackup(ctx context.Context) bool {
 				volid, backup.Name())+pastRefusal)
 	}
 	return false
-}
-
-// recordRestoreLine adds to the applied paths whether restore_from is configured, because the state keeps a removed
-// value. A state that has neither word is from before this record.
-func (d *Draft) recordRestoreLine(applied settings.Applied) {
-	if guests.IsRestored(d.Config) {
-		applied[guestschema.RestoreFromName] = true
-	} else if guests.IsRestored(d.State) {
-		applied[removedRestore(d.State)] = true
-	}
-}
-
-// removedRestore returns the word that records a removed restore_from. It names the backup, so that it no longer counts
-// once a failed apply has saved another one.
-func removedRestore(state settings.Document) string {
-	return "removed:" + url.QueryEscape(path.Base(state.Text(guestschema.RestoreFromName)))
 }
 
 // recordBackup records where the plan has found the backup of a new guest, so that the destroy of the old guest can

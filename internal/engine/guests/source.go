@@ -43,7 +43,7 @@ func (k *Kind) ReadSource(ctx context.Context, client *proxmox.Client, d setting
 	case settings.IsNull(d.Values[name]):
 		return Source{}, nil
 	case name == guestschema.RestoreFromName:
-		return readSourceBackup(ctx, client, node, d.Text(name))
+		return readSourceBackup(ctx, client, node, BackupOf(d))
 	case d.Integer(name) == 0:
 		return Source{Name: "template", Loss: "its template is not known"}, nil
 	}

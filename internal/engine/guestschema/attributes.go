@@ -135,7 +135,7 @@ func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
 			"It takes precedence over %[3]s, which may stay configured. "+
 			"Settings that are not configured come from the backup, including static IP addresses. "+
 			"Adding it to an existing %[1]s restores that %[1]s in place, which keeps its MAC addresses and the volumes that the backup lacks; if the restore fails, the %[1]s stays as it was. "+
-			"Another guest's backup needs `replace = \"auto\"`. A change from one backup to another is a new source: see `replace`. Removing it does not change the %[1]s. "+
+			"Another guest's backup needs `replace = \"auto\"`. A change from one backup to another is a new source: see `replace`. Removing it only adds `(no longer configured)` to its value in the state. "+
 			"A new %[1]s gets its own `uid` and, if it is a copy under another VMID, its own MAC addresses. "+
 			"See [Backups and snapshots](../guides/backups-and-snapshots.md).",
 			kind, map[guestconfig.Kind]string{

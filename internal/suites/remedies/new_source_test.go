@@ -159,7 +159,9 @@ func TestOnlyAnAddedRestoreFromIsARequest(t *testing.T) {
 	eachGuest(t, func(t *testing.T, g guest) {
 		recovered := do(stopped, applied("vmid", 20000), backsUp, replace, apply, later, isSettled)
 		story(t, g.subject, recovered, backsUp, announces(keepsSource), plans(protocol.NoOp), replaceable, plans(protocol.Replace))
-		story(t, g.subject, recovered, omit("restore_from"), plans(protocol.Update), staysTheSame(apply), isSettled, backsUp, plans(protocol.Update), isNotTold(keepsSource))
+		removed := do(omit("restore_from"), plans(protocol.Update), staysTheSame(apply), isSettled)
+		story(t, g.subject, recovered, removed, ignore("all"), announces(), plans(protocol.NoOp), ignore(), backsUp, plans(protocol.Update), isNotTold(keepsSource))
+		story(t, g.subject, recovered, func(u *user) { do(removed, set("restore_from", u.config["restore_from"]), plans(protocol.Update))(u) })
 		story(t, g.subject, stopped, apply, backsUp, unknown("restore_from"), planSays("is not restored"))
 
 		ofEarlierGuest := do(stopped, applied("vmid", 20000), backsUp, func(u *user) {
