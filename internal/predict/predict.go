@@ -53,7 +53,8 @@ func prepare(start Guest, steps Steps) *prepared {
 	for key, value := range wanted.byKey {
 		old := g.Wanted.Get(key).Volume()
 		hasOldVolume := guestconfig.IsDrive(key) && old != ""
-		if hasOldVolume && value.Volume() != "" && value.Volume() != old {
+		isOtherVolume := !slices.Contains([]string{"", old, g.Current.Get(key).Volume()}, value.Volume())
+		if hasOldVolume && isOtherVolume {
 			value = value.Without("size") // Proxmox VE reads it from the other volume.
 		}
 		writesUnknownValue := !value.IsKnown() && slices.Contains(wanted.written, key)

@@ -151,7 +151,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 		a.Plan.Save(ctx, &resp.State.Raw, diags)
 		return nil
 	}
-	a.unchanged = r.Kind.Table.Unchanged(a.Managed, a.Plan, a.State)
+	a.unchanged = r.Kind.Unchanged(a.Managed, a.Plan, a.State, a.Decided)
 	a.Bookkeeping = guests.BookkeepingIn(ctx, a.State, req.Private, diags)
 	a.Guest = r.Kind.GuestOf(ctx, a.State, req.Private, diags)
 	a.cloudInit = guests.PrivateCloudInit.Get(ctx, req.Private, diags)
@@ -215,7 +215,7 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 	bounded, cancel := a.Turn.withDeadline(proxmox.WithJournal(ctx, &a.journal))
 	defer cancel()
 	err := a.Location.withPlacement(bounded, func(ctx context.Context) error {
-		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.inAllowedState(a.Volumes.withLeftovers(work))))
+		return a.Turn.inGroup(ctx, a.drift.asPlanned(a.inAllowedState(a.Volumes.withDetached(a.Volumes.withLeftovers(work)))))
 	})
 	a.createdGuest.releaseRoom()
 	if err != nil {

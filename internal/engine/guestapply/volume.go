@@ -121,7 +121,8 @@ func (v *Volumes) plannedChange(slot, name string) attr.Value {
 	if !settings.IsKnown(value) {
 		return nil
 	}
-	if v.changesOnly() && settings.IsSame(value, settings.Fields(v.Kind.DeviceIn(v.State, slot))[name]) {
+	keepsVolume := v.changesOnly() && v.Decided.TakenBack[slot] == ""
+	if keepsVolume && settings.IsSame(value, settings.Fields(v.Kind.DeviceIn(v.State, slot))[name]) {
 		return nil
 	}
 	return value

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -44,8 +45,17 @@ func (a *Apply) Configure(ctx context.Context, build func(*guestconfig.Config) (
 func (a *Apply) Writer(config *guestconfig.Config, create func(g *settings.Group, slot string, planned map[string]attr.Value) (string, error)) (*settings.Writer, error) {
 	actual := guests.EffectiveValues(config)
 	w := &settings.Writer{Applied: a.Decided.Removed, Actual: actual, Desired: maps.Clone(actual), Create: func(g *settings.Group, slot string, planned attr.Value) (string, error) {
+		if device := a.Decided.TakenBack[slot]; device != "" {
+			return a.Volumes.withCurrentID(device), nil
+		}
 		return create(g, slot, settings.Fields(planned))
 	}}
+	for slot, device := range a.Decided.TakenBack {
+		wasRequested := codec.RequestsVolume(guests.DevicesIn(a.State)[slot])
+		if wasRequested && codec.VolumeIn(actual[slot]) != codec.VolumeIn(device) {
+			delete(w.Desired, slot) // The former volume replaces the new one.
+		}
+	}
 	w.IsNew, w.Baseline, w.Running = a.AwaitsSettings(), a.Decided.Baseline, predict.Of(config, predict.Maybe).Running()
 	w.Storages, w.IsOnARMNode = a.Decided.DiskStorages, a.Decided.IsARMNode(config.Node)
 	if a.changesOnly() {

@@ -32,7 +32,7 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 	case c.Kind.Kind == guestconfig.KindContainer: // A container's pending removal never deletes the volume.
 		detail = "%s keeps %s (%s) as an unused volume, whatever its on_removal was. " +
 			"To get that volume back instead of a new one, first apply the entry with its former path, storage and size, without a reinstall or a migration. " +
-			"Once this plan is applied, you first have to remove the entry again, and apply that."
+			"That works until the container stops or reboots."
 	// A stopped guest still has a pending deletion if that deletion has failed.
 	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0:
 		detail = kept + "start the guest once before you apply."
@@ -97,9 +97,10 @@ func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestpl
 		return
 	}
 	for _, slot := range c.TouchedSlots() {
-		planned, volume := settings.Fields(c.Kind.DeviceIn(c.Plan, slot)), codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}
-		size, format := guestconfig.SizeIn(c.Device(slot)), settings.TextOf(planned["format"])
-		if image := settings.TextOf(planned["import_from"]); image != "" && c.Device(slot) == "" {
+		device := c.DeviceOrTakenBack(slot)
+		planned, volume := settings.Fields(c.Kind.DeviceIn(c.Plan, slot)), codec.Disk{Volume: codec.VolumeIn(device)}
+		size, format := guestconfig.SizeIn(device), settings.TextOf(planned["format"])
+		if image := settings.TextOf(planned["import_from"]); image != "" && device == "" {
 			// If the image cannot be read, the apply reports that.
 			found, _, _ := c.Client.View.Importable(ctx, cmp.Or(c.Node, c.State.Node()), image)
 			size = codec.Size(found.Size)

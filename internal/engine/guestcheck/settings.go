@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -27,8 +28,8 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 }
 
 // SwappedSlots warns if new, empty volumes are added while other volumes are removed, because changing a volume's slot
-// in the Terraform configuration does not move the volume. It is an error if a destroyed volume has the same settings
-// as a new volume. The argument name is the map attribute, fresh has the slots of the new volumes, and the argument
+// in the Terraform configuration does not move the volume. It is an error if a new volume looks like a removed one
+// in another slot. The argument name is the map attribute, fresh has the slots of the new volumes, and the argument
 // again is an example for the warning that shows how to configure an existing volume.
 func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
 	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
@@ -38,10 +39,17 @@ func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh
 		return
 	}
 	prior, configured := settings.Entries(c.State.Values[name]), settings.Entries(c.Config.Values[name])
+	slices.Sort(fresh)
 	var goes []string
 	for _, slot := range removed {
 		volume, _, _ := strings.Cut(c.Device(slot), ",")
 		if !slices.Contains(c.Decided.DeletedSlots, slot) {
+			if other := renamedSlot(c, name, slot, fresh); other != "" {
+				f.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new, empty volume, and the data of %s would be left unused", other, slot),
+					fmt.Sprintf("Changing the slot does not move a volume. First apply without both entries, which detaches %[2]s. "+
+						"To attach it, then add %[1]s with %[3]s. For an empty volume, add %[1]s as it is now.", other, volume, c.AttachInstead(volume)))
+				return
+			}
 			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
 			continue
 		}
@@ -56,11 +64,39 @@ func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh
 			return
 		}
 	}
-	slices.Sort(fresh)
 	f.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), "A volume in another slot will be new and empty",
 		strings.Join(fresh, ", ")+" will be new and empty. "+
 			fmt.Sprintf("Changing the slot does not move a volume. When this plan is applied, %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
 				strings.Join(goes, ", "), again))
+}
+
+// renamedSlot returns the one of the slots in fresh whose entry seems to be that of a removed slot, or "". It returns ""
+// if the removed slot's volume is not left unused.
+func renamedSlot(c *guestplan.Change, name, removed string, fresh []string) string {
+	volid, prior, configured := c.OwnVolume(removed), settings.Entries(c.State.Values[name])[removed], settings.Entries(c.Config.Values[name])
+	if volid == "" || codec.RequestsVolume(volid) || c.IsVolumeInOtherSlot(removed) {
+		return ""
+	}
+	for _, entry := range configured {
+		if named := settings.Field(entry, "volume"); settings.IsUnknown(named) || settings.TextOf(named) == volid {
+			return ""
+		}
+	}
+	for _, slot := range fresh {
+		keeps := func(name string) bool {
+			return settings.IsSame(settings.Field(configured[slot], name), settings.Field(prior, name))
+		}
+		size := settings.Field(configured[slot], "size_gib")
+		keepsSize := keeps("size_gib") || (settings.IsKnown(size) && guestconfig.SizeIn(c.Device(removed)).Satisfies(settings.BytesOf(size)))
+		isSame := keepsSize && keeps("import_from")
+		if guestconfig.IsMount(slot) {
+			isSame = keeps("path")
+		}
+		if isSame {
+			return slot
+		}
+	}
+	return ""
 }
 
 // looksLike reports whether every configured attribute of a device has the same value as in another device, prior.

@@ -107,6 +107,8 @@ type Change struct {
 	// snapshotted has the name of the snapshot that refers to a container's volume, by volume ID: see
 	// [guests.PrivateSnapshotted].
 	snapshotted map[string]string
+	// detached is the value of [guests.PrivateDetached].
+	detached map[string]guests.Detached
 	// leavesNodeToApply is set if the apply has to choose among several allowed nodes for a new guest, because the
 	// default node is offline or may have the wrong architecture.
 	leavesNodeToApply bool

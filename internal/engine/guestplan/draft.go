@@ -86,6 +86,7 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	d.PendingCloudInit = guests.PrivateCloudInit.Get(ctx, private, d.Diags)
 	d.pending = guests.PrivatePendingVolumes.Get(ctx, private, d.Diags)
 	d.snapshotted = guests.PrivateSnapshotted.Get(ctx, private, d.Diags)
+	d.detached = guests.PrivateDetached.Get(ctx, private, d.Diags)
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, private, d.Diags)
 	d.mayReturn = guests.PrivateReturns.Get(ctx, private, d.Diags)
 	d.inheritance = func() *settings.Inheritance { return guests.PrivateInheritance.Get(ctx, private, d.Diags) }

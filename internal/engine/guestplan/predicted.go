@@ -30,7 +30,7 @@ func (d *Draft) planPredicted() {
 		d.Decided.Restarts = after.Reboots != predict.No || (d.RunsReinstall && d.mayReboot())
 		maps.DeleteFunc(after.Waited, func(_ string, waits predict.Fact) bool { return waits == predict.No })
 		d.Decided.RestartsFor = slices.Sorted(maps.Keys(after.Waited))
-		if d.mayKeepRemovedMountPoint() {
+		if d.mayTakeBack() {
 			d.Plan.SetUnknown("devices")
 			d.Plan.SetUnknown("reboot_required")
 		}
@@ -50,12 +50,6 @@ func (d *Draft) planPredicted() {
 		d.Decided.NeedsRestart = d.Decided.Restarts && d.After().Reboots == predict.Yes
 		d.Decided.Disconnects = d.mayDisconnect()
 	}
-}
-
-// mayKeepRemovedMountPoint reports whether unknown values may decide if a container keeps a mount point whose removal
-// is pending.
-func (c *Change) mayKeepRemovedMountPoint() bool {
-	return c.Kind.Kind == guestconfig.KindContainer && len(c.Outgoing()) > 0 && !c.Config.IsFullyKnown()
 }
 
 // mayDisconnect reports whether the update may disconnect a network device if the guest runs. A stopped guest is
@@ -82,7 +76,7 @@ func (d *Draft) planPaths() {
 		d.written.Take(d.Applied, at)
 	}
 	if d.State.Provisioned() {
-		d.unchanged = d.Kind.Table.Unchanged(d.Config, d.Plan, d.State)
+		d.unchanged = d.Kind.Unchanged(d.Config, d.Plan, d.State, d.Decided)
 	}
 	isOrdinaryUpdate := !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""
 	decided := isOrdinaryUpdate && d.Config.IsFullyKnown()

@@ -152,7 +152,6 @@ func (d *Draft) planRemovals() {
 // block the guest's destroy. It returns "" if there are none.
 func (c *Change) describeKeptVolumes() string {
 	var detached []string
-	wayBack := ""
 	snapshot, isBlocked := c.blockingSnapshot()
 	remedy := `To delete a disk or mount point when it is removed, apply on_removal = "destroy" for it first.`
 	for _, r := range c.removedVolumes() {
@@ -167,18 +166,14 @@ func (c *Change) describeKeptVolumes() string {
 		case codec.RequestsVolume(volid):
 			// A pending mount point has no volume yet, so the warning names the volume that it replaces.
 			volid = cmp.Or(c.Outgoing()[r.Slot], volid)
-		case guestconfig.DiskSlots.Has(r.Slot):
-			wayBack = ", unless you set attach to the volume's ID"
-		case guestconfig.IsMount(r.Slot) && c.KeepsRunning() && !c.Decided.Restarts:
-			wayBack = ", unless you put the entry back before the container stops or reboots"
 		}
 		detached = append(detached, r.Slot+" ("+volid+")")
 	}
 	if len(detached) == 0 || guests.DestroysUnknownDisks(c.Plan) {
 		return ""
 	}
-	return fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. Adding the slot again creates an empty one%s. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
-		`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(c.Kind.Describe(c.State)), strings.Join(detached, ", "), wayBack, remedy)
+	return fmt.Sprintf("%s keeps %s as an unused disk, such as unused0. To attach it again, put the entry back. The guest cannot be destroyed or replaced until you delete or reassign that disk in Proxmox VE, or set "+
+		`on_destroy = { unknown_disks = "destroy" }. %s`, consequences.Capitalized(c.Kind.Describe(c.State)), strings.Join(detached, ", "), remedy)
 }
 
 // hasOnlyPlannedState reports whether no refresh has read the guest since its creation was interrupted, usually because

@@ -50,9 +50,10 @@ func (c applySteps) steps() predict.Steps {
 func (c *Change) WriteSettings(values *predict.Values, running map[string]string) {
 	w := &settings.Writer{Applied: c.written, Unchanged: c.unchanged, Baseline: c.Decided.Baseline, Running: running, IsNew: c.IsAsCopied()}
 	w.Storages, w.IsOnARMNode = c.Decided.DiskStorages, c.IsOnARMNode()
-	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), func(g *settings.Group, slot string) predict.Value {
-		return c.predictor.NewDevice(c, g, slot)
-	})
+	for slot := range c.Decided.TakenBack {
+		values.Set(slot, predict.Value{}) // The slot may have a pending request for a new volume.
+	}
+	w.Predict(c.Kind.Table, values, c.Config.Object(), c.Plan.Object(), c.newDevice)
 	if !c.Unfinished() {
 		return
 	}

@@ -33,7 +33,8 @@ type Decision struct {
 	Deletes proxmox.Deletions
 	// DeletedSlots are the removed devices whose volumes are in Deletes because of on_removal.
 	DeletedSlots []string
-	// TakenBack has the mount points that a container keeps because the update cancels their pending removal, by slot.
+	// TakenBack has the devices that get their former volumes back, by slot. Such a volume is unused, or its removal is
+	// still pending.
 	TakenBack map[string]string `json:",omitempty"`
 	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume could get one of
 	// their names. The update then fails before its first change.

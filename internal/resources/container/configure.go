@@ -180,9 +180,6 @@ func (a *containerApply) newDevice(g *settings.Group, slot string, planned map[s
 // newVolume returns the value that allocates a new volume, "storage:size" with the size in GiB, or
 // that names an existing one.
 func (a *containerApply) newVolume(slot string, planned map[string]attr.Value) (string, error) {
-	if mounted := a.Decided.TakenBack[slot]; mounted != "" {
-		return mounted, nil
-	}
 	given := settings.Fields(a.Managed.MountPoints()[slot])["volume"]
 	if settings.IsKnown(given) {
 		return settings.Prop{Name: "volume", Bare: true}.Put("", ctmodel.RawLine.Encode(settings.TextOf(given)))

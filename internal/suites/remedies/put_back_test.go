@@ -10,7 +10,7 @@ const dataVolume = "local-zfs:subvol-20000-disk-1"
 var (
 	withData = set("mount_points.mp0", object{"storage": "local-zfs", "size_gib": 2, "path": "/srv", "backup": true})
 	// dataIsLeaving has a mount point whose removal is pending, and whose entry is back in the configuration.
-	dataIsLeaving = do(withData, apply, omit("mount_points"), planSays("unless you put the entry back"), apply, has("devices.mp0_until_reboot", dataVolume), withData)
+	dataIsLeaving = do(withData, apply, omit("mount_points"), planSays("put the entry back"), apply, has("devices.mp0_until_reboot", dataVolume), withData)
 )
 
 // keepsData checks that the container has its first volume after a reboot, and that no other was created or detached.
@@ -51,6 +51,9 @@ func TestAnotherMountPointInTheSlotGetsANewVolume(t *testing.T) {
 		other := set("mount_points.mp0."+name, value)
 		story(t, container, dataIsLeaving, other, planSays(says), apply, has("devices.mp0_until_reboot", dataVolume), isSettled)
 		story(t, container, dataIsLeaving, other, planSays(says), withData, apply, keepsData)
+		story(t, container, dataIsLeaving, other, apply, withData, planIsSilent, apply, has("reboot_required", "[]"), keepsData)
+		story(t, container, dataIsLeaving, other, apply, withData, applied("reboot", "auto"), keepsData)
+		story(t, container, dataIsLeaving, other, apply, withData, stopped, apply, has("devices.mp0", dataVolume), isSettled)
 		story(t, container, dataIsLeaving, other, apply, omit("mount_points"), apply, withData, apply, keepsData)
 	}
 }

@@ -1,7 +1,6 @@
 package ctplan
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -112,7 +111,7 @@ func deviceOf(c *guestplan.Change, slot string) string {
 	if c.Source != nil {
 		return c.Source.Get(slot)
 	}
-	return cmp.Or(c.Device(slot), c.Decided.TakenBack[slot])
+	return c.DeviceOrTakenBack(slot)
 }
 
 // isNewVolume reports whether a configured volume would be new. It is false while the source is unknown,

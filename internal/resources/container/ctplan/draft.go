@@ -68,7 +68,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		return
 	}
 	d.planFailedSetup()
-	d.planTakenBack()
+	d.PlanTakenBack(ctx, hasPathOf)
 	d.readVersion(ctx)
 	d.planTemplateVolumes()
 	d.PlanReverts(ctx, predict.No)

@@ -44,8 +44,6 @@ func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) 
 		return predict.Value{Text: text}.Without("hwaddr", "type")
 	case g != ctmodel.RootGroup && g != ctmodel.MountGroup:
 		return predict.Value{}
-	case c.Decided.TakenBack[slot] != "":
-		return predict.Value{Text: c.Decided.TakenBack[slot]}
 	case !settings.IsNull(volume):
 		return predict.ExistingVolume(ctmodel.RawLine.Encode(settings.TextOf(volume)))
 	case isUnread && slot == ctmodel.RootSlot:

@@ -29,7 +29,7 @@ func (v *vmFacts) checkDisk(c *guestplan.Change, f *guestplan.Findings, at path.
 	case exists && actual.IsCDROM():
 		f.AddAttributeError(at, "Cannot use "+slot+" for a disk: it is a CD-ROM drive", "The VM has "+slot+"="+actual.Text()+". A disk needs another slot.")
 		return
-	case isLUN(disk):
+	case isLUN(disk), c.Decided.TakenBack[slot] != "":
 	case c.ReplacesDisk(slot):
 		if isNew := !v.reinstalls.ReplacesDisks(c.Plan); isNew && exists && actual.Size != nil { // An earlier run has swapped it in.
 			checkGrowth(c, f, at, slot, disk["size_gib"], *actual.Size, "is")
@@ -44,16 +44,16 @@ func (v *vmFacts) checkDisk(c *guestplan.Change, f *guestplan.Findings, at path.
 	case settings.IsKnown(disk["import_from"]) && c.State.Disks()[slot] == nil && !c.Imported:
 		f.AddAttributeWarning(at.AtName("import_from"), "Cannot import an image: the disk already exists",
 			"Cannot import an image: "+slot+" already exists. The slot already contains "+actual.Volume+", and import_from only creates new disks. "+
-				"The disk keeps its data. If that is the disk you want, as after an interrupted apply or when you put its entry back, no action is needed. "+
+				"The disk keeps its data. If that is the disk you want, as after an interrupted apply, no action is needed. "+
 				"To get a new copy of the image, choose a free slot.")
 	case actual.Size != nil:
 		checkGrowth(c, f, at, slot, disk["size_gib"], *actual.Size, "is")
 	}
 }
 
-// diskInState returns the drive that the guest has in a slot, whether or not it is configured.
+// diskInState returns the drive that the guest has in a slot or takes back into it, whether or not it is configured.
 func diskInState(c *guestplan.Change, slot string) (codec.Disk, bool) {
-	device := settings.TextOf(c.State.Devices()[slot])
+	device := c.DeviceOrTakenBack(slot)
 	if device == "" {
 		return codec.Disk{}, false
 	}
@@ -128,7 +128,7 @@ func (v *vmFacts) checkDisks(_ context.Context, c *guestplan.Change, f *guestpla
 	var fresh []string
 	for slot, disk := range c.Elements("disks") {
 		v.checkDisk(c, f, settings.At("disks").AtMapKey(slot), slot, disk)
-		if c.Device(slot) == "" && settings.IsNull(disk["attach"]) && !isExternal(disk) {
+		if c.DeviceOrTakenBack(slot) == "" && settings.IsNull(disk["attach"]) && !isExternal(disk) {
 			fresh = append(fresh, slot)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // warnOfDetachedDisks warns if an update creates a disk again whose data may be in an unused volume. PVE does
-// not record which slot an unused volume had, so the provider cannot attach it itself.
+// not record which slot an unused volume had, so the provider can attach only one that it has detached itself.
 func warnOfDetachedDisks(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.State.Provisioned() || c.RunsReinstall {
 		return

@@ -42,7 +42,7 @@ func freshImages(c *guestplan.Change) map[string]string {
 	images := map[string]string{}
 	for slot, disk := range c.Elements("disks") {
 		image := settings.TextOf(disk["import_from"])
-		if image == "" || c.Device(slot) != "" || c.Unfinished() {
+		if image == "" || c.DeviceOrTakenBack(slot) != "" || c.Unfinished() {
 			continue
 		}
 		if c.Inherited == nil || c.Inherited.Get(slot) == "" {

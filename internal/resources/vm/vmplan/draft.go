@@ -50,6 +50,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.PlanUnfinished()
 	}
 	d.planSwap()
+	d.PlanTakenBack(ctx, nil)
 	d.PlanMoves(ctx, movesStoppedOnly)
 	d.planCloudInitDrive()
 	d.warnOfKeptDriveSlot()
@@ -125,7 +126,7 @@ func storagesOf(c *guestplan.Change) map[string]path.Path {
 // addsVolume reports whether the plan creates a volume in a slot of an existing VM.
 func addsVolume(c *guestplan.Change, slot string, volume map[string]attr.Value) bool {
 	wasRead := !c.Creates() && !settings.IsNull(c.State.Values["devices"])
-	return wasRead && c.Device(slot) == "" && settings.IsNull(volume["attach"])
+	return wasRead && c.DeviceOrTakenBack(slot) == "" && settings.IsNull(volume["attach"])
 }
 
 // eachVolume visits the configured volumes, with the attributes of each.

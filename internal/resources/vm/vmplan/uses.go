@@ -43,7 +43,7 @@ func usesOfAddedVolumes(c *guestplan.Change) []tfbase.Use {
 	}
 	storage := ""
 	eachVolume(c, func(slot string, _ path.Path, volume map[string]attr.Value) {
-		isAdded := c.Device(slot) == "" && volume != nil && settings.IsNull(volume["attach"])
+		isAdded := c.DeviceOrTakenBack(slot) == "" && volume != nil && settings.IsNull(volume["attach"])
 		if isAdded && settings.IsNull(volume["storage"]) {
 			storage = storageOfNew(c, slot)
 		}

@@ -1,0 +1,113 @@
+package guestapply
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// fingerprintTimeout is the timeout for reading the fingerprints of detached volumes, which may list a storage.
+const fingerprintTimeout = 30 * time.Second
+
+// withDetached wraps the function work, so that it keeps [guests.PrivateDetached] up to date, also if it fails.
+func (v *Volumes) withDetached(work func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if !v.State.Exists() {
+			return work(ctx)
+		}
+		detached := map[string]guests.Detached{}
+		maps.Copy(detached, guests.PrivateDetached.Get(ctx, v.Private, v.Diags))
+		proven, err := v.proveDetached(ctx, detached)
+		if err != nil {
+			return err
+		}
+		err = work(ctx)
+		v.recordDetached(ctx, detached, proven)
+		return err
+	}
+}
+
+// proveDetached returns the former slots of the detached volumes that the update may change, and that are proven to be
+// the same before it does. It fails if an unused volume that is to be taken back is not proven.
+func (v *Volumes) proveDetached(ctx context.Context, detached map[string]guests.Detached) (proven []string, _ error) {
+	guest, devices := &guestconfig.Config{Kind: v.Kind.Kind, VMID: v.Guest.VMID, Node: v.State.Node()}, guests.DevicesIn(v.State)
+	for _, slot := range slices.Sorted(maps.Keys(detached)) {
+		former, isTakenBack := detached[slot], v.Decided.TakenBack[slot] != ""
+		isProven := codec.VolumeIn(devices[slot+guests.UntilReboot]) == former.Volume() // It has never left its slot.
+		isNeeded := isTakenBack && devices[slot+guests.UntilReboot] == ""
+		var err error
+		if !isProven && (isNeeded || v.Location.Moves()) {
+			isProven, err = former.IsProven(ctx, v.Client, guest)
+		}
+		switch {
+		case isProven:
+			proven = append(proven, slot)
+		case isNeeded && err != nil:
+			return nil, fmt.Errorf("identify the former volume of %s: %w", slot, err)
+		case isNeeded:
+			return nil, guests.NewChangedError([]string{fmt.Sprintf("%s, which %s was to get back, has been changed or replaced", former.Volume(), slot)})
+		}
+	}
+	return proven, nil
+}
+
+// recordDetached records the volumes that the update has detached. If it has stopped or migrated the guest, which
+// changes fingerprints, it also renews those of the volumes from the slots in proven.
+func (v *Volumes) recordDetached(ctx context.Context, detached map[string]guests.Detached, proven []string) {
+	var due []string
+	for slot, former := range detached {
+		former.Device = v.withCurrentID(former.Device)
+		detached[slot] = former
+	}
+	if v.writes().Has(proxmox.OpStop) || v.Guest.Node != v.State.Node() {
+		due = proven
+	}
+	for slot, device := range guests.DevicesIn(v.State) {
+		if v.hasDetached(slot, device) {
+			image := settings.TextOf(settings.Field(v.Kind.DeviceIn(v.State, slot), "import_from"))
+			detached[slot], due = guests.Detached{Device: v.withCurrentID(device), Image: image}, append(due, slot)
+		}
+	}
+	if len(due) > 0 {
+		v.readFingerprints(ctx, detached, due)
+	}
+	guests.PrivateDetached.SetOrDrop(ctx, v.Private, detached, v.Diags)
+}
+
+// hasDetached reports whether the update has removed a slot's device, and was to keep its volume.
+func (v *Volumes) hasDetached(slot, device string) bool {
+	hasVolume := v.Kind.IsOwnVolume(v.Guest.VMID, slot, device) && !codec.RequestsVolume(device)
+	isKept := v.givesUp(slot) && !slices.Contains(v.Decided.DeletedSlots, slot)
+	return hasVolume && isKept && slices.ContainsFunc(v.writes(), func(w proxmox.Write) bool { return slices.Contains(w.Update.Delete, slot) })
+}
+
+// readFingerprints reads the fingerprints of the volumes from some slots. An error is not reported: the volume is then
+// unproven, and a plan that needs it says so.
+func (v *Volumes) readFingerprints(ctx context.Context, detached map[string]guests.Detached, slots []string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), fingerprintTimeout)
+	defer cancel()
+	reader := lifecycle.NewFingerprinter(ctx, v.Client, &guestconfig.Config{Kind: v.Kind.Kind, VMID: v.Guest.VMID, Node: v.Guest.Node})
+	for _, slot := range slots {
+		former := detached[slot]
+		if seen, err := reader.Read(ctx, former.Volume()); err == nil {
+			former.Fingerprint = seen.Fingerprint
+			detached[slot] = former
+		}
+	}
+}
+
+// withCurrentID returns a device of the plan with the ID that its volume has now.
+func (v *Volumes) withCurrentID(device string) string {
+	volid := codec.VolumeIn(device)
+	return strings.Replace(device, volid, v.CurrentID(volid), 1)
+}

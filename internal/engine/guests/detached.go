@@ -1,0 +1,75 @@
+package guests
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
+)
+
+// PrivateDetached has the volumes that applies have detached because their entries were removed, by former slot. PVE
+// does not record the slot of an unused volume, so an entry that is put back finds its volume here.
+const PrivateDetached tfbase.PrivateKey[map[string]Detached] = "detached"
+
+// Detached is a volume whose entry was removed from the Terraform configuration.
+type Detached struct {
+	// Device is the value that the slot had, with the volume's current ID.
+	Device string `json:"device"`
+	// Image is the entry's import_from.
+	Image string `json:"image,omitempty"`
+	// Fingerprint is the volume's [lifecycle.Fingerprint], or "" if it has none. Unlike those in the attribute
+	// "applied", it never allows a deletion.
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+// Volume returns the volume's ID.
+func (d Detached) Volume() string { return codec.VolumeIn(d.Device) }
+
+// IsProven reports whether the volume that has the ID now is still the one that was detached.
+func (d Detached) IsProven(ctx context.Context, client *proxmox.Client, guest *guestconfig.Config) (bool, error) {
+	if d.Fingerprint == "" {
+		return false, nil
+	}
+	fingerprint, err := lifecycle.Fingerprint(ctx, client, guest, d.Volume())
+	return err == nil && fingerprint == d.Fingerprint, err
+}
+
+// IsIn reports whether a guest has the volume as an unused one, or in its former slot only until the next start.
+func (d Detached) IsIn(config *guestconfig.Config, slot string) bool {
+	isLeaving := IsOutgoing(config, slot) && codec.VolumeIn(config.Get(slot)) == d.Volume()
+	return isLeaving || slices.ContainsFunc(slices.Collect(maps.Values(config.Unused())), func(disk codec.Disk) bool { return disk.Volume == d.Volume() })
+}
+
+// forgetAttached drops the volumes from [PrivateDetached] that have been attached, deleted or reassigned.
+func (f *Refresh) forgetAttached(ctx context.Context) {
+	if detached := PrivateDetached.Get(ctx, f.Private, f.Diags); len(detached) > 0 {
+		maps.DeleteFunc(detached, func(slot string, d Detached) bool { return !d.IsIn(f.Inspection.Config, slot) })
+		PrivateDetached.SetOrDrop(ctx, f.Private, detached, f.Diags)
+	}
+}
+
+// Unchanged returns the configured attribute paths that an update does not write. It writes all settings of a volume
+// that is taken back.
+func (k *Kind) Unchanged(config, plan, state settings.Document, decided Decision) settings.Applied {
+	unchanged := k.Table.Unchanged(config, plan, state)
+	for slot := range decided.TakenBack {
+		unchanged.Forget(k.VolumeGroupOf(slot).PathOf(slot))
+	}
+	return unchanged
+}
+
+// VolumeGroupOf returns the attribute that configures a volume in a slot, or nil.
+func (k *Kind) VolumeGroupOf(slot string) *settings.Group {
+	for _, g := range k.Table.Groups {
+		if g.Volume != nil && g.Has(slot) {
+			return g
+		}
+	}
+	return nil
+}
