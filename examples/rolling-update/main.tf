@@ -94,6 +94,7 @@ resource "proxmox_volume" "database" {
 
 resource "proxmox_vm" "database" {
   name    = "database"
+  replace = "auto"
   storage = var.storage.disks
   cpu     = { type = local.cpu_type }
   disks = {

@@ -53,10 +53,8 @@ resource "proxmox_vm" "node" {
 
   scsi_controller = "virtio-scsi-pci" # Talos advises against the default, virtio-scsi-single.
 
-  # Upgrade Talos with talosctl upgrade: a new image must not replace the VM.
-  lifecycle {
-    ignore_changes = [disks["scsi0"].import_from]
-  }
+  # Upgrade Talos with talosctl upgrade. Only new nodes get a new image.
+  replace = "never"
 }
 
 output "vmids" {

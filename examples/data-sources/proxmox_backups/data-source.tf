@@ -8,10 +8,8 @@ resource "proxmox_vm" "restored" {
   node         = "pve1"
   restore_from = data.proxmox_backups.all.latest["20001"]
 
-  # `latest` changes with every backup, and changing restore_from forces replacement.
-  lifecycle {
-    ignore_changes = [restore_from]
-  }
+  # `latest` changes with every backup. The VM stays as it is, without a warning.
+  replace = "never"
 }
 
 output "guests_without_backup_job" {

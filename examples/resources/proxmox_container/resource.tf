@@ -16,7 +16,7 @@ resource "proxmox_container" "db" {
   wait_for = "addresses" # without it, the first apply ends before DHCP has given an address
 
   # Changing the template rebuilds the root volume and keeps mp0 with its data.
-  # Without reinstall, that change would destroy and recreate the container.
+  # Without reinstall, that change would leave the container as it is.
   reinstall = { keep = ["mp0"] }
 }
 

@@ -47,7 +47,4 @@ resource "proxmox_vm" "web" {
   name     = "web-1"
   template = proxmox_template.debian.vmid
   disks    = { scsi0 = { size_gib = 20 } }
-
-  # A new template is used for new VMs only: this one is not replaced.
-  lifecycle { ignore_changes = [template] }
 }

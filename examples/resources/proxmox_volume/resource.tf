@@ -9,10 +9,11 @@ resource "proxmox_volume" "data" {
   # To protect the data from terraform destroy too, add lifecycle { prevent_destroy = true }.
 }
 
-# Changing template destroys and recreates the VM. The new VM has the volume, with its data, from its first boot.
+# With replace = "auto", a new template destroys and recreates the VM. The new VM has the volume, with its data, from its first boot.
 resource "proxmox_vm" "db" {
   name     = "db-1"
   template = 9000
+  replace  = "auto"
   node     = proxmox_volume.data.node
 
   disks = {
