@@ -83,7 +83,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			},
 			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID, except backups that failed their verification. " +
 				"A renamed file without the time in its name is chosen only if the guest has no other backup. The value changes with every " +
-				"new backup. If you use it as a guest's `restore_from`, add `lifecycle { ignore_changes = [restore_from] }` to that guest, or each new backup forces its replacement."),
+				"new backup. As a guest's `restore_from`, each new value is a new source, which by default leaves the guest as it is: see the guest's `replace`."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
 				MarkdownDescription: "The VMIDs of guests that no backup job covers. Disabled jobs count as covering their guests. Null without `Sys.Audit` on `/`.",

@@ -87,7 +87,8 @@ func warnReplacedSource(c *guestplan.Change, f *guestplan.Findings, at path.Path
 	}
 	f.AddAttributeWarning(at, "The image is replaced, but guests that were created from it are not",
 		fmt.Sprintf("This plan replaces %s under the same volume id, so %s keeps the operating system from the old image. "+
-			"To roll out a new image, put its version into the image's file_name, or name the image in the guest's lifecycle { replace_triggered_by }.", volid, c.Kind.Describe(c.State)))
+			`To roll out a new image, put its version into the image's file_name, and set reinstall or replace = "auto" on a VM or container. `+
+			"Or name the image in the guest's lifecycle { replace_triggered_by }.", volid, c.Kind.Describe(c.State)))
 }
 
 // replacedImage returns the image that an unchanged attribute names, and whether this run replaces that image.

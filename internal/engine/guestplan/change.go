@@ -52,6 +52,10 @@ type Change struct {
 	// object with one attribute for each setting. It is nil if the settings were not read.
 	Actual attr.Value
 
+	// HasUndecidedSource is set if the configured template of an existing guest is unknown, and Config has the state's in
+	// its place: see [Draft.PlanSource].
+	HasUndecidedSource bool
+
 	// Replaces lists the attributes that force replacement.
 	Replaces path.Paths
 	// Predecessor is the VMID of the replaced guest in the second plan of a replacement. Tainted is the VMID of the

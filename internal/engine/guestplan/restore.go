@@ -111,7 +111,8 @@ func (d *Draft) isOwnBackup(ctx context.Context) bool {
 	switch {
 	case d.mayBeReplaced(): // The plan of the new guest reads the backup on that guest's node.
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("read the backup %s on node %s", volid, d.State.Node()), err)
+		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("read the backup %s on node %s", volid, d.State.Node()),
+			fmt.Errorf("the guest is kept. If the backup was pruned, set restore_from to another one: %w", err))
 	default:
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot restore %s from the backup of another guest", d.Kind.Describe(d.State)),
 			fmt.Sprintf("%s is a backup of %q, and does not have this guest's marker. A VMID does not identify a guest, because it can be given out again. "+

@@ -34,6 +34,9 @@ type newSource struct {
 func (d *Draft) PlanSource(ctx context.Context, at path.Path) {
 	config := d.Config.At(at)
 	isNew := !config.IsUnknown() || (d.namesClonedGuest(at) && d.FollowsTemplate(ctx, d.Kind.SourceAttribute))
+	if !isNew && d.namesClonedGuest(at) {
+		d.HasUndecidedSource = true
+	}
 	switch {
 	case config.Equal(d.State.At(at)):
 	case !d.followsNewSource():

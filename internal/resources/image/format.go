@@ -243,7 +243,7 @@ func (d *draft) warnOfKeptFormat(ctx context.Context) {
 		}
 		d.diags.AddAttributeWarning(d.config.sourceAttribute(), "An image is not what its name says",
 			fmt.Sprintf("%s is kept, but guests cannot use it. According to %s, %s.\n\nThat replaces the image. Guests that were created from it keep their disks "+
-				"unless its volume_id changes.%s", d.state.VolumeID.ValueString(), evidence, err, doubt))
+				`unless its volume_id changes and they follow a new source, as with reinstall or replace = "auto".%s`, d.state.VolumeID.ValueString(), evidence, err, doubt))
 	}
 }
 

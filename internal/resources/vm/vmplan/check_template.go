@@ -174,7 +174,8 @@ func (v *vmFacts) usableTemplate(c *guestplan.Change, f *guestplan.Findings, vmi
 // warnTemplateMayBeGone warns of an unknown template, if the VM's last one is not in the cluster. It
 // cannot wait for a replacement: only the second plan learns of -replace, and the CLI drops its warnings.
 func warnTemplateMayBeGone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	isUndecided := c.Config.Values["template"].IsUnknown() && !handover.PlanOf(ctx).IsNewTemplate("template")
+	isUnknown := c.HasUndecidedSource || c.Config.Values["template"].IsUnknown()
+	isUndecided := isUnknown && !handover.PlanOf(ctx).IsNewTemplate("template")
 	if !isUndecided || c.Client == nil {
 		return
 	}
