@@ -32,7 +32,7 @@ func TestGuestNamesWhatAnotherBlockCreates(t *testing.T) {
 				lab.Notes = store
 				lab.Another(t, New("test")()).Manage(t, "proxmox_"+c.kind).Save(t, protocol.Step{Config: c.object})
 				lab.Restart(t)
-				return vm.Save(t, protocol.Step{Config: plain.With(t, "template", 9001).With(t, c.attribute, name)}).Planning.Errors()
+				return vm.Save(t, protocol.Step{Config: plain.With(t, "template", 9001).With(t, "replace", "auto").With(t, c.attribute, name)}).Planning.Errors()
 			}
 			usable, unusable := notes.Store{TempDir: t.TempDir(), Command: "plan"}, notes.Store{TempDir: os.DevNull, Command: "plan"}
 			for _, failed := range []protocol.Diagnostics{plan(usable, added, c.name), plan(usable, existing, c.name), plan(unusable, added, c.name)} {

@@ -53,7 +53,7 @@ resource "proxmox_backup_job" "web" {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/firewall/rules", byhand.Params{"type": "in", "action": "DROP"}, nil))
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/vms/20000", "roles": "PVEAuditor", "users": "terraform@pve"}, nil))
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "daily", "vmid": 20000, "storage": "local"}, nil))
-		return vm.Save(t, protocol.Step{Config: config.With(t, "template", 9001)}).Planning
+		return vm.Save(t, protocol.Step{Config: config.With(t, "template", 9001).With(t, "replace", "auto")}).Planning
 	}, "may lose its firewall and its ACL entries and its place in backup jobs")
 }
 

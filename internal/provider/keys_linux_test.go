@@ -25,7 +25,7 @@ func TestOnlyTheCheckOfKeysOpensTheConfiguration(t *testing.T) {
 			})
 			config := protocol.Object{"name": "web", "template": 9000, "power": "stopped"}
 			vm := createdIn(t, lab, "proxmox_vm", config)
-			vm.Run(t, protocol.Step{Config: config.With(t, "template", 9001)})
+			vm.Run(t, protocol.Step{Config: config.With(t, "template", 9001).With(t, "replace", "auto")})
 			vm.Run(t, protocol.Step{})
 		})
 		if size, err := syscall.Read(watch, make([]byte, 4096)); (size > 0) != checksKeys {

@@ -29,8 +29,8 @@ func TestPlanOfAGroup(t *testing.T) {
 		refused int
 		words   string
 	}{
-		"replacement":             {object{"template": 9001}, 2, "Set reinstall"},
-		"replacement within max":  {merged(group(object{"max_unavailable": 3}), object{"template": 9001}), 0, ""},
+		"replacement":             {object{"template": 9001, "replace": "auto"}, 2, "Set reinstall"},
+		"replacement within max":  {merged(group(object{"max_unavailable": 3}), object{"template": 9001, "replace": "auto"}), 0, ""},
 		"allowed replacement":     {merged(group(object{"allow_replace": true}), object{"template": 9001}), 0, ""},
 		"command without agent":   {merged(group(object{"ready_command": []any{"true"}}), object{"agent": object{"enabled": false}, "wait_for": nil}), 3, "needs the guest agent"},
 		"command outside ASCII":   {group(object{"ready_command": []any{"test", "-e", "/srv/büro"}}), 3, "ready_command[2] contains NUL or a character outside ASCII"},

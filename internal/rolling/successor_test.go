@@ -94,7 +94,7 @@ func TestOldMemberStaysUntilItsSuccessorPassesItsChecks(t *testing.T) {
 
 func TestOldGuestStaysWhileItsSuccessorHasABrokenImage(t *testing.T) {
 	t.Parallel()
-	good := object{"name": "web", "template": 9000, "agent": object{"enabled": true}, "wait_for": "agent", "timeouts": object{"create": protocol.ShortTimeout, "update": protocol.ShortTimeout}}
+	good := workingVM
 	for _, name := range []string{"web", "renamed"} {
 		for way, last := range map[string]object{"corrected": good, "destroyed": nil} {
 			onFakeClock(t, name+" "+way, func(t *testing.T) {
@@ -184,7 +184,7 @@ func TestOldVMOutlivesAFailedRestore(t *testing.T) {
 				}
 			}
 			held := r.lab.Hold(t, pvelab.TaskFault{Type: "qmrestore", Exit: "No space left on device"})
-			r.apply(t, config, false).Single(t, "To go on")
+			r.apply(t, config, true).Single(t, "To go on")
 			r.lab.Faults().Release(held)
 			time.Sleep(time.Minute)
 			if !r.Tainted {
@@ -213,6 +213,7 @@ resource "proxmox_vm" "web" {
   vmid     = %d + count.index
   template = %d
   agent    = { enabled = true }
+  replace  = "auto"
 
   rolling_update = count.index > 0 ? null : { group = "acc-web", ready_command = ["false"], ready_timeout = "1s" }
 

@@ -14,7 +14,7 @@ import (
 )
 
 var workingVM = object{
-	"name": "web", "template": 9000, "agent": object{"enabled": true}, "wait_for": "agent",
+	"name": "web", "template": 9000, "replace": "auto", "agent": object{"enabled": true}, "wait_for": "agent",
 	"timeouts": object{"create": protocol.ShortTimeout, "update": protocol.ShortTimeout},
 }
 

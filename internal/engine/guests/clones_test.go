@@ -49,8 +49,8 @@ func containerTemplate(storage string, size int) protocol.Object {
 func TestOnlyAnotherValueOfLinkedCloneReplaces(t *testing.T) {
 	t.Parallel()
 	for kind, unset := range map[string]protocol.Object{
-		"proxmox_vm":        {"name": "linked", "template": 9000, "power": "stopped"},
-		"proxmox_container": {"hostname": "linked", "clone_from": 9160, "power": "stopped"},
+		"proxmox_vm":        {"name": "linked", "template": 9000, "power": "stopped", "replace": "auto"},
+		"proxmox_container": {"hostname": "linked", "clone_from": 9160, "power": "stopped", "replace": "auto"},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

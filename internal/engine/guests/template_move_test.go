@@ -241,7 +241,7 @@ func TestLinkedCloneOfANewTemplateOfAnotherAlias(t *testing.T) {
 	const unchecked = "cannot check its new template"
 	eachMovable(t, "local-lvm", func(t *testing.T, m movable) {
 		clone := m.lab.Manage(t, m.cloneType)
-		linked := m.clone.With(t, "linked_clone", true).With(t, "node", "pve1")
+		linked := m.clone.With(t, "linked_clone", true).With(t, "node", "pve1").With(t, "replace", "auto")
 		settleWith(t, clone, linked, protocol.Create)
 
 		fresh := m.config.With(t, "vmid", nil)

@@ -69,7 +69,7 @@ func TestTemplateAndLinkedClone(t *testing.T) {
 			t.Errorf("%v: want a replacement that is silent about its managed clone, got: %s", config, diagnostics)
 		}
 	}
-	if plan, _ := clone.Plan(t, linked(object{"linked_clone": false})); plan == nil || len(plan.Replace) != 1 {
+	if plan, _ := clone.Plan(t, linked(object{"linked_clone": false, "replace": "auto"})); plan == nil || len(plan.Replace) != 1 {
 		t.Errorf("changing a linked clone to a full one plans %v, want a replacement", plan)
 	}
 

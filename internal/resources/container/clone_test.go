@@ -61,10 +61,10 @@ func TestCloneInheritsFromSource(t *testing.T) {
 		if now := configOf(t, lab, 9100); !maps.Equal(now, source) {
 			t.Errorf("the source changed from %v to %v", source, now)
 		}
-		if plan, diagnostics := guest.Plan(t, cloned(object{"clone_from": 9101})); plan == nil || len(plan.Replace) != 1 {
+		if plan, diagnostics := guest.Plan(t, cloned(object{"clone_from": 9101, "replace": "auto"})); plan == nil || len(plan.Replace) != 1 {
 			t.Errorf("changing clone_from does not force replacement: %s", diagnostics)
 		}
-		if plan, diagnostics := guest.Plan(t, placed(object{"node": "pve1"})); plan == nil || len(plan.Replace) != 1 {
+		if plan, diagnostics := guest.Plan(t, placed(object{"node": "pve1", "replace": "auto"})); plan == nil || len(plan.Replace) != 1 {
 			t.Errorf("changing from clone_from to template does not force replacement: %s", diagnostics)
 		}
 	})

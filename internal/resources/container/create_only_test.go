@@ -16,8 +16,8 @@ func TestEditsOfWhatOnlyACreationSets(t *testing.T) {
 	withKey := given.With(t, "ssh_keys", []any{sshKey(1)})
 	wantPlans(t, lab, guest, planCases{
 		"the default is spelled out":  {config: given.With(t, "unprivileged", true), verb: protocol.Update},
-		"privileged":                  {config: given.With(t, "unprivileged", false), verb: protocol.Replace},
-		"a key in a replacement":      {config: withKey.With(t, "template", newTemplate), verb: protocol.Replace, omits: keysStay},
+		"privileged":                  {config: given.With(t, "unprivileged", false).With(t, "replace", "auto"), verb: protocol.Replace},
+		"a key in a replacement":      {config: withKey.With(t, "template", newTemplate).With(t, "replace", "auto"), verb: protocol.Replace, omits: keysStay},
 		"an unknown first trigger":    {config: given.With(t, "reinstall.trigger", protocol.Unknown), verb: protocol.Update, omits: "reinstalled"},
 		"reinstall without a trigger": {config: given.With(t, "reinstall", object{}), verb: protocol.Update, omits: "reinstalled"},
 		"a key in a reinstall":        {config: withKey.With(t, "template", newTemplate).With(t, "reinstall", object{}), verb: protocol.Update, omits: keysStay},

@@ -205,7 +205,7 @@ func TestReinstallRefusedAtPlan(t *testing.T) {
 }
 
 // The plan rejects or warns about what an in-place update cannot do: volumes neither shrink nor
-// come back empty, SSH keys stay, and without reinstall a changed template forces replacement.
+// come back empty, SSH keys stay, and with replace = "auto" a changed template forces replacement.
 func TestLimitsOfInPlaceUpdate(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
@@ -219,7 +219,7 @@ func TestLimitsOfInPlaceUpdate(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	diagnostics.Warnings().WantContains(t, "does not update the keys inside the container")
-	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "template": newTemplate}))
+	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "template": newTemplate, "replace": "auto"}))
 	if plan == nil || len(plan.Replace) != 1 || !strings.Contains(plan.Replace[0], "template") {
 		t.Errorf("got plan %v, want template to force replacement: %s", plan, diagnostics)
 	}

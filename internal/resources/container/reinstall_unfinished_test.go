@@ -73,8 +73,8 @@ func TestUnfinishedReinstallIsNotUndoneOnAGuess(t *testing.T) {
 		"unknown reinstall":  {config: old.With(t, "reinstall", protocol.Unknown), verb: protocol.Update, omits: isUndone},
 		"unknown keep":       {config: next.With(t, "reinstall.keep", protocol.Unknown), verb: protocol.Update, says: isResumed},
 		"unknown kept slot":  {config: next.With(t, "reinstall.keep", []any{protocol.Unknown}), verb: protocol.Update, says: isResumed},
-		"reverted, replaced": {config: old.With(t, "vmid", 20005), verb: protocol.Replace, omits: isUndone},
-		"replaced":           {config: next.With(t, "vmid", 20005), verb: protocol.Replace, omits: "is reinstalled"},
+		"reverted, replaced": {config: old.With(t, "vmid", 20005).With(t, "replace", "auto"), verb: protocol.Replace, omits: isUndone},
+		"replaced":           {config: next.With(t, "vmid", 20005).With(t, "replace", "auto"), verb: protocol.Replace, omits: "is reinstalled"},
 		"unreadable volumes": {config: old, unreadable: "/nodes/pve1/storage/local-lvm/content.*", verb: protocol.Refused, says: "can be undone"},
 		"unreadable holder":  {config: old, unreadable: holderPath + "/.*", verb: protocol.Update, omits: "An unfinished reinstall"},
 	})
@@ -256,7 +256,7 @@ func TestReinstallNeedsTheVolumesInTheState(t *testing.T) {
 	next := old.With(t, "template", newTemplate)
 	lab.NextRun(t)
 	planCase{config: next, verb: protocol.Refused, says: unseen}.check(t, guest)
-	planCase{config: next.With(t, "vmid", 20005), verb: protocol.Replace, omits: unseen}.check(t, guest)
+	planCase{config: next.With(t, "vmid", 20005).With(t, "replace", "auto"), verb: protocol.Replace, omits: unseen}.check(t, guest)
 	wantPlans(t, lab, guest, planCases{"refreshed": {config: next, verb: protocol.Update, says: "local-lvm:vm-20000-disk-0"}})
 }
 

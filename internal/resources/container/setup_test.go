@@ -135,7 +135,7 @@ func TestEditedSetupRunsOnlyInAReinstall(t *testing.T) {
 		"only the timeout": {config: config.With(t, "setup.timeout", "1h"), verb: protocol.Update, omits: notRunAgain},
 		"removed":          {config: keeping(nil), verb: protocol.Update, omits: notRunAgain},
 		"with a trigger":   {config: edited.With(t, "reinstall.trigger", "2"), verb: protocol.Update, omits: notRunAgain},
-		"in a replacement": {config: edited.With(t, "unprivileged", false), verb: protocol.Replace, omits: notRunAgain},
+		"in a replacement": {config: edited.With(t, "unprivileged", false).With(t, "replace", "auto"), verb: protocol.Replace, omits: notRunAgain},
 	})
 	before := lab.Contents(20000)
 	saved := guest.Run(t, protocol.Step{Config: edited})

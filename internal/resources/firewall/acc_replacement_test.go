@@ -64,6 +64,9 @@ func (r member) config() string {
   root_volume  = { storage = "local-zfs", size_gib = 1 }
   mount_points = { mp0 = { storage = "local-zfs", size_gib = 1, path = "/data" } }`, 1+source)
 	}
+	if r.way == byAttribute || r.way == createFirst {
+		body += "\n  replace = \"auto\""
+	}
 	if r.number != 0 {
 		body += fmt.Sprintf("\n  vmid = %d", f.target.First+r.number-1)
 	}

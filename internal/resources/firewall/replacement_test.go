@@ -91,7 +91,7 @@ func TestReplacementNamesOwnDataDisks(t *testing.T) {
 	protocol.Must(t, lab.Hand.Configure(t.Context(), 20000, byhand.Params{"scsi2": "local-zfs:vm-500-disk-0"}))
 	lab.NextRun(t)
 	vm.Refresh(t)
-	said := planned(t, vm, fixedVM(object{"disks": disks, "template": 9001}))
+	said := planned(t, vm, fixedVM(object{"disks": disks, "template": 9001, "replace": "auto"}))
 	said.Single(t, "has data disks", `VM 20000 "web"`, "scsi1: local-zfs:vm-20000-")
 	if said.Contains("scsi0") || said.Contains("scsi2") {
 		t.Errorf("the replacement warns of other disks: %s", said)

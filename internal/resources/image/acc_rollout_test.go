@@ -35,10 +35,11 @@ resource "proxmox_image" "test" {
 }
 
 resource "proxmox_vm" "test" {
-  name   = %[3]q
-  power  = "stopped"
-  memory = { mib = %[4]d }
-  disks  = { scsi0 = { storage = "local-lvm", import_from = proxmox_image.test.volume_id } }
+  name    = %[3]q
+  power   = "stopped"
+  replace = "auto"
+  memory  = { mib = %[4]d }
+  disks   = { scsi0 = { storage = "local-lvm", import_from = proxmox_image.test.volume_id } }
 }
 `, dir, release, b.name, memory)
 	}
@@ -71,9 +72,10 @@ func TestAccImage_existingFile(t *testing.T) {
 		image := strings.Replace(b.image(file, one, fmt.Sprintf("for_each = toset([%q])", key)), `"test"`, strconv.Quote(name), 1)
 		return image + fmt.Sprintf(`
 resource "proxmox_vm" "test" {
-  name  = %q
-  power = "stopped"
-  disks = { scsi0 = { storage = "local-lvm", import_from = proxmox_image.%s[%q].volume_id } }
+  name    = %q
+  power   = "stopped"
+  replace = "auto"
+  disks   = { scsi0 = { storage = "local-lvm", import_from = proxmox_image.%s[%q].volume_id } }
 }`, b.name, name, key)
 	}
 	for _, each := range []string{config("old", "a", "-a"), config("old", "b", "-a"), config("new", "b", "-a")} {

@@ -109,6 +109,7 @@ resource "proxmox_vm" "linked" {
   name         = "linked"
   template     = proxmox_template.base.vmid
   linked_clone = true
+  replace      = "auto"
   power        = "stopped"
 }
 resource "proxmox_vm" "kept" {

@@ -79,13 +79,18 @@ func TestAccVM_restore(t *testing.T) {
 		wantInOutput(t, apply(t, imported, restored(target, "acc-copy", backup, "")), "1 changed", "0 destroyed")
 		acctest.EmptyPlan(t, imported)
 
-		// Removing restore_from, or adding a template next to it, does not replace the VM.
-		apply(t, copied, strings.Replace(restored(target, "acc-copy", backup, ""), "restore_from", "# ", 1))
+		// Adding a template next to restore_from does not replace the VM.
 		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", backup, fmt.Sprintf("template = %d", target.Template))), "0 destroyed")
 		acctest.EmptyPlan(t, copied)
 
-		// A different backup forces replacement.
-		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", backedUp(t, target, vmidOf(restoredVM)), "")), "1 added", "1 destroyed")
+		// A different backup replaces the VM only with replace = "auto".
+		newer := backedUp(t, target, vmidOf(restoredVM))
+		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", newer, "")), "0 destroyed", "A new source does not change an existing guest")
+		replaceable := restored(target, "acc-copy", newer, `replace = "auto"`)
+		wantInOutput(t, apply(t, copied, replaceable), "1 added", "1 destroyed")
+
+		// Removing restore_from does not replace it either way.
+		wantInOutput(t, apply(t, copied, strings.Replace(replaceable, "restore_from", "# ", 1)), "0 destroyed")
 		acctest.MustRun(t, copied, destroyArgs...)
 		acctest.MustRun(t, original, destroyArgs...)
 		checkNoOrphanedVolumes(t, target)

@@ -51,6 +51,7 @@ resource "proxmox_vm" "web" {
   count         = 3
   name          = "acc-sparse-${count.index}"
   template      = proxmox_template.image.vmid
+  replace       = "auto"
   storage       = "local-lvm"
   allowed_nodes = ["pve1", "pve2", "pve3"]
   placement     = "spread"

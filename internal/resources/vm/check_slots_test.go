@@ -44,7 +44,7 @@ func TestReplacementIsNotBoundByTheOldDevices(t *testing.T) {
 		{name: "another TPM version", edit: block{"tpm.version": "v1.2"}, rejects: "cannot be changed after the device is created"},
 		{name: "a machine without a version", edit: block{"machine.type": "q35"}, warns: pinned},
 	} {
-		replacement := checkedEdit{name: each.name + " in a replacement", edit: merged(each.edit, block{"vmid": 20001}), omits: pinned}
+		replacement := checkedEdit{name: each.name + " in a replacement", edit: merged(each.edit, block{"vmid": 20001, "replace": "auto"}), omits: pinned}
 		d.checkEdits(t, base, []checkedEdit{each, replacement})
 	}
 }
@@ -56,7 +56,7 @@ func TestBootOrderIsCheckedAgainstRemovedDevices(t *testing.T) {
 	d.template(t, 9002, byhand.Params{"virtio0": "local-lvm:1", "ide0": "none,media=cdrom"})
 	d.checkEdits(t, base, []checkedEdit{
 		{name: "the drive is removed", edit: block{"cdrom": nil}, rejects: "boot_order names ide0, which this plan removes"},
-		{name: "a replacement inherits the drive", edit: block{"cdrom": nil, "template": 9002}},
+		{name: "a replacement inherits the drive", edit: block{"cdrom": nil, "template": 9002, "replace": "auto"}},
 		{name: "a disk is to take its slot", edit: block{"cdrom": nil, "disks.ide0.size_gib": 1}, rejects: "Cannot use ide0 for a disk"},
 	})
 }

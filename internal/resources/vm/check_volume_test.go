@@ -68,7 +68,7 @@ func TestChangedStorageNamesOnlyVolumesThatCertainlyStay(t *testing.T) {
 		{name: "a known storage", warns: drive},
 		{name: "an unknown storage", edit: block{"storage": protocol.Unknown}, omits: disks},
 		{name: "another edit", edit: block{"storage": "local-lvm", "cpu.cores": 1}, omits: disks},
-		{name: "a replacement", edit: block{"vmid": 20001}, omits: disks},
+		{name: "a replacement", edit: block{"vmid": 20001, "replace": "auto"}, omits: disks},
 		{name: "the drive has its own storage", edit: block{"cloud_init.drive_storage": "local-lvm"}, warns: "To move a disk", omits: drive},
 		{name: "the disk has its own storage", edit: block{"disks.scsi0.storage": "local-lvm"}, warns: drive, omits: "To move a disk"},
 		{name: "an unknown cloud_init", edit: block{"cloud_init": protocol.Unknown}, warns: disks, omits: drive},

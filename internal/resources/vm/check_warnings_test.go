@@ -17,7 +17,7 @@ func TestAddedImageWarnsOnlyIfTheDiskKeepsItsContents(t *testing.T) {
 	newCheckedVM(t, base).checkEdits(t, base, []checkedEdit{
 		{name: "an existing disk", edit: block{"disks.scsi1.import_from": image}, warns: warning},
 		{name: "a reinstall", edit: block{"disks.scsi1.import_from": image, "reinstall.trigger": "2", "reinstall.erase": []any{"scsi1"}}, warns: "scsi1: replaced by a copy", omits: warning},
-		{name: "a replacement", edit: block{"disks.scsi1.import_from": image, "vmid": 20001}, omits: warning},
+		{name: "a replacement", edit: block{"disks.scsi1.import_from": image, "vmid": 20001, "replace": "auto"}, omits: warning},
 		{name: "a new disk", edit: block{"disks.scsi2.import_from": image}, omits: "import_from"},
 	})
 }
@@ -42,6 +42,7 @@ func TestUnknownTemplateWarnsOnlyIfTheLastOneIsGone(t *testing.T) {
 	protocol.Must(t, d.lab.Hand.Destroy(t.Context(), 9000))
 	d.checkEdits(t, undecided, []checkedEdit{
 		{name: "it is gone", warns: warning},
+		{name: "it is gone, and a new one replaces the VM", edit: block{"replace": "auto"}, warns: warning},
 		{name: "a known template", edit: block{"template": 9000}, omits: warning},
 	})
 }
@@ -59,7 +60,7 @@ func TestDetachedDiskWarnsOnlyIfItIsCreatedAgain(t *testing.T) {
 		{name: "it is created again", warns: warning},
 		{name: "it is attached again", edit: block{"disks.scsi1": block{"attach": volume}}, omits: warning},
 		{name: "another disk is created", edit: block{"disks": block{"scsi2": block{"size_gib": 1}}}, omits: warning},
-		{name: "a replacement", edit: block{"vmid": 20001}, omits: warning},
+		{name: "a replacement", edit: block{"vmid": 20001, "replace": "auto"}, omits: warning},
 		{name: "a reinstall", edit: block{"reinstall.trigger": "2"}, omits: warning},
 	})
 	d.byHand(t, byhand.Params{"delete": "unused0"})
@@ -146,7 +147,7 @@ func TestMemoryModulesBindOnlyAVMThatKeepsRunning(t *testing.T) {
 		{name: "a stop", edit: block{"power": "stopped"}},
 		{name: "an unknown power", edit: block{"power": protocol.Unknown}},
 		{name: "a reinstall", edit: block{"reinstall.trigger": "2"}},
-		{name: "a replacement", edit: block{"vmid": 20001}},
+		{name: "a replacement", edit: block{"vmid": 20001, "replace": "auto"}},
 		{name: "a stop for a move", edit: block{"cloud_init.drive_storage": "local-lvm"}},
 		{name: "a possible stop for a move", edit: block{"cloud_init.drive_storage": protocol.Unknown}},
 	})

@@ -38,7 +38,7 @@ func TestRemovedDriveSlotWarnsOnlyIfTheDriveStays(t *testing.T) {
 	d.checkEdits(t, base, []checkedEdit{
 		{name: "the drive stays", warns: stays},
 		{name: "the slot is still configured", edit: block{"cloud_init.drive_slot": "ide0", "cpu.cores": 2}, omits: stays},
-		{name: "a replacement", edit: block{"vmid": 20001}, omits: stays},
+		{name: "a replacement", edit: block{"vmid": 20001, "replace": "auto"}, omits: stays},
 		{name: "cloud_init is unknown", edit: block{"cloud_init": protocol.Unknown}, omits: stays},
 		{name: "a seed displaces it", edit: block{"seed": block{"storage": "seeds", "user_data": script}}, omits: stays},
 		{name: "a CD-ROM drive displaces it", edit: block{"cdrom.ide0.volume_id": "none"}, omits: stays},
@@ -178,6 +178,6 @@ func TestNextBootOfTheOwnDriveIsDescribed(t *testing.T) {
 		{name: "a meta snippet", edit: block{"cloud_init.custom.meta": "local:snippets/meta.yaml"}, warns: mayChange},
 		{name: "unknown snippets", edit: block{"cloud_init.custom": protocol.Unknown}, warns: mayChange},
 		{name: "a reinstall", edit: block{"name": "renamed", "reinstall.trigger": "2"}, omits: changes},
-		{name: "a replacement", edit: block{"name": "renamed", "vmid": 20001}, omits: changes},
+		{name: "a replacement", edit: block{"name": "renamed", "vmid": 20001, "replace": "auto"}, omits: changes},
 	})
 }

@@ -68,7 +68,7 @@ func TestPlanOfADiskImage(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	from := func(image any) block {
-		return fresh(block{"storage": "local-lvm", "disks": block{"scsi0": block{"import_from": image}}})
+		return fresh(block{"storage": "local-lvm", "replace": "auto", "disks": block{"scsi0": block{"import_from": image}}})
 	}
 	newStorage := d.besideInLab(t, "proxmox_storage").plannedFirst(block{
 		"name": "later", "content": []any{"import", "images"}, "dir": block{"path": "/srv/later"},
@@ -128,7 +128,7 @@ func TestPlanOfADiskFromAnOVA(t *testing.T) {
 			config: from("shared-nfs"), first: upload("shared-nfs"),
 			verb: protocol.Refused, says: "requires Proxmox VE 9.2",
 		},
-		"replaced VM": {config: from("shared-nfs").With(t, "vmid", 20001), first: upload("shared-nfs"), verb: protocol.Replace},
+		"replaced VM": {config: from("shared-nfs").With(t, "vmid", 20001).With(t, "replace", "auto"), first: upload("shared-nfs"), verb: protocol.Replace},
 	})
 }
 

@@ -45,7 +45,7 @@ func TestPlanOfAFreeHeldVolume(t *testing.T) {
 	})
 
 	mustRun(t, d.Resource, base.With(t, "disks.scsi1", block{"size_gib": 1}))
-	replaced := base.With(t, "vmid", 20051).With(t, "disks", block{"scsi2": block{"volume": volid}})
+	replaced := base.With(t, "vmid", 20051).With(t, "replace", "auto").With(t, "disks", block{"scsi2": block{"volume": volid}})
 	d.wantOutcomes(t, planOutcomes{
 		"slot of an own disk": {config: base, verb: protocol.Refused, says: "the slot contains one of the VM's own drives"},
 		"replacement":         {config: replaced, verb: protocol.Replace, omits: "still in use"},

@@ -59,8 +59,8 @@ func TestLUNOutlivesItsVM(t *testing.T) {
 		{Config: onLUN(disk, block{"power": "running", "node": "pve2"})},
 		{Config: onLUN(disk, nil), Replace: true},
 		{Config: onLUN(disk, block{"template": 9001, "reinstall": block{}})},
-		{Config: onLUN(disk, block{"name": "renamed", "vmid": 20001})},
-		{Config: onLUN(disk, block{"storage": "local-lvm"})},
+		{Config: onLUN(disk, block{"name": "renamed", "vmid": 20001, "replace": "auto"})},
+		{Config: onLUN(disk, block{"storage": "local-lvm", "replace": "auto"})},
 	} {
 		d.settleWithLUN(t, step, firstLUN)
 	}
@@ -178,6 +178,7 @@ func TestLUNIsNotRestored(t *testing.T) {
 		vm := onLUN(block{"backup": included}, nil)
 		d.apply(t, vm)
 		vm["restore_from"] = backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
+		d.Tainted = true
 		if included {
 			d.Run(t, protocol.Step{Config: vm}).Planning.Errors().Single(t, "only LUNs", "Set the storage attribute")
 			vm["storage"] = "local-lvm"

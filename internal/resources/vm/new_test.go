@@ -94,7 +94,7 @@ func TestDiskFromImage(t *testing.T) {
 	disks["scsi2"] = block{}
 	d.apply(t, config(block{"disks": disks}))
 	disks["scsi1"].(block)["import_from"] = "local:import/other.qcow2"
-	plan, diagnostics := d.Plan(t, config(block{"disks": disks}))
+	plan, diagnostics := d.Plan(t, config(block{"disks": disks, "replace": "auto"}))
 	if plan == nil || len(plan.Replace) == 0 {
 		t.Errorf("changing the image does not force replacement: %v", diagnostics)
 	}
@@ -148,7 +148,7 @@ func TestNewWithoutSystem(t *testing.T) {
 	}
 	d.has(t, map[string]string{"scsi0": "", "scsihw": "virtio-scsi-single"})
 	for name, change := range map[string]block{"template": config(nil), "linked_clone": blank(block{"linked_clone": true})} {
-		if plan, diagnostics := d.Plan(t, change); plan == nil || len(plan.Replace) == 0 {
+		if plan, diagnostics := d.Plan(t, change.With(t, "replace", "auto")); plan == nil || len(plan.Replace) == 0 {
 			t.Errorf("changing %s does not force replacement: %v", name, diagnostics)
 		}
 	}

@@ -155,15 +155,15 @@ func TestDraftChanges(t *testing.T) {
 			want:   o{"disks": o{"scsi5": o{"discard": true}}, "devices": devicesBut("scsi5")},
 		},
 		"another template": {
-			config: o{"name": "web", "template": 9001, "on_destroy": destroysAll}, state: finished(o{"on_destroy": destroysAll}), want: o{"template": num("9001")}, replace: "template",
+			config: o{"name": "web", "template": 9001, "on_destroy": destroysAll, "replace": "auto"}, state: finished(o{"on_destroy": destroysAll, "replace": "auto"}), want: o{"template": num("9001")}, replace: "template",
 		},
 		"a linked clone instead": {
-			config: o{"name": "web", "linked_clone": true, "on_destroy": destroysAll}, state: finished(o{"on_destroy": destroysAll}), want: o{"linked_clone": true}, replace: "linked_clone",
+			config: o{"name": "web", "linked_clone": true, "on_destroy": destroysAll, "replace": "auto"}, state: finished(o{"on_destroy": destroysAll, "replace": "auto"}), want: o{"linked_clone": true}, replace: "linked_clone",
 		},
 		"linked_clone = false for a full clone": {config: o{"name": "web", "linked_clone": false}, want: o{"linked_clone": false}},
 		"linked_clone omitted":                  {config: o{"name": "web"}, state: finished(o{"linked_clone": true}), want: o{}},
 		"another vmid": {
-			config: o{"name": "web", "vmid": 20002, "on_destroy": destroysAll}, state: finished(o{"on_destroy": destroysAll}), want: o{"vmid": num("20002")}, replace: "vmid",
+			config: o{"name": "web", "vmid": 20002, "on_destroy": destroysAll, "replace": "auto"}, state: finished(o{"on_destroy": destroysAll, "replace": "auto"}), want: o{"vmid": num("20002")}, replace: "vmid",
 		},
 		"an unknown template":            {config: o{"name": "web", "template": unknown{}, "vmid": unknown{}}, want: o{}},
 		"an unknown node":                {config: o{"name": "web", "node": unknown{}}, want: o{"node": "?", "devices": devicesBut("scsi0", "scsi5"), "status": "?"}},

@@ -32,7 +32,7 @@ func TestPlanOfAReinstall(t *testing.T) {
 			verb:   protocol.Update, after: block{"reinstallation.scsi0": "replaced"},
 		},
 		"unknown node": {config: next.With(t, "node", protocol.Unknown), verb: protocol.Update},
-		"replacement":  {config: next.With(t, "vmid", 20001), verb: protocol.Replace, omits: "reinstall"},
+		"replacement":  {config: next.With(t, "vmid", 20001).With(t, "replace", "auto"), verb: protocol.Replace, omits: "reinstall"},
 	})
 	d.byHand(t, byhand.Params{"scsi5": "local-lvm:1"})
 	d.wantOutcomes(t, planOutcomes{
@@ -94,7 +94,7 @@ func TestPlanOfATriggerOfAnUnfinishedVM(t *testing.T) {
 		"other trigger": {config: grown("2", nil), verb: protocol.Update, says: ignored},
 		"same trigger":  {config: grown("1", nil), verb: protocol.Update, omits: ignored},
 		"no trigger":    {config: grown("1", block{"reinstall": nil}), verb: protocol.Update, omits: ignored},
-		"replacement":   {config: grown("2", block{"vmid": 20001}), verb: protocol.Replace, omits: ignored},
+		"replacement":   {config: grown("2", block{"vmid": 20001, "replace": "auto"}), verb: protocol.Replace, omits: ignored},
 	})
 	createUntilWrite(grown("1", block{"reinstall": nil})).wantOutcomes(t, planOutcomes{
 		"first trigger": {config: grown("1", nil), verb: protocol.Update, omits: ignored},

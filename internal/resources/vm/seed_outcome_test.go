@@ -197,7 +197,7 @@ func TestPlanOfAPasswordThatWasHashedForLinux(t *testing.T) {
 	mustRun(t, d.Resource, linux)
 	d.wantOutcomes(t, planOutcomes{
 		"becomes Windows": {config: windows, verb: protocol.Update, says: hashed},
-		"replacement":     {config: windows.With(t, "vmid", 20001), verb: protocol.Replace, omits: hashed},
+		"replacement":     {config: windows.With(t, "vmid", 20001).With(t, "replace", "auto"), verb: protocol.Replace, omits: hashed},
 	})
 	mustRun(t, d.Resource, windows)
 	d.wantOutcomes(t, planOutcomes{
@@ -214,7 +214,7 @@ func TestPlanOfAnImportedPassword(t *testing.T) {
 	d.stateFromImport(t, "proxmox_vm", "20000")
 	d.wantOutcomes(t, planOutcomes{
 		"update":      {config: base, verb: protocol.Update, says: kept},
-		"replacement": {config: base.With(t, "vmid", 20001), verb: protocol.Replace, omits: kept},
+		"replacement": {config: base.With(t, "vmid", 20001).With(t, "replace", "auto"), verb: protocol.Replace, omits: kept},
 	})
 }
 

@@ -17,8 +17,8 @@ func TestUnknownTemplateReplacesOnlyWhenItIsCertainToChange(t *testing.T) {
 	own := newTemplate(t, "9.2")
 	own.apply(t, templateOfSize(1, nil))
 	vm := &device{own.lab.Manage(t, "proxmox_vm"), own.lab}
-	vm.apply(t, config(block{"template": 9100}))
-	unknown := protocol.Step{Config: config(block{"template": 9100}), Unknown: []string{"template"}}
+	vm.apply(t, config(block{"template": 9100, "replace": "auto"}))
+	unknown := protocol.Step{Config: config(block{"template": 9100, "replace": "auto"}), Unknown: []string{"template"}}
 
 	own.lab.Restart(t)
 	own.lab.Manage(t, "proxmox_template").Save(t, protocol.Step{Config: templateOfSize(1, block{"name": "unrelated"})})
@@ -48,6 +48,7 @@ resource "terraform_data" "later" {
 resource "proxmox_vm" "test" {
   name     = "acc-cloned"
   template = local.templates["` + template + `"]
+  replace  = "auto"
   power    = "stopped"
 }
 `)
@@ -121,8 +122,8 @@ func TestNewVMWithAnUnknownDisk(t *testing.T) {
 func TestUnknownValueThatForcesReplacementChangesNothing(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
-	d.run(t, protocol.Step{Config: config(nil)})
-	before, other := d.real(t), config(block{"template": 9001, "description": "new"})
+	d.run(t, protocol.Step{Config: config(block{"replace": "auto"})})
+	before, other := d.real(t), config(block{"template": 9001, "description": "new", "replace": "auto"})
 	saved := d.Run(t, protocol.Step{Config: other, Unknown: []string{"template"}})
 	saved.Planning.Single(t, mayReplace)
 	saved.Applying.Single(t, protocol.BecameReplacement)

@@ -113,7 +113,7 @@ func TestVolumeMovedThroughItsVM(t *testing.T) {
 	stale.Apply(t).Errors().WantContains(t, "was moved to local-lvm:vm-20001-")
 	for _, step := range []protocol.Step{
 		{Config: vmWith(volid, nil)},
-		{Config: vmWith(volid, object{"template": 9001})},
+		{Config: vmWith(volid, object{"template": 9001, "replace": "auto"})},
 		{Config: vmWith(volid, nil), Replace: true},
 		{Config: vmWith(volid, nil), Unknown: []string{`disks["scsi1"].volume`}},
 		{},
@@ -218,7 +218,7 @@ func TestVolumesThatAreNotHeldAreSparedToo(t *testing.T) {
 	do(t, lab, "PUT", "/nodes/pve1/qemu/100/config", "scsi1", own)
 	lab.NextRun(t)
 	lab.PlanAction(t, "proxmox_rollback", object{"vmid": 20000, "snapshot": "own"}).Errors().WantContains(t, own+" is in use by VM 100")
-	for _, step := range []protocol.Step{{}, {Config: config, Replace: true}, {Config: with(config, object{"template": 9001})}} {
+	for _, step := range []protocol.Step{{}, {Config: config, Replace: true}, {Config: with(config, object{"template": 9001, "replace": "auto"})}} {
 		wantVerb(t, vm, step, protocol.Refused, "another guest uses its volumes", "VM 100")
 	}
 }

@@ -35,7 +35,7 @@ func TestMinimalRefreshCountsEachNewGuestOnce(t *testing.T) {
 		lab.Restart(t)
 		for i, r := range all {
 			r.Tainted = isTainted
-			config := vm.With(t, "name", fmt.Sprint("v-", i)).With(t, "template", 9001)
+			config := vm.With(t, "name", fmt.Sprint("v-", i)).With(t, "template", 9001).With(t, "replace", "auto")
 			if saved := planMinimally(t, r, step{Config: config}); saved.Verb != protocol.Replace {
 				t.Errorf("tainted %t: the plan of guest %d is %s: %s", isTainted, i, saved.Verb, saved.Planning)
 			}
@@ -53,8 +53,8 @@ func TestMinimalRefreshShowsAWarningWithOneResource(t *testing.T) {
 	first, second := create(t, lab, "proxmox_vm", vm), create(t, lab, "proxmox_vm", other)
 	create(t, lab, "proxmox_vm", vm.With(t, "name", "last").With(t, "vmid", 20095))
 	lab.Restart(t)
-	planMinimally(t, first, step{Config: vm.With(t, "template", 9001)}).Planning.WantContains(t, few)
-	if said := planMinimally(t, second, step{Config: other.With(t, "template", 9001)}).Planning; said.Contains(few) {
+	planMinimally(t, first, step{Config: vm.With(t, "template", 9001).With(t, "replace", "auto")}).Planning.WantContains(t, few)
+	if said := planMinimally(t, second, step{Config: other.With(t, "template", 9001).With(t, "replace", "auto")}).Planning; said.Contains(few) {
 		t.Errorf("a second resource has the warning too: %s", said)
 	}
 }

@@ -33,7 +33,7 @@ func TestPlannedTwiceInOneRun(t *testing.T) {
 		"tainted image":       {"proxmox_image", image, image, true},
 		"tainted VM":          {"proxmox_vm", addressed, addressed, true},
 		"tainted VM with IDs": {"proxmox_vm", fixed, fixed, true},
-		"replaced VM":         {"proxmox_vm", fixed, fixed.With(t, "template", 9001), false},
+		"replaced VM":         {"proxmox_vm", fixed, fixed.With(t, "template", 9001).With(t, "replace", "auto"), false},
 		"tainted container":   {"proxmox_container", container, container, true},
 		"tainted template":    {"proxmox_template", template, template, true},
 	} {

@@ -10,9 +10,10 @@ import (
 func TestUnknownTemplateAlonePlansNothing(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	r := create(t, lab, "proxmox_vm", vm)
+	config := vm.With(t, "replace", "auto")
+	r := create(t, lab, "proxmox_vm", config)
 	lab.Restart(t)
-	saved := r.Save(t, step{Config: vm.With(t, "template", 9001), Unknown: []string{"template"}})
+	saved := r.Save(t, step{Config: config.With(t, "template", 9001), Unknown: []string{"template"}})
 	if saved.Planning.WantContains(t, "only if this plan also updates the guest"); saved.Verb != protocol.NoOp {
 		t.Errorf("got %s, want no change: %s", saved.Verb, saved.Planning)
 	}

@@ -115,9 +115,11 @@ var guestReads = []string{
 }
 
 func guestSubjects() []*subject {
-	vm := subject{kind: "vm", root: true, reads: guestReads, config: o{"name": "web", "template": 9000, "storage": "local-zfs", "reboot": "auto"}}
+	vm := subject{kind: "vm", root: true, reads: guestReads, config: o{
+		"name": "web", "template": 9000, "storage": "local-zfs", "reboot": "auto", "replace": "auto",
+	}}
 	container := subject{kind: "container", root: true, reads: guestReads, config: o{
-		"hostname": "web", "template": osTemplate, "root_volume": o{"storage": "local-zfs", "size_gib": 1}, "reboot": "auto",
+		"hostname": "web", "template": osTemplate, "root_volume": o{"storage": "local-zfs", "size_gib": 1}, "reboot": "auto", "replace": "auto",
 	}}
 	template := subject{kind: "template", root: true, reads: guestReads, config: o{
 		"name": "golden", "storage": "local-zfs", "disks": o{"scsi0": o{"import_from": diskImage}, "scsi9": o{"size_gib": 1}}, "network": o{"net0": o{}},
@@ -143,6 +145,8 @@ func guestSubjects() []*subject {
 		onPVE8(vm.as("8.4", nil, "ha.group")), onPVE8(container.as("8.4", nil, "ha.group")),
 		again(vm.as("pending", o{"reboot": "never"}, "cpu$", "memory$", "bios", "disks$", "serial$", "efi_disk$", "cloud_init$"), nil),
 		again(container.as("pending", o{"reboot": "never"}, "features$", "mount_points$", "dns$", "hostname"), nil),
+		again(vm.as("kept", o{"replace": nil}, "template", "disks.import_from"), nil),
+		again(container.as("kept", o{"replace": nil}, "template", "clone_from"), nil),
 		again(vm.as("inherited", nil, "disks$", "disks.size_gib", "disks.storage", "network$", "network.vlan", "network.bridge"), map[string]sample{
 			"disks": {keys: []string{"scsi0"}, vary: "cache"}, "disks.size_gib": of(4, 5, 6, 7), "network": {keys: []string{"net0"}, vary: "vlan"},
 		}),

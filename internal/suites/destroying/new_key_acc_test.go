@@ -76,6 +76,7 @@ resource "proxmox_vm" "db" {
   name     = "db"
   vmid     = %d
   template = var.template
+  replace  = "auto"
   power    = "stopped"
   network  = { net0 = { bridge = "vmbr0", firewall = true } }
 }

@@ -87,6 +87,7 @@ resource "proxmox_vm" "linked" {
   vmid         = 20050
   template     = proxmox_template.base.vmid
   linked_clone = true
+  replace      = "auto"
   power        = "stopped"
 }
 resource "proxmox_group" "ops" {

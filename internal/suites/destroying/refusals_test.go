@@ -113,7 +113,7 @@ func wantRefusedInEachWay(t *testing.T, lab *protocol.Lab, r *protocol.Resource,
 		tainted bool
 	}{
 		"destroy": {}, "-replace": {step: step{Config: s.config, Replace: true}}, "-replace with vmid": {step: step{Config: fixed, Replace: true}},
-		"another vmid": {step: step{Config: with(s.config, object{"vmid": s.vmid + 1})}},
+		"another vmid": {step: step{Config: with(s.config, object{"vmid": s.vmid + 1, "replace": "auto"})}},
 		"taint":        {step{Config: s.config}, true}, "taint with vmid": {step{Config: fixed}, true},
 	} {
 		r.Tainted = test.tainted
@@ -369,7 +369,7 @@ func TestReplacementWarningsFoldUnlessAboutData(t *testing.T) {
 		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, s.path("/snapshot"), byhand.Params{"snapname": "before"}))
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, s.path("/firewall/options"), byhand.Params{"enable": 1}, nil))
 		lab.Restart(t)
-		for _, warning := range r.Save(t, step{Config: with(s.config, object{"vmid": vmid + 10})}).Planning {
+		for _, warning := range r.Save(t, step{Config: with(s.config, object{"vmid": vmid + 10, "replace": "auto"})}).Planning {
 			if summaries[warning.Summary]++; !strings.Contains(warning.Summary+warning.Detail, fmt.Sprintf(`VM %d "web"`, vmid)) {
 				t.Errorf("the warning does not name the guest: %s", warning.Detail)
 			}

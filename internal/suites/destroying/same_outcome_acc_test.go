@@ -49,6 +49,7 @@ resource "terraform_data" "record" { input = [proxmox_vm.guarded[var.release].vm
 `
 
 const commonHCL = `template = var.release == "broken" ? 9001 : 9000
+  replace  = "auto"
   tags     = [var.release]
   agent    = { enabled = true }
   wait_for = "agent"
@@ -68,7 +69,7 @@ const releaseJSON = `{"resource": {
 }}`
 
 const commonJSON = `"template": "${var.release == \"broken\" ? 9001 : 9000}", "tags": ["${var.release}"], "agent": {"enabled": true}, "wait_for": "agent",
-  "timeouts": {"create": "${var.release == \"broken\" ? \"8s\" : \"5m\"}"}`
+  "replace": "auto", "timeouts": {"create": "${var.release == \"broken\" ? \"8s\" : \"5m\"}"}`
 
 // circumstances are what must not change the outcome of an apply.
 type circumstances struct {

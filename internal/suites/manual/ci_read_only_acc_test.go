@@ -17,6 +17,7 @@ variable "merged" { default = false }
 resource "proxmox_vm" "seeded" {
   name     = "seeded"
   template = var.merged ? 9001 : 9000
+  replace  = "auto"
   power    = "stopped"
   seed     = { storage = "seeds", user_data = "#cloud-config\n" }
 }

@@ -154,6 +154,12 @@ func TestEditAfterAConversionDoesWhatItDid(t *testing.T) {
 			kind, before, after := converted(t, c.text, nil)
 			guest := lab.Manage(t, kind)
 			mustRun(t, guest, before)
+			if name == "file_id" || name == "full clone" { // The converter does not write the consent that these need.
+				if saved := guest.Run(t, after); saved.Verb == protocol.Replace || !saved.Planning.Contains(`replace = "auto"`) {
+					t.Errorf("as converted, the edit is a %s: %s", saved.Verb, saved.Planning)
+				}
+				after.Config = after.Config.With(t, "replace", "auto")
+			}
 			if got := mustRun(t, guest, after).Verb; got != c.want {
 				t.Errorf("the edit is a %s, want a %s", got, c.want)
 			}
@@ -203,7 +209,7 @@ func TestImageLeavesISOAndTheVMStays(t *testing.T) {
 	kind, inISO, inImport := converted(t, bpgVM(`disk { file_id = var.edited ? "`+diskImage+`" : "local:iso/base.img" }`),
 		[]byte(`{"version": 4, "resources": [{"mode": "managed", "type": "`+bpg+`vm", "name": "a", "instances": [{"attributes": `+old+`}]}]}`))
 	vm, _ := lab.Move(t, bpg+"vm", kind, old)
-	wantRefused(t, lab.Manage(t, kind), inISO.Config, `add disks["scsi0"].import_from to ignore_changes`)
+	wantRefused(t, lab.Manage(t, kind), inISO.Config, `store it with content = "import"`)
 	for i, step := range []protocol.Step{inISO, inImport, {Config: inImport.Config}} {
 		if mustRun(t, vm, step).Verb == protocol.Replace {
 			t.Errorf("step %d replaces the VM", i)

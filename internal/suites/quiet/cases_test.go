@@ -53,6 +53,7 @@ resource "proxmox_vm" "proxy" {
   name         = "proxy"
   template     = proxmox_template.base.vmid
   linked_clone = true
+  replace      = "auto"
   lifecycle { create_before_destroy = true }
 }`)
 	for _, flags := range []string{"-var=release=1", "-var=release=2 -replace=proxmox_template.base"} {

@@ -48,8 +48,8 @@ func TestCopyWithTheAddressOfItsOriginal(t *testing.T) {
 			drill.Run(t, step{})
 		}
 
-		config["restore_from"] = copied["restore_from"]
-		wantWithout(t, settle(t, original, protocol.Replace, config).Diagnostics(), sameAddress)
+		config["restore_from"], config["replace"] = copied["restore_from"], "auto"
+		wantWithout(t, replaceFromBackup(t, original, config).Diagnostics(), sameAddress)
 		wantWithout(t, settle(t, original, protocol.Replace, config.With(t, "vmid", 20012)).Diagnostics(), sameAddress)
 		original.Run(t, step{})
 		wantWithout(t, settle(t, drill, protocol.Create, copied).Diagnostics(), sameAddress)

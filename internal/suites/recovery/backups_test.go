@@ -132,7 +132,7 @@ func TestGuestLeavesPoolOfItsJob(t *testing.T) {
 		do(t, lab, "POST", "/pools", "poolid", "databases")
 		create(t, lab, "backup_job", poolJob("nightly"))
 		r, moved := create(t, lab, kind, config), config.With(t, "pool", "databases")
-		_, replaced := r.Plan(t, moved.With(t, "vmid", 20011))
+		_, replaced := r.Plan(t, moved.With(t, "vmid", 20011).With(t, "replace", "auto"))
 		replaced.WantContains(t, "these backup jobs: nightly")
 		_, unknown := r.Plan(t, config.With(t, "pool", protocol.Unknown))
 		unknown.WantContains(t, "may leave the pool of its backup job")

@@ -104,7 +104,7 @@ func TestVMWithSeedIsRestoredFromBeforeItsRecovery(t *testing.T) {
 		vm := create(t, lab, "vm", config)
 		backup, data := writeAndBackUp(t, lab)
 		instance := vm.State.At(t, "seed")["instance_id"]
-		settle(t, vm, protocol.Replace, config.With(t, "restore_from", backup))
+		replaceFromBackup(t, vm, config.With(t, "restore_from", backup))
 		protocol.Must(t, lab.WriteVolume("pve1", "local-lvm:vm-20010-disk-0"))
 		restoreInPVE(t, lab, "vm", "20010", backup)
 		settle(t, vm, protocol.Update, config).Diagnostics().Single(t, "The next apply restores the VM's cloud-init seed")
@@ -116,7 +116,7 @@ func TestVMWithSeedIsRestoredFromBeforeItsRecovery(t *testing.T) {
 		// The seed has changed since the backup, and the state no longer knows the backup's instance id.
 		config = config.With(t, "seed.user_data", "#cloud-config\n")
 		newer, _ := writeAndBackUp(t, lab)
-		settle(t, vm, protocol.Replace, config.With(t, "restore_from", newer))
+		replaceFromBackup(t, vm, config.With(t, "restore_from", newer))
 		restoreInPVE(t, lab, "vm", "20010", backup)
 		settle(t, vm, protocol.Update, config.With(t, "power", "running")).Planning.WantContains(t, "cannot compare the instance ids")
 		vm.State.Want(t, object{"status": "running"})
@@ -130,7 +130,7 @@ func TestImportedGuestIsRestoredFromBeforeItsRecovery(t *testing.T) {
 		lab := newLab(t, "full")
 		r := create(t, lab, kind, config)
 		backup, data := writeAndBackUp(t, lab)
-		settle(t, r, protocol.Replace, config.With(t, "restore_from", backup))
+		replaceFromBackup(t, r, config.With(t, "restore_from", backup))
 		r, _ = lab.Import(t, "proxmox_"+kind, "20010", nil)
 		restoreInPVE(t, lab, kind, "20010", backup)
 		r.Save(t, step{Config: config}).Planning.WantContains(t, "no longer in the cluster", "another guest's marker")
@@ -167,7 +167,7 @@ func TestOtherGuestIsNotTakenForAnEarlierOne(t *testing.T) {
 		wantLeftAlone(t, lab, copied, 20020)
 
 		stale := *r // Another state, which has not seen the recovery.
-		settle(t, r, protocol.Replace, config)
+		replaceFromBackup(t, r, config)
 		wantLeftAlone(t, lab, &stale, 20010)
 		restoreInPVE(t, lab, kind, "20010", strangers)
 		wantLeftAlone(t, lab, r, 20010)

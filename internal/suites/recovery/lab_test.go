@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -76,6 +77,29 @@ func create(t *testing.T, lab *protocol.Lab, kind string, config object) *protoc
 	t.Helper()
 	r := lab.Manage(t, "proxmox_"+kind)
 	settle(t, r, protocol.Create, config)
+	return r
+}
+
+// replaceFromBackup is [settle] with -replace, which destroys the guest before it restores the configured backup.
+func replaceFromBackup(t *testing.T, r *protocol.Resource, config object) *protocol.Saved {
+	t.Helper()
+	saved := r.Run(t, step{Config: config, Replace: true})
+	if saved.Verb != protocol.Replace || len(saved.Diagnostics().Errors()) > 0 {
+		t.Fatalf("want a replacement, got %s: %s", saved.Verb, saved.Diagnostics())
+	}
+	r.WantSettled(t, step{Config: config})
+	return saved
+}
+
+// createRestored returns guest 20010 after a restore, so that a newer backup replaces it without -replace. It sets
+// replace and restore_from in the configuration.
+func createRestored(t *testing.T, lab *protocol.Lab, kind string, config object) *protocol.Resource {
+	t.Helper()
+	config["replace"] = "auto"
+	r := create(t, lab, kind, config)
+	config["restore_from"] = backUp(t, lab)
+	replaceFromBackup(t, r, config)
+	time.Sleep(time.Second) // A backup is named after its second.
 	return r
 }
 

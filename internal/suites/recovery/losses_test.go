@@ -58,7 +58,7 @@ func TestRecoveryWarnsOnlyOfWhatItDoesNotRestore(t *testing.T) {
 			}
 			config = config.With(t, fmt.Sprintf("%s[%q]", name, slot), volume)
 		}
-		guest, otherConfig := create(t, lab, kind, config), object{"name": "other", "vmid": 20020, "template": 9000, "power": "stopped"}
+		guest, otherConfig := createRestored(t, lab, kind, config), object{"name": "other", "vmid": 20020, "template": 9000, "power": "stopped"}
 		other := create(t, lab, "vm", otherConfig)
 		do(t, lab, "POST", apiOf[kind]+"20010/firewall/rules", "type", "in", "action", "ACCEPT")
 		config["restore_from"] = backUp(t, lab)
@@ -95,7 +95,7 @@ func recoverWithVolume(t *testing.T, lab *protocol.Lab, storage string) (vm *pro
 	volume := create(t, lab, "volume", object{"name": "data", "storage": storage, "size_gib": 1})
 	config = vmOn(storage).With(t, "vmid", 20010).With(t, `disks["scsi1"].volume`, volume.State["volume_id"]).With(t, `disks["scsi3"].size_gib`, 1)
 	vm = create(t, lab, "vm", config)
-	config["restore_from"] = backUp(t, lab)
+	config["restore_from"], vm.Tainted = backUp(t, lab), true
 	settle(t, vm, protocol.Replace, config).Planning.Single(t, "A proxmox_volume is not restored", "deleted with the VM")
 	return vm, config, configOf(t, lab, "vm", 20010)["unused0"]
 }

@@ -49,7 +49,7 @@ func TestLockedRemainderOfFailedRestore(t *testing.T) {
 
 			// The second volume is not created, and the first is not deleted.
 			labtest.InjectStorageLock(t, lab.Lab, pvelab.StorageLockFault{Task: "qmrestore|vzrestore", Skip: 1, Times: 2})
-			r.Run(t, step{Config: restored}).Applying.Errors().WantContains(t, "empty, locked entry", "pvesm free", "unlock 20010 && ")
+			r.Run(t, step{Config: restored, Replace: true}).Applying.Errors().WantContains(t, "empty, locked entry", "pvesm free", "unlock 20010 && ")
 			removeRemainder(t, lab, kind)
 			settle(t, r, protocol.Create, restored)
 			if got := lab.Contents(20010); !maps.Equal(got, data) {

@@ -241,7 +241,7 @@ func TestUnseenSharedDisksOfRemovedNodeAreNamed(t *testing.T) {
 		if left := fmt.Sprint(volumesOn(t, lab, "shared-nfs", "images"), volumesOn(t, lab, "shared-nfs", "rootdir")); strings.Contains(left, "20010") {
 			t.Errorf("the warning does not name all volumes of VMID 20010: %s", left)
 		}
-		settle(t, r, protocol.Replace, config)
+		settle(t, r, protocol.Replace, config.With(t, "replace", "auto"))
 	})
 }
 

@@ -65,7 +65,7 @@ func TestRecoveryWithBootstrapToken(t *testing.T) {
 		restored := config.With(t, "restore_from", backup)
 		elsewhere := step{Config: restored.With(t, "vmid", nil), Replace: true}
 		r.Run(t, elsewhere).Applying.Errors().WantContains(t, "the guest is kept", "Set vmid = 20010", "VM.Backup on /vms with")
-		settle(t, r, protocol.Replace, restored)
+		replaceFromBackup(t, r, restored)
 		if got := lab.Contents(20010); len(got) == 0 || !maps.Equal(got, data) {
 			t.Errorf("the guest contains %v, want %v", got, data)
 		}
@@ -82,7 +82,7 @@ func TestGuestIsKeptIfItsBackupIsPrunedAfterThePlan(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, kind string, config object) {
 		lab := newLab(t, "full")
-		r := create(t, lab, kind, config)
+		r := createRestored(t, lab, kind, config)
 		backup := backUp(t, lab)
 		saved := r.Save(t, step{Config: config.With(t, "restore_from", backup)})
 		do(t, lab, "DELETE", "/nodes/pve1/storage/local/content/"+backup)
@@ -96,7 +96,7 @@ func TestGuestIsKeptIfItsRestoreIsUnknown(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, kind string, config object) {
 		lab := newLab(t, "full")
-		r := create(t, lab, kind, config)
+		r := createRestored(t, lab, kind, config)
 		config["restore_from"], config["node"] = backUp(t, lab), "pve1"
 		for _, unknown := range []string{"restore_from", "node"} {
 			saved := r.Run(t, step{Config: config, Unknown: []string{unknown}, Replace: true})
@@ -124,7 +124,7 @@ func TestGuestIsKeptIfItsRestoreIsUnknown(t *testing.T) {
 func TestRecoveryOfVMWithHostDevice(t *testing.T) {
 	t.Parallel()
 	lab, config := newLab(t, "full"), vmOn("local-lvm").With(t, "vmid", 20010)
-	vm := create(t, lab, "vm", config)
+	vm := createRestored(t, lab, "vm", config)
 	do(t, lab, "PUT", "/nodes/pve1/qemu/20010/config", "usb0", "host=10c4:ea60")
 	backup := backUp(t, lab)
 	wantRejected(t, vm, step{Config: config.With(t, "restore_from", backup)}, "Only root@pam can restore", "usb0")
@@ -137,7 +137,7 @@ func TestRecoveryOfVMWithHostDevice(t *testing.T) {
 func TestRecoveryOfVMWithMappedDevice(t *testing.T) {
 	t.Parallel()
 	lab, config := newBackupLab(t), vmOn("local-lvm").With(t, "vmid", 20010)
-	vm := create(t, lab, "vm", config)
+	vm := createRestored(t, lab, "vm", config)
 	do(t, lab, "PUT", "/nodes/pve1/qemu/20010/config", "usb0", "mapping=stick")
 	config["restore_from"] = backUp(t, lab)
 	wantRejected(t, vm, step{Config: config}, "Mapping.Use", "/mapping/usb/stick")
@@ -149,7 +149,7 @@ func TestPlanNamesWhatRestoreDrops(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t, "full")
 	config := containerOn("local-lvm").With(t, "vmid", 20010).With(t, `mount_points["mp0"]`, object{"path": "/data", "storage": "local-lvm", "size_gib": 1, "backup": false})
-	ct, lines := create(t, lab, "container", config), []string{"lxc.idmap: u 0 100000 65536", "lxc.idmap: g 0 100000 65536", "lxc.init.uid: 1000"}
+	ct, lines := createRestored(t, lab, "container", config), []string{"lxc.idmap: u 0 100000 65536", "lxc.idmap: g 0 100000 65536", "lxc.init.uid: 1000"}
 	protocol.Must(t, lab.SetLXCLines(20010, lines...))
 	config["restore_from"] = backUp(t, lab)
 	_, first := ct.Plan(t, config) // The CLI shows only the warnings of a replacement's first plan.
@@ -211,7 +211,7 @@ func TestGuestRestoredUnderNewVMID(t *testing.T) {
 		} else {
 			do(t, lab, "POST", "/nodes/pve1/lxc", "vmid", "20050", "ostemplate", backUp(t, lab), "restore", "1", "storage", "local-lvm")
 		}
-		config["vmid"] = 20050
+		config["vmid"], config["replace"] = 20050, "auto"
 		wantRejected(t, old, step{Config: config}, "adopt:20050", "rename the resource")
 		renamed := adopt(t, lab, kind, "20050")
 		settle(t, old, protocol.Delete, nil)
@@ -229,7 +229,7 @@ func TestRecoveryToAnotherVMIDRestoresFirst(t *testing.T) {
 			t.Parallel()
 			eachGuest(t, func(t *testing.T, kind string, config object) {
 				lab := newBackupLab(t)
-				r := create(t, lab, kind, config)
+				r := createRestored(t, lab, kind, config)
 				s := step{Config: config.With(t, "vmid", each.vmid).With(t, "restore_from", backUp(t, lab))}
 				r.Tainted = each.tainted
 				saved := r.Run(t, s)
@@ -250,7 +250,7 @@ func TestRecoveryOfTaintedGuest(t *testing.T) {
 		config["restore_from"], r.Tainted = backUp(t, lab), true
 		wantRejected(t, r, step{Config: config}, "terraform untaint", "vmid = 20010")
 		r.Tainted = false
-		settle(t, r, protocol.Replace, config)
+		replaceFromBackup(t, r, config)
 	})
 }
 
@@ -258,7 +258,7 @@ func TestRecoveryThatWouldLoseVMAllocate(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, kind string, config object) {
 		lab := newBackupLab(t)
-		r := create(t, lab, kind, config)
+		r := createRestored(t, lab, kind, config)
 		config["restore_from"] = backUp(t, lab)
 		do(t, lab, "POST", "/pools", "poolid", "other")
 		grant(t, lab, "/pool/other", "PVEPoolAdmin")
@@ -273,7 +273,7 @@ func TestFailedRestoreIsRepeated(t *testing.T) {
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := withBackupGrants(t, newLabOn(t, "9.2", "least")) // 9.3 removes the empty VM itself.
 		config := vmOn("local-lvm").With(t, "vmid", 20010)
-		vm, steps := create(t, lab, "vm", config), []string{"qm destroy 20010", "grant VM.Backup on /vms/20010"}
+		vm, steps := createRestored(t, lab, "vm", config), []string{"qm destroy 20010", "grant VM.Backup on /vms/20010"}
 		config["restore_from"] = backUp(t, lab)
 		lab.Faults().FillStorage("local-lvm", true)
 		vm.Run(t, step{Config: config}).Applying.Errors().WantContains(t, steps...)
@@ -290,7 +290,7 @@ func TestPlanNamesBootDiskThatRestoreDrops(t *testing.T) {
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := newLab(t, "full")
 		config := vmOn("local-lvm").With(t, "vmid", 20010).With(t, `disks["scsi0"].backup`, false).With(t, `disks["scsi1"].size_gib`, 1)
-		vm := create(t, lab, "vm", config)
+		vm := createRestored(t, lab, "vm", config)
 		_, first := vm.Plan(t, config.With(t, "restore_from", backUp(t, lab)))
 		first.WantContains(t, "has no data for them:\n  - scsi0")
 	})

@@ -50,7 +50,7 @@ func TestContainerMistakesCostNoGuest(t *testing.T) {
 			story(t, container, ignoresChecks(test.check), test.mistake, planSays(test.says), failsInApply(test.labSays))
 			story(t, container, test.neighbour, plansQuietly, apply, isSettled, replace, isNotTold(test.says), replace, apply, isSettled)
 			story(t, container, apply, test.mistake, taint, isForecast(test.check, test.says))
-			story(t, container, apply, test.mistake, set("vmid", 20050), isForecast(test.check, test.says))
+			story(t, container, apply, test.mistake, withAnotherVMID, isForecast(test.check, test.says))
 			if !test.replaces {
 				story(t, container, applied("reinstall.trigger", "a"), test.mistake, set("reinstall.trigger", "b"), isForecast(test.check, test.says))
 			}

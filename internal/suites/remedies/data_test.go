@@ -48,7 +48,7 @@ func TestLUNs(t *testing.T) {
 		},
 		{
 			"remove the disk's lun attribute",
-			do(attached, backedUp, set("storage", "local-lvm")),
+			do(attached, backedUp, taint, set("storage", "local-lvm")),
 			either(do(omit("disks.scsi1.lun"), apply, has("devices.scsi1", "local-lvm:"))),
 		},
 	})
@@ -67,7 +67,7 @@ func TestHeldVolumes(t *testing.T) {
 	follow(t, vm, []remedy{
 		{
 			"remove the disk's volume attribute",
-			do(held, backedUp, set("vmid", 20000)),
+			do(held, backedUp, taint, set("vmid", 20000)),
 			either(do(omit("disks.scsi1.volume"), apply, has("devices.scsi1", "vm-20000-"))),
 		},
 		{
@@ -153,12 +153,12 @@ func TestMissingAndLeftVolumes(t *testing.T) {
 		},
 		{
 			"put the data on a proxmox_volume",
-			do(stopped, applied("disks.scsi1", disk), set("template", 9001)),
+			do(stopped, replaceable, applied("disks.scsi1", disk), set("template", 9001)),
 			either(
 				do(beside(volume, adoptedVolume), applied("template", 9000, "disks.scsi2.volume", heldID), applied("template", 9001), has("devices.scsi2", heldID)),
 			),
 		},
-		{"Set the rest up again afterwards", do(apply, rule, set("template", 9001, "vmid", 20000)), either(do(apply, rule))},
+		{"Set the rest up again afterwards", do(replaceable, apply, rule, set("template", 9001, "vmid", 20000)), either(do(apply, rule))},
 	})
 }
 
@@ -169,7 +169,7 @@ func TestRestores(t *testing.T) {
 		{"Set restore_from to the volume id of a backup", set("restore_from", installer), either(do(omit("restore_from"), backedUp))},
 		{
 			"Remove host_device from this disk",
-			do(asRoot, backedUp, set("disks.scsi0.host_device", "/dev/sdb")),
+			do(asRoot, backedUp, taint, set("disks.scsi0.host_device", "/dev/sdb")),
 			either(do(omit("disks.scsi0.host_device"), set("storage", "local-lvm"))),
 		},
 		{

@@ -201,7 +201,7 @@ func TestWhatTheApplyRejectsCannotBeIgnored(t *testing.T) {
 		story(t, s, apply, unmanagedVM("500"), set("rolling_update", object{"group": "web", "after_command": list{"true"}, "hook_vmid": 500}), rejects("after_command in VM 500"))
 	}
 	story(t, vm, apply, inPVE(http.MethodPut, "/nodes/pve1/qemu/9001/config", params{"ide0": installer + ",media=cdrom"}), later,
-		set("template", 9001, "node", "pve2"), rejects("Cannot clone template 9001 to pve2"), applied("node", "pve1"), isSettled)
+		replaceable, set("template", 9001, "node", "pve2"), rejects("Cannot clone template 9001 to pve2"), applied("node", "pve1"), isSettled)
 }
 
 func TestIgnoredForecastSkipsNoGuard(t *testing.T) {
@@ -316,7 +316,7 @@ func TestReplacementWarnsOfIgnoredChecks(t *testing.T) {
 	t.Parallel()
 	const warned = `The ignored check "bridge" did not pass`
 	for vmid, s := range map[int]subject{20050: vm, 9105: template, 20051: container} {
-		story(t, s, apply, set("vmid", vmid), ignoresChecks(forecast.Bridge), isNotTold("ignore"), set("network.net0.bridge", "vmbr7"), planSays(warned))
+		story(t, s, replaceable, apply, set("vmid", vmid), ignoresChecks(forecast.Bridge), isNotTold("ignore"), set("network.net0.bridge", "vmbr7"), planSays(warned))
 	}
 }
 

@@ -46,7 +46,7 @@ func TestGuests(t *testing.T) {
 			{"set protection = false and apply that first", do(applied("protection", true), replace), either(do(applied("protection", false), replace))},
 			{
 				"hold back what replaces the guest",
-				do(applied("protection", true, "vmid", 20000), set("protection", false, "vmid", 20001)),
+				do(replaceable, applied("protection", true, "vmid", 20000), set("protection", false, "vmid", 20001)),
 				either(do(applied("vmid", 20000), set("vmid", 20001)), do(ignore("vmid"), apply, ignore())),
 			},
 			{"with its address first, and replace it later", do(applied("protection", true), taint), either(do(untaint, applied("protection", false), replace))},
@@ -101,12 +101,12 @@ func TestGuests(t *testing.T) {
 			{"does not mean unset", set("cpu.cores", 0), either(omit("cpu.cores"))},
 			{
 				"use the reinstall attribute instead of a replacement",
-				do(withData, apply, set("vmid", 20001)),
+				do(withData, apply, withAnotherVMID),
 				either(do(omit("vmid"), applied("reinstall", object{"trigger": "1", "keep": list{g.slot}}), set("reinstall.trigger", "2"))),
 			},
 			{
 				"To plan the replacement now, use -replace",
-				do(apply, unknown("template")),
+				do(replaceable, apply, unknown("template")),
 				either(do(unknown("template"), replace), do(unknown("template"), ignore("template"))),
 			},
 		})

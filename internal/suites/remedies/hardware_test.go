@@ -101,7 +101,7 @@ func TestMoreMemoryThanTheNode(t *testing.T) {
 		{warning, templateHas(params{"memory": "81920"}), either(set("memory.mib", 2048))},
 		{warning, do(apply, set("memory.mib", 81920)), either(set("memory.mib", 2048))},
 	})
-	story(t, vm, set("memory.mib", nodeMiB), worksSilently, later, set("vmid", 20050), isNotTold(warning), apply)
+	story(t, vm, set("memory.mib", nodeMiB), worksSilently, later, withAnotherVMID, isNotTold(warning), apply)
 	// The old VM shows that the node can run that much, which it has got by hotplug.
 	story(t, vm, applied("cpu.numa", true, "hotplug", list{"memory"}), applied("memory.mib", 41<<10), taint, isNotTold(warning), set("memory.mib", 42<<10), planSays(warning))
 	story(t, vm, set("memory.mib", 81920, "power", "stopped"), worksSilently)

@@ -126,9 +126,9 @@ func TestReplacedImages(t *testing.T) {
 	story(t, image, old, apply, longer, func(u *user) {
 		guest := u.another(vm, omit("template"), set("storage", "local-lvm", "disks.scsi0.import_from", volid))
 		before := guest.managed.State["uid"]
-		guest.planAfter(u).Planning.WantContains(u.t, "put its version into the image's file_name")
+		guest.planAfter(u).Planning.WantContains(u.t, "put its version into the image's file_name", `replace = "auto"`)
 		applied("file_name", "b.raw")(u)
-		do(set("disks.scsi0.import_from", "local:import/b.raw"), ends)(guest)
+		do(replaceable, set("disks.scsi0.import_from", "local:import/b.raw"), ends)(guest)
 		if guest.managed.State["uid"] == before {
 			u.t.Error("the VM still has the old image")
 		}
@@ -200,7 +200,7 @@ func TestANewImageWhoseFileExists(t *testing.T) {
 func TestAnExistingFileStopsNeitherAnApplyNorADestroy(t *testing.T) {
 	t.Parallel()
 	story(t, image, set("content", "vztmpl", "appliance", appliance), func(u *user) {
-		owner, guest := u.another(u.subject, set("node", "pve2")), u.another(container)
+		owner, guest := u.another(u.subject, set("node", "pve2")), u.another(container, replaceable)
 		set("template", owner.managed.State["volume_id"])(guest)
 		planGuest := func() protocol.Diagnostics {
 			u.must(u.lab.Manage(u.t, u.resource).Save(u.t, protocol.Step{Config: owner.config}).Planning)

@@ -74,9 +74,9 @@ func TestAnImportedGuestFollowsALaterChangeOfItsSource(t *testing.T) {
 		"OS template": {container, do(), set("template", otherOS)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story(t, test.subject, test.first, apply, reimported, announces(), verbIs(protocol.Update), apply, isSettled, test.changed, verbIs(protocol.Replace))
+			story(t, test.subject, replaceable, test.first, apply, reimported, announces(), verbIs(protocol.Update), apply, isSettled, test.changed, verbIs(protocol.Replace))
 			// A state that was imported earlier cannot tell which source is the true one.
-			story(t, test.subject, test.first, apply, reimported, test.changed, verbIs(protocol.Update), apply, isSettled)
+			story(t, test.subject, replaceable, test.first, apply, reimported, test.changed, verbIs(protocol.Update), apply, isSettled)
 		})
 	}
 }

@@ -70,6 +70,6 @@ func TestThePlanAfterAKilledReplacement(t *testing.T) {
 		do(loseState, killedCreation)(u)
 		u.managed = old
 	}
-	situation := do(apply, set("template", 9001), killedSuccessor, later, isForecast(forecast.Cluster, leftUnfinished), isNotTold("import"))
+	situation := do(replaceable, apply, set("template", 9001), killedSuccessor, later, isForecast(forecast.Cluster, leftUnfinished), isNotTold("import"))
 	follow(t, vm, []remedy{{leftUnfinished, situation, either(inPVE(http.MethodDelete, "/nodes/pve1/qemu/20001", nil))}})
 }

@@ -13,16 +13,20 @@ const (
 	olderTemplate = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
 )
 
-var (
-	replaceable = set("replace", "auto")
-	// sourceContainers creates the stopped containers 9020 and 9021.
-	sourceContainers action = func(u *user) {
-		for _, vmid := range []int{9020, 9021} {
-			post("/nodes/pve1/lxc", params{"vmid": vmid, "ostemplate": osTemplate, "rootfs": "local-zfs:1", "unprivileged": 1})(u)
-		}
-		later(u)
+// replaceable lets an edit replace the guest. A template needs no setting for that.
+func replaceable(u *user) {
+	if u.resource != template.resource {
+		set("replace", "auto")(u)
 	}
-)
+}
+
+// sourceContainers creates the stopped containers 9020 and 9021.
+func sourceContainers(u *user) {
+	for _, vmid := range []int{9020, 9021} {
+		post("/nodes/pve1/lxc", params{"vmid": vmid, "ostemplate": osTemplate, "rootfs": "local-zfs:1", "unprivileged": 1})(u)
+	}
+	later(u)
+}
 
 // plans checks what the plan does with the guest.
 func plans(want protocol.Verb) action {

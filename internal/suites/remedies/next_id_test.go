@@ -62,7 +62,7 @@ func TestReplacementUnderTheSameVMID(t *testing.T) {
 func TestRestoreUnderUniqueVMIDs(t *testing.T) {
 	t.Parallel()
 	for _, s := range []subject{vm, container} {
-		follow(t, s, []remedy{{notAgain, do(upgradedTo93, withOwnVMID, backedUp, nextID(uniqueVMIDs)), either(nextID("unique=1"), set("vmid", 20050))}})
+		follow(t, s, []remedy{{notAgain, do(upgradedTo93, withOwnVMID, backedUp, nextID(uniqueVMIDs), replace), either(do(nextID("unique=1"), replace), withAnotherVMID)}})
 	}
 }
 

@@ -45,10 +45,10 @@ func TestAReplacementMayDestroyItsGuestAndFail(t *testing.T) {
 	t.Parallel()
 	const mayFail = `20000 "web" and then fail to create the new one`
 	eachGuest(t, func(t *testing.T, g guest) {
-		story(t, g.subject, stopped, apply, beside(g.subject, stopped, set("vmid", 20010)), later, set("vmid", 20010), planSays(mayFail), set("vmid", 20011), isNotTold(mayFail))
+		story(t, g.subject, stopped, replaceable, apply, beside(g.subject, stopped, set("vmid", 20010)), later, set("vmid", 20010), planSays(mayFail), set("vmid", 20011), isNotTold(mayFail))
 	})
 	attached := set("disks.scsi1.volume", heldID)
-	story(t, vm, stopped, apply, beside(volume, adoptedVolume), beside(vm, stopped, set("name", "other", "vmid", 20010), attached), later,
+	story(t, vm, stopped, replaceable, apply, beside(volume, adoptedVolume), beside(vm, stopped, set("name", "other", "vmid", 20010), attached), later,
 		attached, isNotTold(mayFail), set("template", 9001), planSays(mayFail, "VM 20010 has "+heldID))
 }
 

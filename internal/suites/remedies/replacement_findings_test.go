@@ -84,7 +84,8 @@ func summaries(diagnostics protocol.Diagnostics) map[string]int {
 	return counts
 }
 
-func withAnotherVMID(u *user) { set("vmid", firstVMID(u)+5)(u) }
+// withAnotherVMID makes an edit that replaces the guest.
+func withAnotherVMID(u *user) { do(replaceable, set("vmid", firstVMID(u)+5))(u) }
 
 // Each finding of a creation appears once for a replacement by an attribute. If the new guest would not run, it fails
 // that plan, and also that of -replace.
@@ -190,7 +191,7 @@ func TestVMIDRangeIsCountedAsItIsAllocated(t *testing.T) {
 	threeReplacements := func(u *user) (all []*user) {
 		for i := range 3 {
 			all = append(all, u.another(vm, set("name", fmt.Sprint("web-", i))))
-			set("template", 9001)(all[i])
+			do(replaceable, set("template", 9001))(all[i])
 		}
 		return all
 	}

@@ -58,7 +58,7 @@ var (
 	hasUEFI    = do(stores("bios", "ovmf"), stores("scsihw", "virtio-scsi-single"), stores("cpu", "x86-64-v3"), stores("machine", "q35"))
 	hasBIOS    = do(stores("bios", ""), stores("scsihw", ""), stores("cpu", ""), stores("machine", ""))
 
-	recoveredFromBackup = do(set("vmid", 20000), backedUp, apply, later)
+	recoveredFromBackup = do(set("vmid", 20000), backedUp, replace, apply, later)
 )
 
 func prunedBackup(u *user) { freed(u.managed.State["restore_from"].(string))(u) }
@@ -110,7 +110,7 @@ func TestADeletedLineIsUndoneAfterARecovery(t *testing.T) {
 		"unknown template":    {recovered, do(deleted, unknownInPlan("template"), isUndone)},
 		"template gone":       {do(bothTemplates, toUEFI, lines, recoveredFromBackup, deletedTemplate(9011)), do(tidied, isKept, hasUEFI)},
 		"template unreadable": {do(recovered, unreadableTemplate(9010)), isKept},
-		"template omitted":    {do(bothTemplates, lines, backedUp, omit("template"), apply), isKept},
+		"template omitted":    {do(bothTemplates, lines, backedUp, omit("template"), replace, apply), isKept},
 		"boot order": {
 			do(set("boot_order", list{"net0", "scsi0"}), recovered, deletedTemplate(9010)), do(omit("boot_order"), announces(keepsValues), apply, stores("boot", "order=net0;scsi0")),
 		},

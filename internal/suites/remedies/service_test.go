@@ -87,7 +87,7 @@ func TestAnUnrelatedNewGuestIsLeftOutWithTarget(t *testing.T) {
 
 func TestMembersThatAreReplacedTogether(t *testing.T) {
 	t.Parallel()
-	member, next := set("rolling_update.group", "web"), set("template", 9001)
+	member, next := do(replaceable, set("rolling_update.group", "web")), set("template", 9001)
 	for _, way := range either(set("reinstall", object{}), set("rolling_update.allow_replace", true)) {
 		story(t, vm, member, apply, next, func(u *user) {
 			peer := u.another(vm, member, set("name", "peer"))
@@ -183,7 +183,7 @@ func TestTemplatesWithClones(t *testing.T) {
 	}, destroyDeposed, isSettled)
 	story(t, vm, func(u *user) {
 		base := u.another(template)
-		do(applied("name", "clone", "template", 9100), unknown("template"))(u)
+		do(replaceable, applied("name", "clone", "template", 9100), unknown("template"))(u)
 		set("disks.scsi0.size_gib", 2)(base)
 		if saved := u.planAfter(base); saved.Verb != protocol.Replace {
 			u.t.Errorf("the clone's plan is %s, want a replacement", saved.Verb)

@@ -45,11 +45,11 @@ func TestAGuestDoesNotBlockItsUnfinishedTemplate(t *testing.T) {
 		want            protocol.Verb
 	}{
 		"linked VM":          {vm, template, "qm", do(fromVM, linked), protocol.Create},
-		"replaced VM":        {vm, template, "qm", do(apply, fromVM), protocol.Replace},
+		"replaced VM":        {vm, template, "qm", do(replaceable, apply, fromVM), protocol.Replace},
 		"reinstalled VM":     {vm, template, "qm", do(applied("reinstall", object{}), fromVM), protocol.Update},
 		"container":          {container, ofContainers, "vz", fromContainer, protocol.Create},
 		"linked container":   {container, ofContainers, "vz", do(fromContainer, linked), protocol.Create},
-		"replaced container": {container, ofContainers, "vz", do(apply, fromContainer, omit("mount_points"), linked), protocol.Replace},
+		"replaced container": {container, ofContainers, "vz", do(replaceable, apply, fromContainer, omit("mount_points"), linked), protocol.Replace},
 	} {
 		for _, task := range []string{test.prefix + "create", test.prefix + "template"} {
 			for when, stillRuns := range map[string]bool{" during ": true, " after ": false} {

@@ -247,7 +247,11 @@ func TestVMAfterAnOperatorOrAFailure(t *testing.T) {
 			either(do(applied("disks.scsi1", unreplicated, "disks.scsi1.on_removal", "destroy"), omit("disks"))),
 		},
 		{"Remove linked_clone while restore_from is set", do(backedUp, set("linked_clone", true, "vmid", 20001), loseState), either(omit("linked_clone"))},
-		{"To recreate the guest from the backup", do(backedUp, imports("20000"), set("on_boot", true, "vmid", 20000)), either(replace)},
+		{
+			"To restore it afterwards, remove restore_from, apply, and set it again",
+			do(backedUp, imports("20000"), set("on_boot", true, "vmid", 20000)),
+			either(replace, do(apply, omit("restore_from"), apply, backsUp, plans(protocol.Update), isNotTold(keepsSource))),
+		},
 		{
 			"To write it anyway, change password_wo_version",
 			do(applied("cloud_init", object{"password_wo": "correct horse", "password_wo_version": 1}), imports("20000"), set("on_boot", true)),

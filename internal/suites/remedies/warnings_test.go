@@ -48,7 +48,7 @@ func TestAnOrdinaryErrorAdvisesNoDestroy(t *testing.T) {
 
 func TestTheRefusalOfADestroyAdvisesNoFlag(t *testing.T) {
 	t.Parallel()
-	story(t, vm, applied("protection", true), set("template", 9001), inDestroy, planSays("it is protected", "hold back"), isNotTold("-refresh=false"))
+	story(t, vm, applied("protection", true), replaceable, set("template", 9001), inDestroy, planSays("it is protected", "hold back"), isNotTold("-refresh=false"))
 }
 
 func TestAGuestThatIsGoneIsNamedOnce(t *testing.T) {
