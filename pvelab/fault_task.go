@@ -27,6 +27,8 @@ type TaskFault struct {
 	// reported as running for three seconds first, as in PVE.
 	Exit  string `json:"exit,omitempty"`
 	After bool   `json:"after,omitempty"`
+	// Killed skips the cleanup that the worker does after the error in Exit, as if the worker were killed.
+	Killed bool `json:"killed,omitempty"`
 	// Warnings are added to the task's log after its work has succeeded.
 	Warnings []string `json:"warnings,omitempty"`
 	// Orphaned lets the task outlive the API worker that has started it. Its status shows its end, but
@@ -174,6 +176,9 @@ func (p *taskPlan) begin(t *task) error {
 	}
 	return err
 }
+
+// isKilled reports whether a failed worker cannot clean up.
+func (p *taskPlan) isKilled() bool { return p.fault != nil && p.fault.Killed }
 
 // hold waits for the release, once per task.
 func (p *taskPlan) hold(t *task) error {

@@ -56,7 +56,7 @@ func createVM(c *call) (any, error) {
 		return nil, err
 	}
 	if cr.archive != nil {
-		return c.lab.startTask(c, c.node, "qmrestore", strconv.Itoa(cr.vmid), cr.restore), nil
+		return c.lab.startPreparedTask(c, c.node, "qmrestore", strconv.Itoa(cr.vmid), cr.restore, cr.abandonRestore), nil
 	}
 	return c.lab.startPreparedTask(c, c.node, "qmcreate", strconv.Itoa(cr.vmid), cr.work, cr.undo), nil
 }

@@ -111,7 +111,7 @@ func (t *task) work(run func(t *task) error, undo func(t *task)) {
 		if err == nil {
 			err = t.plan.finish(t)
 		}
-	} else if !t.isLost() {
+	} else if !t.isLost() && !t.plan.isKilled() {
 		undo(t)
 	}
 	if t.isLost() {

@@ -32,18 +32,23 @@ func (cr *creation) restore(t *task) error {
 		if err == nil || errors.Is(err, errTaskLost) {
 			return err
 		}
-		if t.lab.has(lockedRemainders) && !cr.overwrites {
-			cr.removeFailed(t)
-			return interrupted(err)
-		}
-		t.logf("error before or during data restore, some or all disks were not completely restored. VM %d state is NOT cleaned up.", cr.vmid)
-		t.lab.locked(func() { delete(cr.c.lab.guests[cr.vmid].conf, "lock") })
+		cr.abandonRestore(t)
 		return interrupted(err)
 	})
 	if err == nil {
 		cr.autostart(t)
 	}
 	return err
+}
+
+// abandonRestore is the worker's cleanup after any error. Only a worker that is killed leaves its lock.
+func (cr *creation) abandonRestore(t *task) {
+	if t.lab.has(lockedRemainders) && !cr.overwrites {
+		cr.removeFailed(t)
+		return
+	}
+	t.logf("error before or during data restore, some or all disks were not completely restored. VM %d state is NOT cleaned up.", cr.vmid)
+	t.lab.locked(func() { delete(cr.c.lab.guests[cr.vmid].conf, "lock") })
 }
 
 // removeFailed removes the VM of a failed restore, unless a volume remains.

@@ -29,6 +29,8 @@ type RestoreSpec struct {
 	VMID int
 	// KeepsIdentity is [proxmox.RestoreRequest.KeepsIdentity].
 	KeepsIdentity bool
+	// IsTemporary is [proxmox.RestoreRequest.IsTemporary].
+	IsTemporary bool
 	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's default.
 	LimitKiB int
 	// Progress receives status messages and the lines of the task log. It may be nil.
@@ -45,7 +47,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
 				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool, LimitKiB: s.LimitKiB,
-				KeepsIdentity: s.KeepsIdentity,
+				KeepsIdentity: s.KeepsIdentity, IsTemporary: s.IsTemporary,
 			})
 		},
 	}
@@ -69,7 +71,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 // what is found under the VMID after the removal, or s if it has removed nothing or cannot read the VMID.
 func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
 	var failed *apierrors.TaskError
-	isLeft := s.Ownership() == proxmox.Unreadable || (s.Ownership() == proxmox.Stub && s.Config().IsBlank())
+	isLeft := s.Ownership() == proxmox.Unreadable || (s.Ownership() == proxmox.Stub && (s.Config().IsBlank() || s.Config().Lock() != ""))
 	restoresVM := k.restores && k.kind == guestconfig.KindVM
 	if !restoresVM || !errors.As(cause, &failed) || !isLeft {
 		return s
@@ -79,8 +81,7 @@ func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation
 		_, err = Destroy(ctx, k.c, k.guest(), DestroyOptions{})
 	}
 	if err != nil {
-		k.warnings = append(k.warnings, fmt.Sprintf("Proxmox VE left an empty VM behind after the failed restore: to remove it, run \"qm "+
-			"destroy %d\" on node %s", k.candidate, k.node))
+		k.warnings = append(k.warnings, k.describeFailedRestore(s))
 		k.started = false
 		return s
 	}
@@ -89,4 +90,13 @@ func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation
 		return s
 	}
 	return now
+}
+
+// describeFailedRestore tells how to remove the VM of a failed restore. It keeps its lock if PVE's task was killed.
+func (k *creator) describeFailedRestore(s proxmox.Observation) string {
+	if s.Config() != nil && s.Config().Lock() != "" {
+		return fmt.Sprintf("Proxmox VE left an empty VM with the lock %q behind after the failed restore: to remove it, run \"qm unlock %d && qm "+
+			"destroy %[2]d\" on node %s", s.Config().Lock(), k.candidate, k.node)
+	}
+	return fmt.Sprintf("Proxmox VE left an empty VM behind after the failed restore: to remove it, run \"qm destroy %d\" on node %s", k.candidate, k.node)
 }

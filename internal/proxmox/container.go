@@ -61,6 +61,11 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 // node. It spends both permissions, whose digests PVE checks. The volume keeps its data and
 // options, but is renamed.
 func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to *Owned, target string) (codec.UPID, error) {
+	return s.reassign(ctx, volume, to, target, "volume")
+}
+
+// reassign moves a volume to another guest. noun is what the API calls a volume of this kind of guest.
+func (s *GuestService) reassign(ctx context.Context, volume *OwnedVolume, to *Owned, target, noun string) (codec.UPID, error) {
 	from, slot := volume.open()
 	source, err := s.grantOf(from)
 	if err != nil {
@@ -72,10 +77,10 @@ func (s *ContainerService) Reassign(ctx context.Context, volume *OwnedVolume, to
 	}
 	defer s.c.View.Drop(source.node)
 	params := url.Values{
-		"volume": {slot}, "target-vmid": {strconv.Itoa(into.vmid)}, "target-volume": {target},
+		noun: {slot}, "target-vmid": {strconv.Itoa(into.vmid)}, "target-" + noun: {target},
 		"digest": {source.digest}, "target-digest": {into.digest},
 	}
-	upid, err := s.c.startTask(wire.Guarded(ctx), http.MethodPost, s.path(source.node, source.vmid, "move_volume"), params)
+	upid, err := s.c.startTask(wire.Guarded(ctx), http.MethodPost, s.path(source.node, source.vmid, "move_"+noun), params)
 	source.record(ctx, Write{Op: OpReassign, Slot: slot}, err)
 	into.record(ctx, Write{Op: OpReassign, Slot: target}, err)
 	return upid, err

@@ -249,6 +249,9 @@ func setLimit(params url.Values, kib int) {
 type RestoreRequest struct {
 	// KeepsIdentity keeps the MAC addresses and the system UUID in the backup. Otherwise the guest gets new ones.
 	KeepsIdentity bool
+	// IsTemporary is set for a guest that is destroyed again. It gets neither the backup's protection and start at boot, nor
+	// its tags, which would make it a member of the original's groups.
+	IsTemporary bool
 
 	Node string
 	VMID int
@@ -283,6 +286,11 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 	}
 	for name, value := range map[string]string{nameParams[s.kind]: r.Name, "description": r.Description, "storage": r.Storage, "pool": r.Pool} {
 		setNonEmpty(params, name, value)
+	}
+	if r.IsTemporary {
+		params.Set("onboot", codec.FormatBool(false))
+		params.Set("protection", codec.FormatBool(false))
+		params.Set("tags", "temporary")
 	}
 	setLimit(params, r.LimitKiB)
 	defer s.c.View.dropFor(r.Node, r.VMID)

@@ -99,6 +99,12 @@ func (s *VMService) MoveDisk(ctx context.Context, volume *OwnedVolume, storage, 
 	return s.task(ctx, own, Write{Op: OpMove, Slot: slot}, http.MethodPost, []string{"move_disk"}, params, withDigest)
 }
 
+// Reassign moves a disk of a stopped VM to a free slot of another VM on the same node, where it is pending if that VM runs
+// and cannot hot-plug it. It spends both permissions, whose digests PVE checks. The volume keeps its data and options, but is renamed.
+func (s *VMService) Reassign(ctx context.Context, volume *OwnedVolume, to *Owned, target string) (codec.UPID, error) {
+	return s.reassign(ctx, volume, to, target, "disk")
+}
+
 // DeleteVolumes removes disks, attached or unused, and deletes their volumes. The same call sets
 // the keys of set, which may be nil.
 func (s *VMService) DeleteVolumes(ctx context.Context, volumes *DeletableVolumes, set map[string]string) (codec.UPID, error) {

@@ -28,19 +28,31 @@ type Start struct {
 	strayTwins []pvelab.Volume
 	// powerChanges and disconnects are the lengths of the lab's records.
 	powerChanges, disconnects int
+	// restores are the tasks that have restored a backup.
+	restores []string
 }
 
 // Before reads the lab before an apply.
 func Before(t testing.TB, lab *pvelab.Lab) *Start {
 	t.Helper()
 	s := &Start{lab: lab, time: lab.Clock().Now(), volumes: lab.Volumes(), nodes: map[int]string{}, powerChanges: len(lab.PowerChanges()), disconnects: len(lab.Disconnects())}
-	s.twinSlots = map[pvelab.Volume]string{}
+	s.twinSlots, s.restores = map[pvelab.Volume]string{}, s.listRestores(t)
 	for _, each := range s.list(t, "/cluster/resources", map[string]string{"type": "vm"}) {
 		vmid, _ := strconv.Atoi(each["vmid"])
 		s.nodes[vmid] = each["node"]
 		s.readTwinSlots(t, each["type"], vmid)
 	}
 	return s
+}
+
+func (s *Start) listRestores(t testing.TB) (upids []string) {
+	t.Helper()
+	for _, task := range s.list(t, "/cluster/tasks", nil) {
+		if strings.HasSuffix(task["type"], "restore") {
+			upids = append(upids, task["upid"])
+		}
+	}
+	return upids
 }
 
 func (s *Start) readTwinSlots(t testing.TB, kind string, vmid int) {
@@ -104,7 +116,7 @@ func (s *Start) Outcome(t testing.TB, vmid int) *Outcome {
 	doomed := o.readValues(s.list(t, path+"/pending", nil))
 	o.pending = append(o.pending, s.lab.LostNICs(vmid)...) // The guest gets such a device back at its next start.
 	o.pending = append(o.pending, s.lab.AwaitingStart(vmid)...)
-	o.readVolumes(s, doomed)
+	o.readVolumes(s, doomed, slices.ContainsFunc(s.listRestores(t), func(upid string) bool { return !slices.Contains(s.restores, upid) }))
 	o.readEvents(s)
 	if o.wentDown {
 		tasks := s.list(t, "/nodes/"+o.node+"/tasks", map[string]string{"vmid": strconv.Itoa(vmid), "since": strconv.FormatInt(s.time.Unix(), 10)})
@@ -138,7 +150,7 @@ func (o *Outcome) readValues(entries []map[string]string) (doomed []string) {
 }
 
 // readVolumes reads which volumes are outgoing, unused or deleted.
-func (o *Outcome) readVolumes(s *Start, doomed []string) {
+func (o *Outcome) readVolumes(s *Start, doomed []string, hasRestored bool) {
 	now := s.lab.Volumes()
 	volumeIn := func(device string) pvelab.Volume {
 		volid := predict.Value{Text: device}.Volume()
@@ -176,6 +188,9 @@ func (o *Outcome) readVolumes(s *Start, doomed []string) {
 		is, exists := moved[was]
 		if !exists {
 			is, exists = s.follow(was, others)
+		}
+		if hasRestored && was.VMID == o.vmid && !isSameVolume(is, was) {
+			exists = false // The new volume has the contents of the old one's backup.
 		}
 		o.deleted[was.ID], o.unused[was.ID] = !exists, exists && isUnused[is] && !isAttached[is]
 		if (was.VMID == o.vmid || o.unused[was.ID]) && !strings.Contains(was.ID, "cloudinit") { // A cloud-init drive has no data.

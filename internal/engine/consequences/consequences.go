@@ -27,6 +27,7 @@ const (
 	Unplug
 	Pending
 	Reinstall
+	Restore
 	Deletion
 	UserDataRun
 	// Count is the number of consequences.
@@ -47,6 +48,7 @@ var summaries = [Count]struct{ will, may string }{
 	Unplug:                {"{Guest} has a disk unplugged by this apply", "{Guest} may have a disk unplugged"},
 	Pending:               {"Changes are pending until the {kind} is rebooted", "Changes may be pending until the {kind} is rebooted"},
 	Reinstall:             {"{Guest} is reinstalled by this apply", "{Guest} may be reinstalled"},
+	Restore:               {"{Guest} is restored from a backup by this apply", "{Guest} may be restored from a backup"},
 	Deletion:              {"The update deletes volumes with their data: {guest}", "The update may delete volumes with their data: {guest}"},
 	UserDataRun:           {"The next boot runs the user data again, and creates new SSH host keys", "The next boot may run the user data again, and create new SSH host keys"},
 }

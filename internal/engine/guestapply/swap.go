@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -32,6 +34,10 @@ type DiskSwap struct {
 	HasProvisionalFingerprints bool
 	// Room is the storage space that is reserved for growing the new disks, or nil.
 	Room *vmreinstall.Reservation
+	// Backup is set if the new disks come from a backup, whose settings the swap writes too.
+	Backup *vmreinstall.Backup
+	// OwesStart is set once the swap has begun to stop a VM that is to run afterwards.
+	OwesStart bool
 }
 
 // SwapIn stops a VM whose new disks are prepared, and attaches them in place of the old disks. It returns the swap as
@@ -57,6 +63,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 		return swap, err
 	}
 	// Copying the new disks may have taken a long time. A VM that was stopped or fenced in the meantime is not started.
+	s.OwesStart = !swap.Stopped
 	wasUp, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, s.Permission.Take(), s.Power.DiscardOptions(ctx))
 	if err != nil {
 		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
@@ -64,28 +71,42 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	stoppedByEarlierRun := resumed && !swap.Stopped
 	wasAlreadyStopped := !wasUp && !stoppedByEarlierRun
 	swap.Stopped = wasAlreadyStopped || s.mustStayStopped()
-	s.Power.reached = guests.PowerStopped
+	s.Power.reached, s.OwesStart = guests.PowerStopped, !swap.Stopped
 	if swap.Stopped && s.Decided.ChecksNewDisks {
 		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}
 	fingerprints := outgoing.AfterStop(ctx)
 	s.HasProvisionalFingerprints = outgoing.IsProvisional
+	return swap, s.exchange(ctx, config, fingerprints, additions, staying, swap.Stopped)
+}
+
+// exchange gives the stopped VM its other disks.
+func (s *DiskSwap) exchange(ctx context.Context, config *guestconfig.Config, fingerprints map[string]string, additions vmreinstall.Additions, staying []string, stopped bool) error {
 	if s.Decided.RestoresOldDisks {
-		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, fingerprints, staying, swap.Stopped); err != nil {
-			return swap, fmt.Errorf("attach the VM's old disks again: %w", err)
+		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, fingerprints, staying, stopped); err != nil {
+			return fmt.Errorf("attach the VM's old disks again: %w", err)
 		}
-		return swap, nil
+		return nil
+	}
+	if s.Backup != nil {
+		if err := s.Backup.Swap(ctx, s.Client, s.Guest, fingerprints, stopped); err != nil {
+			return fmt.Errorf("give the VM the disks and settings of the backup: %w", err)
+		}
+		return nil
 	}
 	if s.Decided.CopiesEFIDisk {
-		if err := vmreinstall.UnlinkEFIDisk(ctx, s.Client, s.Guest, config, fingerprints, swap.Stopped); err != nil {
-			return swap, fmt.Errorf("copy the EFI disk: %w", err)
+		if err := vmreinstall.UnlinkEFIDisk(ctx, s.Client, s.Guest, config, fingerprints, stopped); err != nil {
+			return fmt.Errorf("copy the EFI disk: %w", err)
 		}
 	}
-	if err := vmreinstall.SwapDisks(ctx, s.Client, s.Guest, fingerprints, additions, swap.Stopped); err != nil {
-		return swap, fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
+	if err := vmreinstall.SwapDisks(ctx, s.Client, s.Guest, fingerprints, additions, stopped); err != nil {
+		return fmt.Errorf("replace the VM's old disks with the new ones: %w", err)
 	}
-	return swap, nil
+	return nil
 }
+
+// RewriteSettings makes the apply write every configured setting, because a restore or its undoing replaces the VM's own.
+func (s *DiskSwap) RewriteSettings() { s.unchanged = nil }
 
 // readOutgoing reads the disks that the swap will detach, and runs before the shutdown. It drops the unused proof of
 // ownership, because it may have to list a storage, which can be slow.
@@ -93,6 +114,11 @@ func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config,
 	slots := vmreinstall.OutgoingSlots(config, back)
 	if s.Decided.CopiesEFIDisk && !back {
 		slots = append(slots, vmreinstall.EFISlot)
+	}
+	if swap, _ := vmreinstall.SwapOf(config); back {
+		slots = append(slots, swap.ImportedSlots()...)
+	} else if s.Backup != nil {
+		slots = slices.AppendSeq(slots, maps.Keys(s.Backup.Imports))
 	}
 	s.Permission.Take()
 	return vmreinstall.ReadOutgoing(ctx, s.Client, config, slots)
@@ -141,9 +167,9 @@ func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
 	return s.Services.apply(ctx)
 }
 
-// RollBack attaches the disks that a VM had before its reinstall again, and starts the VM. It returns the VM's
-// configuration from before the rollback.
-func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig.Config, error) {
+// RollBack attaches the disks that a VM had before its reinstall again, and starts the VM if the argument runs is set. It
+// returns the VM's configuration from before the rollback.
+func (s *DiskSwap) RollBack(ctx context.Context, staying []string, runs bool) (*guestconfig.Config, error) {
 	before, options := s.lastRead(), s.Power.DiscardOptions(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	s.Permission.Forget()
@@ -152,8 +178,15 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string) (*guestconfig
 		return nil, fmt.Errorf("stop it: %w", err)
 	}
 	s.Power.reached = guests.PowerStopped
-	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, outgoing.AfterStop(ctx), staying, false); err != nil {
+	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, outgoing.AfterStop(ctx), staying, !runs); err != nil {
 		return nil, fmt.Errorf("attach its old disks: %w", err)
+	}
+	swap, _ := vmreinstall.SwapOf(before)
+	for _, slot := range swap.ImportedSlots() { // The swap has created these volumes.
+		s.staged = append(s.staged, codec.VolumeIn(before.Get(slot)))
+	}
+	if !runs {
+		return before, nil
 	}
 	if err := lifecycle.ClearHAError(ctx, s.Client, s.Guest, options); err != nil {
 		return nil, fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)

@@ -59,6 +59,9 @@ type announcement struct {
 func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	ofReinstall, otherDeletions := a.deletions(ctx)
 	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + a.describePowerCut(consequences.Reinstall) + ofReinstall}}
+	if a.Restores {
+		outages[0].Of, outages[0].At = consequences.Restore, settings.At(guestschema.RestoreFromName)
+	}
 	var others []consequences.Statement
 	if guests.WasSeenUp(a.State) {
 		outages = append(outages, a.restart(), a.migrationWithDowntime(), a.disconnection())

@@ -60,6 +60,8 @@ type Draft struct {
 	// The flag reportsUpdate is set once [Draft.PlanReported] has run for an existing guest. The flag finishes is set
 	// by [Draft.PlanUnfinished] if the update finishes the work of an earlier run.
 	reportsUpdate, finishes bool
+	// replacesSettings is set by [Draft.PlanReplacedSettings].
+	replacesSettings bool
 }
 
 // newDraft returns the Draft of a configuration and a state. It returns nil on error.

@@ -75,7 +75,7 @@ func (d *Draft) planPaths() {
 	for at := range applied { // An unknown device may turn out to be removed.
 		d.written.Take(d.Applied, at)
 	}
-	if d.State.Provisioned() {
+	if d.State.Provisioned() && !d.replacesSettings {
 		d.unchanged = d.Kind.Unchanged(d.Config, d.Plan, d.State, d.Decided)
 	}
 	isOrdinaryUpdate := !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""

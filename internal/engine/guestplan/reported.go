@@ -56,7 +56,7 @@ func (d *Draft) planInherited() {
 	}
 	if d.Changes() {
 		table := d.Kind.Table
-		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.RunsReinstall || d.Moves()}
+		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.RunsReinstall || d.Moves(), Replaced: d.replacesSettings}
 		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
 		d.planDeprecated()
 	}
@@ -122,6 +122,13 @@ func (d *Draft) PlanUnfinished() {
 	d.Plan.SetUnknown("provisioned", "status", "marked", "reboot_required")
 	d.finishes = true
 	d.planUnfinishedAddresses()
+}
+
+// PlanReplacedSettings plans an update that replaces the guest's settings with a backup's, or takes that back. The
+// apply then writes every configured setting, and no computed value is certain to stay.
+func (d *Draft) PlanReplacedSettings() {
+	d.replacesSettings = true
+	d.PlanUnfinished()
 }
 
 // planReinstalled marks the computed attributes as unknown that a reinstall may change. That includes the status of a

@@ -13,6 +13,8 @@ type Reporting struct {
 	Inherited bool
 	// Relocated is set if the apply may give the guest's volumes a different storage or name.
 	Relocated bool
+	// Replaced is set if a restore may change any setting that is not configured, apart from a MAC address.
+	Replaced bool
 }
 
 // Object adjusts a planned object: it marks as unknown the values that are not configured, and that the apply will read
@@ -29,17 +31,20 @@ func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Valu
 		s := &g.Settings[i]
 		isReported := r.Inherited || s.Filled || s.IsDerived()
 		mayMove := s.Filled && s.Source == Structural && r.Relocated
+		mayBeReplaced := isReported && r.Replaced && s.Name != "mac_address"
 		switch {
 		case s.Source == Secret || !IsNull(given[s.Name]):
 		case s.Source == Local && r.Inherited && isNewlyUnset(s.Name):
 			fields[s.Name] = s.None()
 		case s.Source == Local:
-		case isReported && isNewlyUnset(s.Name), mayMove:
+		case isReported && isNewlyUnset(s.Name), mayMove, mayBeReplaced:
 			fields[s.Name] = s.Form.Unknown()
 		}
 	}
 	for _, sub := range g.Groups {
 		switch name := sub.Name; {
+		case r.Inherited && r.Replaced && IsNull(given[name]) && !sub.Presence && !sub.AllLocal():
+			fields[name] = sub.unknown()
 		case !IsNull(fields[name]):
 			fields[name] = r.group(sub, given[name], fields[name], had[name])
 		case !r.Inherited || sub.Presence || !isNewlyUnset(name):

@@ -1,6 +1,7 @@
 package vmreinstall
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,13 +15,13 @@ import (
 )
 
 // CanUndo reports whether a VM's unfinished reinstall can be undone: the VM still has all disks from before the
-// reinstall, and at least one of them is detached.
+// reinstall, and at least one of them is detached. A restore may have replaced none, and brings back a disk whose slot is empty.
 func (s Swap) CanUndo(config *guestconfig.Config) bool {
-	detached := false
+	detached := records.IsBackupSource(s.Source) && s.Swapped(config)
 	for slot, volid := range s.Originals {
 		isUnused := len(lifecycle.UnusedSlotsOf(volid)(config)) > 0
 		isGone := !isUnused && codec.VolumeIn(config.Get(slot)) != volid
-		if isGone || config.Get(slot) == "" {
+		if isGone || config.Get(slot)+s.Was[slot] == "" {
 			return false
 		}
 		detached = detached || isUnused
@@ -77,17 +78,21 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, finge
 		}
 		update, kept := proxmox.ConfigUpdate{Set: map[string]string{}}, swap.Irreplaceable(config)
 		for slot, volid := range swap.Originals {
-			current, err := codec.ParseDisk(config.Get(slot))
+			options, err := codec.ParseDisk(cmp.Or(swap.Was[slot], config.Get(slot)))
 			if err != nil {
 				return proxmox.ConfigUpdate{}, err
 			}
-			if current.Volume != volid {
-				swap.addOld(current.Volume)
-				update.Set[slot] = withVolume(current, volid)
+			current := codec.VolumeIn(config.Get(slot))
+			if current != volid {
+				update.Set[slot] = withVolume(options, volid)
+			}
+			if current != volid && current != "" {
+				swap.addOld(current)
 			}
 		}
 		swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return slices.Contains(kept, old) })
 		swap.takeBackAdded(config, &update, staying)
+		swap.takeBackRestored(config, &update)
 		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped, Returned: true}, Stopped: stopped}
 		back.Fingerprints, back.ByName = swap.Fingerprints, swap.ByName
 		back.AddFingerprints(fingerprints)

@@ -29,7 +29,7 @@ type Swap struct {
 func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	swap.finished = records.ReinstallsIn(config.Description())
 	marker, _ := config.Marker()
-	if swap.Swap, inProgress = records.ParseSwap(marker.Progress, guestconfig.DiskSlots.Has); !inProgress {
+	if swap.Swap, inProgress = records.ParseSwap(marker.Progress, guestconfig.VolumeSlots.Has); !inProgress {
 		return swap, false
 	}
 	swap.Stopped = marker.Stopped
@@ -68,7 +68,7 @@ func (s *Swap) forget(config *guestconfig.Config, volid string) {
 	default:
 		s.finished += s.unfinished(config)
 		s.Former = append(s.Former, s.From)
-		s.Originals, s.From, s.Swaps = nil, "", 0
+		s.Originals, s.Was, s.From, s.Swaps = nil, nil, "", 0
 	}
 }
 

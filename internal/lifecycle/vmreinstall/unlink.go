@@ -51,23 +51,32 @@ func UnlinkEFIDisk(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		if err != nil {
 			return err
 		}
-		tried.Set = map[string]string{EFISlot: importOf(disk), "description": description}
+		tried.Set = map[string]string{EFISlot: ImportOf(EFISlot, disk, disk.Storage(), disk.VolumeFormat()), "description": description}
 		return lifecycle.WriteTracked(ctx, t, own, tried)
 	})
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }
 
-// importOf returns the value that replaces an EFI disk with a copy of itself. For an import, PVE
-// requires two options that otherwise have defaults.
-func importOf(disk codec.Disk) string {
-	value := fmt.Sprintf("%s:0,import-from=%s,format=%s", disk.Storage(), disk.Volume, disk.VolumeFormat())
+// importDefaults has, by slot, the options that PVE requires for an import although they otherwise have defaults.
+var importDefaults = map[string][][2]string{
+	EFISlot:     {{"efitype", "2m"}, {"pre-enrolled-keys", "0"}},
+	"tpmstate0": {{"version", "v1.2"}},
+}
+
+// ImportOf returns the value that fills the slot of the EFI disk or the TPM state with a copy of such a drive. If format is "", the
+// storage chooses.
+func ImportOf(slot string, disk codec.Disk, storage, format string) string {
+	value := fmt.Sprintf("%s:0,import-from=%s", storage, disk.Volume)
+	if format != "" {
+		value += ",format=" + format
+	}
 	for _, name := range []string{"", "file", "size", "format"} {
 		disk.Delete(name)
 	}
 	if options := disk.Text(); options != "" {
 		value += "," + options
 	}
-	for _, option := range [][2]string{{"efitype", "2m"}, {"pre-enrolled-keys", "0"}} {
+	for _, option := range importDefaults[slot] {
 		if _, set := disk.Get(option[0]); !set {
 			value += "," + option[0] + "=" + option[1]
 		}

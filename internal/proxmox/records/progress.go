@@ -36,6 +36,15 @@ func VMSource(template int, trigger string, kept []string, images map[string]str
 	return sourceDigest(strings.Join(parts, " "))
 }
 
+// backupPrefix starts the source of a restore. No digest starts with it.
+const backupPrefix = "restore"
+
+// BackupSource identifies the backup that a VM's new disks come from.
+func BackupSource(volid string) string { return backupPrefix + sourceDigest(volid) }
+
+// IsBackupSource reports whether the source of a [Swap] is a backup.
+func IsBackupSource(source string) bool { return strings.HasPrefix(source, backupPrefix) }
+
 func sourceDigest(text string) string {
 	const enough = 8
 	sum := sha256.Sum256([]byte(text))

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,10 +14,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
 
-// Swap is the progress of a VM's reinstall:
+// Swap is the progress of a VM's reinstall, or of its restore in place:
 //
 //	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...][,added.<slot>=<volume>,...]
-//	[,new.<slot>=<volume>,...][,stranded=<volume>,...][,former=<source>,...][,returned]
+//	[,new.<slot>=<volume>,...][,stranded=<volume>,...][,former=<source>,...][,returned][,was.<key>=<escaped value>,...]
 //
 // An earlier release reads each entry from the fingerprints on as a volume that the VM does not have, and passes over it.
 type Swap struct {
@@ -43,7 +44,9 @@ type Swap struct {
 	Stranded, Former []string
 	// Returned is set once the VM has its originals back, so that the old volumes are those of a failed reinstall.
 	Returned bool
-	// Copies is set if a temporary clone of the template may exist.
+	// Was has the values that a restore has replaced, by key. A key that the VM lacked has "".
+	Was map[string]string
+	// Copies is set if a temporary clone of the template, or the temporary VM of a restore, may exist.
 	Copies bool
 	// Phase is empty in the record of an earlier release.
 	Phase SwapPhase
@@ -67,6 +70,7 @@ const (
 	fromInfix    = "-from-"
 	addedPrefix  = "added."
 	newPrefix    = "new."
+	wasPrefix    = "was."
 	strandedKey  = "stranded"
 	formerKey    = "former"
 	returnedWord = "returned"
@@ -108,6 +112,10 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 			swap.SetAdded(key[len(addedPrefix):], value)
 		case hasKey && strings.HasPrefix(key, newPrefix):
 			swap.SetNew(key[len(newPrefix):], value)
+		case hasKey && strings.HasPrefix(key, wasPrefix):
+			if was, err := url.QueryUnescape(value); err == nil {
+				swap.SetWas(key[len(wasPrefix):], was)
+			}
 		case key == strandedKey:
 			swap.Stranded = append(swap.Stranded, value)
 		case key == formerKey:
@@ -146,6 +154,14 @@ func (s *Swap) SetNew(slot, volid string) {
 		s.New = map[string]string{}
 	}
 	s.New[slot] = volid
+}
+
+// SetWas records a value that a restore replaces.
+func (s *Swap) SetWas(key, value string) {
+	if s.Was == nil {
+		s.Was = map[string]string{}
+	}
+	s.Was[key] = value
 }
 
 // AddFingerprints records the fingerprints of old volumes, by volume ID.
@@ -216,6 +232,9 @@ func (s Swap) Encode() string {
 	}
 	if s.Returned {
 		old = append(old, returnedWord)
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Was)) {
+		old = append(old, wasPrefix+key+"="+url.QueryEscape(s.Was[key]))
 	}
 	return swapPrefix + source + ":" + strings.Join(old, ",")
 }

@@ -41,22 +41,11 @@ type reinstallWork struct {
 // The VM is down only from the swap until its start. All other planned changes are written in
 // between.
 func (r *reinstallWork) run(ctx context.Context) error {
-	if err := r.Prepare(ctx); err != nil {
-		return err
-	}
-	if err := r.Unprotect(ctx); err != nil {
-		return err
-	}
-	config, err := r.moveToTarget(ctx)
+	config, err := r.begin(ctx)
 	if err != nil {
 		return err
 	}
 	begun, resumed := vmreinstall.SwapOf(config)
-	if begun.Copies {
-		if err := destroyLeftCopies(ctx, r.Client, r.Guest, begun.Swapped(config), r.Diags); err != nil {
-			return err
-		}
-	}
 	added := begun.AddedSlots(config)
 	additions, err := r.stage(ctx, config)
 	if proxmox.IsDamagedCopy(err) {
@@ -85,6 +74,46 @@ func (r *reinstallWork) run(ctx context.Context) error {
 		r.Known.Slots = slices.AppendSeq(slices.Concat(r.Known.Slots, added), maps.Keys(additions))
 	}
 	return r.settleOldDisks(ctx)
+}
+
+// begin moves the VM to its node, and destroys the temporary VMs of earlier runs. It returns the VM's configuration.
+func (r *reinstallWork) begin(ctx context.Context) (*guestconfig.Config, error) {
+	if err := r.Prepare(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.Unprotect(ctx); err != nil {
+		return nil, err
+	}
+	config, err := r.moveToTarget(ctx)
+	if err != nil {
+		return nil, err
+	}
+	begun, _ := vmreinstall.SwapOf(config)
+	if records.IsBackupSource(begun.Source) { // The swap of a killed restore may still be copying from the temporary VM.
+		if config, err = r.awaitTasks(ctx); err != nil {
+			return nil, err
+		}
+		begun, _ = vmreinstall.SwapOf(config)
+	}
+	if r.Decided.RestoresOldDisks && !begun.CanUndo(config) {
+		return nil, guests.NewChangedError([]string{vmreinstall.ErrCannotUndo.Error()})
+	}
+	if r.Decided.Restores || (r.Decided.RestoresOldDisks && records.IsBackupSource(begun.Source)) {
+		r.DiskSwap.RewriteSettings()
+	}
+	if begun.Copies {
+		err = destroyLeftCopies(ctx, r.Client, r.Guest, begun.Swapped(config), r.Diags)
+	}
+	return config, err
+}
+
+// awaitTasks waits for the tasks that change the VM's volumes, and returns its configuration afterwards.
+func (r *reinstallWork) awaitTasks(ctx context.Context) (*guestconfig.Config, error) {
+	r.Permission.Forget()
+	if _, err := lifecycle.AwaitVolumeTasks(ctx, r.Client, r.Guest); err != nil {
+		return nil, err
+	}
+	return r.Permission.Obtain(ctx)
 }
 
 // listedDisks returns the slots that keep an added disk if the VM gets its old disks back.
@@ -192,7 +221,7 @@ func (r *reinstallWork) configuredSlots() []string {
 // slotsOfNewDisks returns the slots whose disks the plan replaces or adds.
 func (r *reinstallWork) slotsOfNewDisks() (slots []string) {
 	for slot, effect := range settings.Entries(r.Plan.Values[vmmodel.ReinstallationName]) {
-		if text := settings.TextOf(effect); r.Decided.ReplacesVolumes && (text == vmmodel.DiskReplaced || text == vmmodel.DiskAdded) {
+		if r.Decided.ReplacesVolumes && (vmmodel.IsReplaced(effect) || settings.TextOf(effect) == vmmodel.DiskAdded) {
 			slots = append(slots, slot)
 		}
 	}
@@ -374,7 +403,7 @@ func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause
 func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.RolledBackError) error {
 	ctx, cancel := r.Afterwards(expired)
 	defer cancel()
-	before, err := r.DiskSwap.RollBack(ctx, r.listedDisks())
+	before, err := r.DiskSwap.RollBack(ctx, r.listedDisks(), true)
 	if err != nil {
 		return err
 	}

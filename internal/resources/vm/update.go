@@ -58,11 +58,15 @@ func (a *vmApply) runUpdate(ctx context.Context, operation func(context.Context)
 	})
 }
 
-// runReinstall reinstalls the VM, and records the old disks that are left for a later run.
+// runReinstall reinstalls or restores the VM, and records the old disks that are left for a later run.
 func (a *vmApply) runReinstall(ctx context.Context) (finished bool) {
 	a.Turn.OnHalt = a.reinstall.unstageEarlier
 	a.Unprovisioned = false // The end of the reinstall also marks the VM as finished.
-	finished = a.runUpdate(ctx, a.reinstall.run)
+	operation := a.reinstall.run
+	if a.Decided.Restores {
+		operation = (&restoreWork{reinstallWork: &a.reinstall}).run
+	}
+	finished = a.runUpdate(ctx, operation)
 	mayLeaveOldDisks := !finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks
 	if mayLeaveOldDisks {
 		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)

@@ -66,7 +66,7 @@ func TestAReinstallDoesNotReuseTheNameOfAMissingDataVolume(t *testing.T) {
 			freed("local-lvm:vm-20000-disk-1"), set("reinstall.trigger", "2"), planSays("does not exist"), isTold("Nothing was changed"), hasVolumes("disk-0"))
 		story(t, g.subject, isRefused, allocated("pve1", "vm-20000-disk-1"), apply, isSettled)
 		if g.resource == vm.resource {
-			story(t, vm, isRefused, omit("reinstall.keep"), apply, hasVolumes("disk-1", "disk-2"), isSettled)
+			story(t, vm, isRefused, omit("reinstall.keep"), set("reinstall.erase", []any{g.slot}), apply, hasVolumes("disk-1", "disk-2"), isSettled)
 		}
 	})
 }
@@ -78,8 +78,8 @@ func TestAReinstallDoesNotReuseTheNameOfAMissingVolumeThatItKeepsAndMayDelete(t 
 	}
 	t.Run("a rollback would replace it", func(t *testing.T) {
 		t.Parallel()
-		story(t, vm, set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}), needsCheckedReinstall, failsOnce(http.MethodPost, ".*/status/start"),
-			set("reinstall.trigger", "3", "reinstall.rollback", true, "reinstall.keep", []any{"scsi1"}), planSays("scsi1: kept, unless a rollback"),
+		story(t, vm, set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "reinstall.erase", []any{"scsi1"}), needsCheckedReinstall,
+			failsOnce(http.MethodPost, ".*/status/start"), omit("reinstall.erase"), set("reinstall.trigger", "3", "reinstall.rollback", true, "reinstall.keep", []any{"scsi1"}), planSays("scsi1: kept, unless a rollback"),
 			isRefusedWithout("vm-20000-disk-2"))
 	})
 	t.Run("it is mounted twice", func(t *testing.T) {

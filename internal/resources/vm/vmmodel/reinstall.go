@@ -10,11 +10,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -118,10 +120,16 @@ const ReinstallationName = "reinstallation"
 const (
 	DiskKept     = "kept"
 	DiskReplaced = "replaced"
+	DiskRestored = "restored"
 	DiskCopied   = "copied"
 	DiskAdded    = "added"
 	DiskRemoved  = "removed"
 )
+
+// IsReplaced reports whether a value of the reinstallation attribute means that a slot gets another volume.
+func IsReplaced(effect attr.Value) bool {
+	return settings.TextOf(effect) == DiskReplaced || settings.TextOf(effect) == DiskRestored
+}
 
 // KeptDisks returns the slots in reinstall.keep.
 func KeptDisks(d settings.Document) []string {
@@ -195,6 +203,8 @@ type ReinstallDecision struct {
 	Saved      ReinstallPrivate
 	// KeptBySwap is the reinstall.keep with which an earlier run swapped in the planned disks, if it has changed since.
 	KeptBySwap []string
+	// AwaitsUndo is set if the plan has a new source for a VM whose unfinished restore has to be undone first.
+	AwaitsUndo bool
 	// recognized is the marker's digest of the planned source, if reinstall.keep has changed since.
 	recognized string
 	// awaitsStart is set if the VM is not provisioned, so that the update starts it in any case.
@@ -219,6 +229,9 @@ func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
 	if !settings.IsNull(reinstall) {
 		r.compareSources(config, state)
 	}
+	if r.HasUnfinishedRestore() && r.Saved.Swapped && !r.decideAbandonedRestore() {
+		return
+	}
 	if r.Unfinished && !r.Possible && !settings.IsUnknown(reinstall) {
 		r.recognizeSource(plan, state)
 	}
@@ -231,6 +244,33 @@ func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
 	swappedToOther := r.Saved.Swapped && !r.HasSwapped(plan)
 	awaitsSecondSwap := r.Saved.Again && !r.Saved.Swapped
 	r.Wanted = r.Wanted || swappedToOther || awaitsSecondSwap
+}
+
+// HasUnfinishedRestore reports whether the unfinished reinstall is a restore.
+func (r *ReinstallDecision) HasUnfinishedRestore() bool {
+	return records.IsBackupSource(r.Saved.Source)
+}
+
+// decideAbandonedRestore undoes a restore that has swapped its disks in, and is no longer configured. If that is
+// impossible, the VM keeps those disks. It reports whether the VM has a new source, and is reinstalled from there.
+func (r *ReinstallDecision) decideAbandonedRestore() (hasNewSource bool) {
+	hasNewSource = r.Wanted || r.Possible
+	if r.Saved.From == "" {
+		return hasNewSource
+	}
+	r.AwaitsUndo, r.Wanted, r.Possible, r.recognized = hasNewSource, true, false, r.Saved.From
+	return false
+}
+
+// DecideRestore is [ReinstallDecision.Decide] for a VM that is restored from the planned backup.
+func (r *ReinstallDecision) DecideRestore(plan, state settings.Document) {
+	r.Wanted, r.awaitsStart, r.recognized = true, !state.Provisioned(), records.BackupSource(plan.Text(guestschema.RestoreFromName))
+}
+
+// BlocksRestore reports whether the VM has the disks of another unfinished reinstall or restore, and its old ones too.
+func (r *ReinstallDecision) BlocksRestore(plan settings.Document) bool {
+	hasOtherDisks := (r.Saved.Swapped || r.Saved.Again) && !r.Saved.Returned
+	return hasOtherDisks && !r.HasSwapped(plan)
 }
 
 // compareSources compares the template, the trigger and the images.

@@ -38,11 +38,16 @@ func ExtraDisks(config, plan settings.Document, replaced map[string]string, vm, 
 
 // isTaken reports whether a slot has a drive, or is configured to get one that is not the template's disk.
 func isTaken(config, plan settings.Document, vm *guestconfig.Config, slot string) bool {
-	given := settings.Fields(config.Disks()[slot])
-	hasOtherSource := slices.ContainsFunc([]string{"import_from", "attach", "host_device", vmsettings.HeldName, vmsettings.LUNName},
-		func(name string) bool { return !settings.IsNull(given[name]) })
 	hasDrive := vm.Get(slot)+vm.Wanted(slot) != "" && !vmreinstall.IsStaged(vm.Wanted(slot))
-	if hasDrive || hasOtherSource || config.CDROMs()[slot] != nil {
+	return hasDrive || !settings.IsNull(settings.Field(config.Disks()[slot], "import_from")) || isReserved(config, plan, slot)
+}
+
+// isReserved reports whether a slot is configured to get an existing volume, or a drive that is no disk.
+func isReserved(config, plan settings.Document, slot string) bool {
+	given := settings.Fields(config.Disks()[slot])
+	hasOtherSource := slices.ContainsFunc([]string{"attach", "host_device", vmsettings.HeldName, vmsettings.LUNName},
+		func(name string) bool { return !settings.IsNull(given[name]) })
+	if hasOtherSource || config.CDROMs()[slot] != nil {
 		return true
 	}
 	return slot == DriveLocationIn(config).Slot || slot == settings.TextOf(plan.Seed()["slot"])

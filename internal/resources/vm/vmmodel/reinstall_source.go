@@ -60,7 +60,8 @@ func (r *ReinstallDecision) recognizeSource(plan, state settings.Document) {
 
 // NamesFormerSource reports whether the plan reverts an unfinished reinstall, whether or not its old disks can return.
 func (r *ReinstallDecision) NamesFormerSource(plan, state settings.Document) bool {
-	return !r.Possible && slices.ContainsFunc(r.Saved.Former, func(former string) bool {
+	namesBackup := records.IsBackupSource(r.recognized)
+	return !r.Possible && !namesBackup && slices.ContainsFunc(r.Saved.Former, func(former string) bool {
 		if former == r.SourceOf(plan) {
 			return true
 		}

@@ -3,7 +3,11 @@ package vmplan
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -19,9 +23,13 @@ import (
 // isReinstalledFromTemplate tells whether the system that the VM has after the update comes from a reinstall with the
 // planned template. The revert of an unfinished reinstall brings back the system from before it.
 func (d *vmDraft) isReinstalledFromTemplate() predict.Fact {
-	wasReinstalled := !settings.IsNull(d.State.Values[vmmodel.ReinstallationName])
+	effects := d.State.Values[vmmodel.ReinstallationName]
+	wasRestored := slices.ContainsFunc(slices.Collect(maps.Values(settings.Entries(effects))), func(effect attr.Value) bool {
+		return settings.TextOf(effect) == vmmodel.DiskRestored
+	})
+	wasReinstalled := !settings.IsNull(effects) && !wasRestored
 	mayBeReinstalled := wasReinstalled || inPlace(d.Change)
-	if !mayBeReinstalled || !vmmodel.IsClone(d.Plan) || vmmodel.HasUnknownSource(d.Plan) {
+	if d.Restores || !mayBeReinstalled || !vmmodel.IsClone(d.Plan) || vmmodel.HasUnknownSource(d.Plan) {
 		return predict.No
 	}
 	r := d.reinstalls // The reinstall itself is planned later, because it depends on the disks that stay.
@@ -76,7 +84,7 @@ func (v *vmFacts) warnOfOtherFirmware(ctx context.Context, c *guestplan.Change, 
 func (v *vmFacts) warnOfRollbackHardware(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	staysStopped := c.State.Status() == guests.PowerStopped && !v.reinstalls.StartsAgain()
 	staysOnNewDisks := !vmmodel.RollsBack(c.Plan) || staysStopped
-	if v.reinstalled == nil || c.Decided.RestoresOldDisks || staysOnNewDisks {
+	if v.reinstalled == nil || c.Decided.RestoresOldDisks || c.Restores || staysOnNewDisks {
 		return
 	}
 	var former []string

@@ -14,8 +14,11 @@ import (
 
 // Report plans the VM-specific attributes that are reported even if they are not configured.
 func (d *vmDraft) Report() {
+	if d.changesNICs(d.Change) {
+		d.Plan.SetUnknown("addresses")
+	}
 	switch {
-	case d.Unfinished():
+	case d.Unfinished(), d.restore.replacesSettings:
 		d.planUnfinishedEffective()
 	case d.State.Exists() && d.Differs(vmsettings.CloudInitGroup.Name):
 		d.planEffective()

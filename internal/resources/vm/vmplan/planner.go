@@ -50,6 +50,7 @@ type vmFacts struct {
 	// new disks depend on no unknown value.
 	reinstalled, reinstallFrom *guestconfig.Config
 	sourcesKnown               bool
+	restore                    restoreFacts
 	choice                     diskChoice
 	extra                      extraDisks
 }

@@ -62,6 +62,7 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 			values.Set("boot", predict.Unknown)
 			values.Set("vmgenid", predict.Unknown)
 		}
+		v.writeRestored(c, values)
 		v.writeExtraDisks(c, values)
 		writeSettings(values)
 		if c.Creates() && !inherits(c.Plan) {
@@ -99,11 +100,13 @@ func addNewDisks(c *guestplan.Change, steps *predict.Steps) {
 	for slot := range c.State.Devices() {
 		volume := steps.Volumes[slot]
 		switch {
+		case c.ReplacesDisk(slot) && !guestconfig.DiskSlots.Has(slot): // A restore, or its undoing, replaces the EFI disk and the TPM state.
+			volume.Replaced = predict.Yes
 		case slot == vmreinstall.EFISlot:
 			volume.Replaced = c.Swap.CopiesEFIDisk
 		case effects.IsUnknown() && guestconfig.DiskSlots.Has(slot):
 			volume.Replaced = predict.Maybe
-		case settings.TextOf(settings.Entries(effects)[slot]) == vmmodel.DiskReplaced:
+		case vmmodel.IsReplaced(settings.Entries(effects)[slot]):
 			volume.Replaced = predict.Yes.Unless(c.Swap.Least == 0) // An earlier run may have swapped it in.
 		}
 		if old := c.NewDisks[slot]; c.Swap.Restores == predict.Yes && old != "" {

@@ -34,6 +34,10 @@ func inPlace(c *guestplan.Change) bool {
 
 // planReinstall plans a reinstall, and reports what it does to each disk.
 func (d *vmDraft) planReinstall(ctx context.Context) {
+	if d.Restores {
+		d.planRestore(ctx)
+		return
+	}
 	r := &d.reinstalls
 	r.Decide(d.Config, d.Plan, d.State)
 	d.warnTriggerOfUnfinished()
@@ -44,7 +48,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 		d.Decided.SourceDigest = r.SourceOf(d.Plan)
 		d.Decided.RestoresOldDisks = r.Reverts(d.Plan)
 	}
-	if !d.RunsReinstall {
+	if !d.RunsReinstall || (r.HasUnfinishedRestore() && !d.planAbandonedRestore()) {
 		return
 	}
 	d.Decided.OldDisks = d.decideOldDisks(d.Change)
@@ -104,7 +108,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		}
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
-	lines = slices.Concat(lines, d.planExtraDisks(effects), d.describeUnlisted(effects))
+	lines = slices.Concat(lines, d.planExtraDisks(effects), d.planUndoneImports(effects), d.describeUnlisted(effects))
 	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx, d.Change)
 	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
@@ -141,8 +145,8 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 	return vmmodel.DiskKept, ""
 }
 
-// findSources reads the VM and its template, and reports whether the VM could be read.
-func (d *vmDraft) findSources(ctx context.Context) bool {
+// readReinstalled reads the VM, and reports whether that was possible.
+func (d *vmDraft) readReinstalled(ctx context.Context) bool {
 	if d.Client == nil {
 		return false
 	}
@@ -157,6 +161,14 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 		}
 	}
 	d.reinstalled = d.WithPriorDrives(d.reinstalled)
+	return true
+}
+
+// findSources reads the VM and its template, and reports whether the VM could be read.
+func (d *vmDraft) findSources(ctx context.Context) bool {
+	if !d.readReinstalled(ctx) {
+		return false
+	}
 	swap, _ := vmreinstall.SwapOf(d.reinstalled)
 	d.Known.Slots = slices.Concat(d.Known.Slots, swap.AddedSlots(d.reinstalled))
 	listed := vmmodel.ListedDisks(d.Config, d.Applied)
@@ -164,14 +176,16 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	if d.Decided.RestoresOldDisks {
 		d.NewDisks, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.NewDisks, func(slot, volid string) bool { return d.reinstalled.Volumes()[slot] == volid })
-		if len(d.NewDisks) == 0 {
-			d.Diags.AddError(fmt.Sprintf("Cannot give VM %d its old disks back", vmid), "They were deleted or attached after the last refresh. Nothing was changed. Plan again.")
+		canUndo := len(d.NewDisks) > 0 || swap.CanUndo(d.reinstalled)
+		if !canUndo {
+			d.Diags.AddError(fmt.Sprintf("Cannot give VM %d its old disks back", d.State.VMID()), "They were deleted or attached after the last refresh. Nothing was changed. Plan again.")
 		}
-		return len(d.NewDisks) > 0
+		return canUndo
 	}
 	knowsImages := !d.HasUnknown("disks") && !slices.Contains(slices.Collect(maps.Values(vmmodel.ConfiguredImages(d.Config))), "")
 	knowsKeptDisks := !settings.IsUnknown(d.Config.Values[vmsettings.ReinstallGroup.Name]) && vmmodel.KnowsKeep(d.Plan) && vmmodel.KnowsErase(d.Plan)
 	d.sourcesKnown = !settings.IsUnknown(d.Plan.Values["template"]) && knowsImages && knowsKeptDisks
+	var err error
 	d.reinstallFrom, err = vmmodel.ReinstallTemplate(ctx, d.Client, d.Config, d.Plan)
 	d.sourcesKnown = d.sourcesKnown && err == nil
 	if d.FinishesTemplate(d.reinstallFrom) {
@@ -204,6 +218,10 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	v.checkOldDisksDeletable(c, f)
 	checkRevertedRemovals(c, f)
 	checkRevertedSizes(ctx, c, f)
+	if c.Restores {
+		v.checkRestore(ctx, c, f)
+		return
+	}
 	if v.reinstalled == nil || c.Decided.RestoresOldDisks {
 		v.checkDiscardedDisks(ctx, c, f) // A new reinstall is rejected for any snapshot.
 		return
@@ -238,6 +256,11 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	v.checkNewDisks(ctx, c, f, reject)
 	v.checkTemplateElsewhere(ctx, c, f, reject)
 	v.checkStillLinked(c, f)
+	v.rejectSnapshots(ctx, c, f, reject)
+}
+
+// rejectSnapshots rejects the swap of a VM that has snapshots.
+func (v *vmFacts) rejectSnapshots(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, reject func(cause, remedy string)) {
 	// A VM that was rolled back may have snapshots but no parent. Only a plan with a refresh makes
 	// a call to check that, not the plan that the apply repeats.
 	if _, refreshed := c.Client.View.CachedConfig(guestconfig.KindVM, v.reinstalled.Node, v.reinstalled.VMID); !refreshed && v.reinstalled.Get("parent") == "" {

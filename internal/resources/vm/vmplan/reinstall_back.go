@@ -46,6 +46,9 @@ func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
 
 // describeSwap tells how the VM gets its other disks.
 func (v *vmFacts) describeSwap(c *guestplan.Change) string {
+	if c.Decided.RestoresOldDisks && v.reinstalls.HasUnfinishedRestore() {
+		return "The VM gets back the disks and settings that it had before its unfinished restore. A running VM is shut down, and started with them."
+	}
 	if c.Decided.RestoresOldDisks {
 		return "The VM gets back the disks that it had before its last reinstall. A running VM is shut down, and started with them."
 	}

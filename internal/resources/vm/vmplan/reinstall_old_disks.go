@@ -73,7 +73,7 @@ func (v *vmFacts) mayDecideOldDisksAgain(c *guestplan.Change, hasUnknownSource b
 
 // usesStagedDisk reports whether the new disk that an unfinished reinstall has left in a spare slot is swapped in.
 func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
-	resumes := c.Decided.ReplacesVolumes && c.Decided.SourceDigest == v.reinstalls.Saved.Source
+	resumes := c.Decided.ReplacesVolumes && !c.Restores && c.Decided.SourceDigest == v.reinstalls.Saved.Source
 	return resumes && c.ReplacesDisk(vmreinstall.StagedFor(c.Device(spare)))
 }
 
@@ -154,6 +154,8 @@ func (d *vmDraft) planUnfinishedDeletions() {
 	when := "which a reinstall has replaced"
 	if d.reinstalls.Saved.Returned {
 		when = "which a failed reinstall has left unused"
+	} else if d.reinstalls.HasUnfinishedRestore() {
+		when = "which a restore has replaced"
 	}
 	if d.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
 		when += ", once the VM is ready"
@@ -186,12 +188,15 @@ func (d *vmDraft) planSwap() {
 			swap.Staged = append(swap.Staged, slot)
 		case isOpen && guestconfig.DiskSlots.Has(slot):
 			swap.Most++
-		case r.ReplacesDisks(d.Plan) && settings.TextOf(settings.Entries(effects)[slot]) == vmmodel.DiskReplaced:
+		case r.ReplacesDisks(d.Plan) && vmmodel.IsReplaced(settings.Entries(effects)[slot]):
 			swap.Least, swap.Most = swap.Least+1, swap.Most+1
 		}
 	}
 	if isOpen && r.Wanted && !r.Saved.Swapped {
 		swap.Least = min(1, swap.Most)
+	}
+	if d.restore.replacesSettings && r.ReplacesDisks(d.Plan) { // The VM is stopped even if it only gets or loses disks.
+		swap.Least, swap.Most = max(1, swap.Least), max(1, swap.Most)
 	}
 	swap.Restores = predict.Known(d.Decided.RestoresOldDisks).Unless(isOpen && len(swap.Originals) > 0)
 	swap.CopiesEFIDisk = predict.Known(d.Decided.CopiesEFIDisk).Unless(isOpen && hasLinkedEFIDisk(d.Change))

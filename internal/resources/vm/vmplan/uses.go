@@ -32,7 +32,7 @@ func (v *vmFacts) usesOf(ctx context.Context, c *guestplan.Change) []tfbase.Use 
 	if c.Creates() && !settings.IsNull(c.Plan.Values[vmmodel.CustomizeName]) {
 		uses = append(uses, tfbase.Use{Capability: "vm.seed", Action: "put the seed of customize into a drive", Skip: func(need privileges.Need) bool { return need.Object() == "iso" }})
 	}
-	return slices.Concat(uses, usesOfNew(c), usesOfInherited(c), usesOfAddedVolumes(c), usesOfCloudInit(ctx, c), v.usesOfCopy(ctx, c))
+	return slices.Concat(uses, usesOfNew(c), usesOfInherited(c), usesOfAddedVolumes(c), usesOfCloudInit(ctx, c), v.usesOfCopy(ctx, c), v.usesOfRestore(c))
 }
 
 // usesOfAddedVolumes returns the capability to add volumes without a storage attribute to an existing
