@@ -58,7 +58,10 @@ type announcement struct {
 // seed image.
 func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	ofReinstall, otherDeletions := a.deletions(ctx)
-	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + a.describePowerCut(consequences.Reinstall) + ofReinstall}}
+	outages := []consequences.Statement{{Of: consequences.Reinstall, Holds: a.Reinstall.Happens, At: settings.At("reinstall"), Detail: a.Reinstall.How + ofReinstall}}
+	if cut := a.describePowerCut(consequences.Reinstall); cut != "" {
+		outages[0].Detail += "\n\n" + strings.TrimSpace(cut)
+	}
 	if a.Restores {
 		outages[0].Of, outages[0].At = consequences.Restore, settings.At(guestschema.RestoreFromName)
 	}

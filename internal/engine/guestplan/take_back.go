@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -168,5 +169,7 @@ func (c *Change) newDevice(g *settings.Group, slot string) predict.Value {
 
 // mayTakeBack reports whether unknown values may decide if a slot gets its former volume back.
 func (c *Change) mayTakeBack() bool {
-	return len(c.Outgoing())+len(c.detached) > 0 && !c.Config.IsFullyKnown()
+	slots := slices.AppendSeq(slices.Collect(maps.Keys(c.Outgoing())), maps.Keys(c.detached))
+	isConfigured := func(slot string) bool { return !settings.IsNull(c.Kind.DeviceIn(c.Config, slot)) }
+	return slices.ContainsFunc(slots, isConfigured) && !c.Config.IsFullyKnown()
 }

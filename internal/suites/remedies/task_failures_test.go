@@ -61,7 +61,7 @@ func TestAFailureThatATaskOnlyLogsIsReported(t *testing.T) {
 		"post-start": {vm, do(hooked, hookFails("qmstart", "post-start")), "hook script has failed"},
 		"pre-stop":   {container, do(hooked, apply, later, stopped, hookFails("vzshutdown", "pre-stop")), "hook script has failed"},
 		"reboot": {
-			container, do(hooked, apply, later, set("reboot", "auto", "hostname", "other"), hookFails("vzreboot", "post-start")), "hook script has failed",
+			container, do(hooked, apply, later, set("reboot", "auto", "hostname", "other"), hookFails("vzstart", "post-start")), "hook script has failed",
 		},
 		"freeze":    {snapshot, do(withSnapshots, taskLogs("qmsnapshot", "unable to freeze guest fs - Operation not permitted")), "were not frozen"},
 		"thaw":      {snapshot, do(withSnapshots, taskLogs("qmsnapshot", "guest-fsfreeze-thaw problems - got timeout")), "may still be frozen"},

@@ -61,7 +61,7 @@ func keepsVolume(c *guestplan.Change, slot string) bool {
 func needsStop(c *guestplan.Change) predict.Fact {
 	moves := predict.No.Unless(c.HasUnknown("root_volume") || c.HasUnknown("mount_points"))
 	for slot, storage := range ctmodel.VolumeValues(c.Config, "storage") {
-		mount := codec.ParseMount(c.Device(slot))
+		mount := codec.ParseMount(c.DeviceOrTakenBack(slot))
 		isElsewhere := ctmodel.IsElsewhere(mount, storage) && !c.MigratesTo(mount.Storage(), settings.TextOf(storage))
 		moves = max(moves, predict.Known(isElsewhere).Unless(c.Device(slot) != "" && settings.IsUnknown(storage)))
 	}
