@@ -119,7 +119,7 @@ func (v *View) DataShortage(ctx context.Context, node string, volids []string, t
 	if to.Total == 0 || used <= codec.Size(to.Avail) {
 		return ""
 	}
-	return fmt.Sprintf("the data takes %s, and storage %s on %s has %s free", InGiB(used), to.Storage, node, InGiB(codec.Size(to.Avail)))
+	return fmt.Sprintf("the data takes %d MiB, and storage %s on %s has %d MiB free", used>>20, to.Storage, node, to.Avail>>20)
 }
 
 // Shortage is a storage's lack of room. The zero value means that everything fits.

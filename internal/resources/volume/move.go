@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -56,7 +57,11 @@ func (r *Resource) planMove(ctx context.Context, plan, state *model, v volumes.H
 		"images": {state.Storage.ValueString()}, "vmid": {state.HolderVMID.String()},
 	}}.Check(ctx, client, diags)
 	users, err := volumes.MoveUsers(ctx, client, v)
-	explain.AddError(diags, "move "+state.String(), err, stayingAdvice(state))
+	if errors.As(err, new(*volumes.VolumeInUseError)) {
+		diags.AddAttributeError(at, fmt.Sprintf("Cannot move %s: it is in use", state), err.Error()+".\n\n"+stayingAdvice(state))
+		return
+	}
+	explain.AddError(diags, "move "+state.String(), err)
 	for _, user := range users {
 		if where.Node != "" && user.Guest.Node != where.Node {
 			diags.AddAttributeError(at, fmt.Sprintf("Cannot move %s to a local storage of another node than its VM's", state),

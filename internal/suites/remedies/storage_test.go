@@ -21,10 +21,11 @@ func TestVolume(t *testing.T) {
 		{"Set size_gib to at least", do(apply, set("size_gib", 1)), either(set("size_gib", 2))},
 		{"or list size_gib in lifecycle", do(apply, grown("scsi0")), either(set("size_gib", 20), ignore("size_gib"))},
 		{"Its data is on storage", do(apply, set("node", "pve2")), either(set("node", "pve1"))},
+		{"or move the volume to a shared storage", do(apply, set("node", "pve2")), either(set("storage", "shared-nfs"))},
 		{
-			"to the new storage or format; then plan again",
-			do(apply, set("storage", "local-lvm")),
-			either(do(inPVE(http.MethodPost, "move_disk", params{"disk": "scsi0", "storage": "local-lvm"}), isNotTold("empty volume"))),
+			"To leave the volume where it is",
+			do(apply, inPVE(http.MethodPost, "snapshot", params{"snapname": "own"}), set("storage", "local-lvm")),
+			either(set("storage", "local-zfs", "format", "raw"), inPVE(http.MethodDelete, "snapshot/own", nil)),
 		},
 	})
 }
