@@ -52,7 +52,7 @@ resource "proxmox_vm" "web" {
   wait_for = "agent"
   on_boot  = true
   reboot   = "auto" # reboot when a change requires it; the plan warns first
-  stop     = { shutdown_timeout = "60s", force = true }
+  stop     = { shutdown_timeout = "5m" }
 
   timeouts = { create = "15m" }
 }

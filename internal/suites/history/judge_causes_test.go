@@ -60,6 +60,9 @@ var causes = []cause{
 		return c.guest != nil && find(c.before.volumes, c.guest.node, c.match[2]).Size > int64(number(c.block, "disks."+c.match[1]+".size_gib"))<<30
 	}),
 	because(`its volumes are not in the state yet`, func(c complaint) bool { return c.step.NoRefresh && c.Before["devices"] == nil }),
+	because(`has the unused volume (\S+), but nothing proves`, func(c complaint) bool {
+		return c.guest != nil && (c.step.NoRefresh || slices.Contains(slices.Collect(maps.Values(c.guest.config)), c.match[1]))
+	}),
 	because(`its setup script`, complaint.hasFailedScript),
 	because(`group is halted`, func(c complaint) bool { return c.step.SilentAgent || c.anyGuest(isUnavailableMember) }),
 	because(`successor`, func(c complaint) bool { return c.isDisturbed }),

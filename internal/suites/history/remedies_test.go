@@ -32,10 +32,17 @@ var remedies = []struct {
 		name := map[string]string{"grow": "size_gib", "resize": "size_gib", "move": "storage", "convert": "format"}[r.match[1]]
 		r.edit(r.attributeOf(r.match[2])+"."+name, nil)
 	}},
-	{regexp.MustCompile(`^(\w+) would be a new, empty volume.* remove the old slot in a separate apply`), func(r refusal) {
+	{regexp.MustCompile(`^(\w+) would be a new, empty volume.* (remove the old slot in a separate apply|First apply without both entries)`), func(r refusal) {
 		path := r.attributeOf(r.match[1])
 		r.postponed = append(r.postponed, set(r.address, path, get(r.block, path)))
 		r.edit(path, nil)
+	}},
+	{regexp.MustCompile(`(?s)has the unused volume (\S+), but nothing proves.* first delete or reassign`), func(r refusal) {
+		for _, slot := range keys(r.guest.config) {
+			if strings.HasPrefix(slot, "unused") && r.guest.config[slot] == r.match[1] {
+				r.inPVE("PUT", "/config", params{"delete": slot})
+			}
+		}
 	}},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},

@@ -79,7 +79,8 @@ var MountGroup = &settings.Group{
 			Doc: "Whether a new volume inherits owner, group and mode from the directory that it is mounted on, if that exists. Requires PVE 9.1.",
 		},
 		guestschema.OnRemoval("What happens to the volume when the mount point is removed from the configuration: `detach` keeps it as an unused volume of the " +
-			"container, `destroy` deletes it with its data. Defaults to `detach`. Unless `reboot` or `power` lets the same apply stop it, a running container only detaches the volume, at its next start. " +
+			"container, until the entry is [put back](../guides/vm-settings.md#put-a-disk-back); `destroy` deletes it with its data. " +
+			"Defaults to `detach`. Unless `reboot` or `power` lets the same apply stop it, a running container only detaches the volume, at its next start. " +
 			"A restart also only detaches it while a snapshot refers to it."),
 	}, volumeSettings...),
 }

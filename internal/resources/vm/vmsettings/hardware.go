@@ -390,5 +390,5 @@ var formatSetting = settings.Setting{
 	Doc:      "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
 }
 
-var removalSetting = guestschema.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM; " +
+var removalSetting = guestschema.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM, until the entry is [put back](../guides/vm-settings.md#put-a-disk-back); " +
 	"`destroy` deletes it and its data.")
