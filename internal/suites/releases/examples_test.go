@@ -26,8 +26,8 @@ const markedRelease = "7bb6825"
 var volatile = regexp.MustCompile(`^proxmox_certificate\.pve1\.fingerprint$`)
 
 // TestAccReleasedExamples plans each release's states with their unchanged configurations. They
-// must validate, lose no value when read and refreshed, and plan empty. The lab of the last release's states
-// is first upgraded from 9.2 to 9.3.
+// must validate, lose no value when read and refreshed, and plan empty, and their first apply must change no guest. The
+// lab of the last release's states is first upgraded from 9.2 to 9.3.
 func TestAccReleasedExamples(t *testing.T) {
 	t.Parallel()
 
@@ -56,6 +56,11 @@ func TestAccReleasedExamples(t *testing.T) {
 				case exception != "":
 					acctest.MustRun(t, workspace, "apply", "tfplan")
 					acctest.EmptyPlan(t, workspace)
+				case guestState.Match(e.State):
+					acctest.MustRun(t, workspace, "apply", "tfplan")
+				}
+				if !strings.Contains(problem, " to change, ") {
+					wantOnlyReads(t, target)
 				}
 			})
 		}

@@ -16,9 +16,11 @@ var exceptions = map[string]string{
 	"cf7fba03 configurations/whole-guests.tf": "+ setup = null",
 	"06d6fcd5 configurations/whole-guests.tf": "+ setup = null",
 	"68653206 configurations/whole-guests.tf": "+ setup = null",
+	"fee506d5 configurations/whole-guests.tf": "+ replace = null",
+	"de96b4b3 configurations/whole-guests.tf": "+ replace = null",
 	// The outputs show the version of the upgraded lab.
-	"fee506d5 data-sources/proxmox_node/data-source.tf": `"9.3.1" You can apply this plan to save these new output values`,
-	"fee506d5 resources/proxmox_connection/resource.tf": "without changing any real infrastructure",
+	"de96b4b3 data-sources/proxmox_node/data-source.tf": `"9.3.1" You can apply this plan to save these new output values`,
+	"de96b4b3 resources/proxmox_connection/resource.tf": "without changing any real infrastructure",
 	// Each lab generates other SSH host keys, which these outputs show.
 	"3128b596 first-fleet/main.tf":                            "~ known_hosts =",
 	"3128b596 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
@@ -34,6 +36,8 @@ var exceptions = map[string]string{
 	"68653206 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	"fee506d5 first-fleet/main.tf":                            "~ known_hosts =",
 	"fee506d5 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
+	"de96b4b3 first-fleet/main.tf":                            "~ known_hosts =",
+	"de96b4b3 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	// One update guards a volume's holder against bulk start and bulk migrate.
 	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",

@@ -2,7 +2,6 @@ package releases
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -37,9 +36,5 @@ func TestAccUpgradingGuide(t *testing.T) {
 	}
 
 	acctest.EmptyPlan(t, workspace)
-	for _, call := range target.Proxy.Calls() {
-		if call.Method != http.MethodGet && !changesNothing.MatchString(call.Path) {
-			t.Errorf("the step sent %s %s", call.Method, call.Path)
-		}
-	}
+	wantOnlyReads(t, target)
 }

@@ -18,9 +18,10 @@ func TestAccModulesKeepTheirCPUs(t *testing.T) {
 			t.Parallel()
 			e := exampleOf(t, "cf7fba03", module+"/main.tf")
 			e.Configuration = string(checkout.Read(t, "examples/"+e.Name))
-			_, workspace := e.open(t)
-			// Outputs may change, because each lab has other SSH host keys.
-			acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "Resources: 0 added, 0 changed, 0 destroyed")
+			target, workspace := e.open(t)
+			// The state may get the module's replace, and outputs may change, because each lab has other SSH host keys.
+			acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "Resources: 0 added", " 0 destroyed")
+			wantOnlyReads(t, target)
 		})
 	}
 }

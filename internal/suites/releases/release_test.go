@@ -19,7 +19,7 @@ const (
 )
 
 // latest is the last release, of which a short run tests everything.
-const latest = "fee506d5"
+const latest = "de96b4b3"
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -142,6 +143,15 @@ func (s *stage) set(t *testing.T, name, value string) {
 	encoded, err := json.Marshal(values)
 	acctest.Must(t, err)
 	s.example.Variables = encoded
+	s.example.write(t, s.workspace, s.Target)
+}
+
+var guestBlock = regexp.MustCompile(`resource "proxmox_(vm|container)" "\w+" \{`)
+
+// allowReplacements takes the upgrade step of a configuration that rolls out by replacement.
+func (s *stage) allowReplacements(t *testing.T) {
+	t.Helper()
+	s.example.Configuration = guestBlock.ReplaceAllString(s.example.Configuration, "$0\n  replace = \"auto\"")
 	s.example.write(t, s.workspace, s.Target)
 }
 

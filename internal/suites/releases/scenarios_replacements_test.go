@@ -22,6 +22,7 @@ var asRoot = map[string]string{"username": `"root@pam"`}
 func replaceWithWarning(t *testing.T, s *stage, need, warning string, provide func()) {
 	t.Helper()
 
+	s.allowReplacements(t)
 	s.set(t, "need", need)
 	acctest.OutputContains(t, acctest.MustRun(t, s.workspace, "plan", "-out=saved"), warning)
 	provide()
@@ -32,6 +33,7 @@ func replaceWithWarning(t *testing.T, s *stage, need, warning string, provide fu
 func inheritSourcedBridge(t *testing.T, s *stage) {
 	acctest.Must(t, s.Lab.Faults().AddSourcedBridge("pve1", "vmbr7"))
 	s.byHand(t, http.MethodPut, "/nodes/pve1/qemu/9001/config", "net0=virtio,bridge%3Dvmbr7")
+	s.allowReplacements(t)
 	s.set(t, "need", "bridge")
 	acctest.OutputContains(t, s.apply(t), "an inherited bridge is missing", replacedOne)
 	wantGuests(t, s, map[int]string{oldVM: running})
@@ -55,6 +57,7 @@ func uploadHookScriptLater(t *testing.T, s *stage) {
 func useUnlistedHookScript(t *testing.T, s *stage) {
 	const script = "seeds:snippets/own.sh"
 	acctest.Must(t, s.Lab.AddSnippet(script))
+	s.allowReplacements(t)
 	s.set(t, "need", script)
 	output := s.apply(t)
 	if acctest.OutputContains(t, output, replacedOne); strings.Contains(output, "hook script") {
@@ -64,12 +67,14 @@ func useUnlistedHookScript(t *testing.T, s *stage) {
 }
 
 func replaceFullRange(t *testing.T, s *stage) {
+	s.allowReplacements(t)
 	s.set(t, "template", "9001")
 	acctest.OutputContains(t, s.apply(t), "3 added, 0 changed, 3 destroyed")
 	wantGuests(t, s, map[int]string{20000: running, 20001: running, 20002: running})
 }
 
 func replaceOnDefaultLab(t *testing.T, s *stage) {
+	s.allowReplacements(t)
 	s.set(t, "template", "9001")
 	output := s.apply(t)
 	if acctest.OutputContains(t, output, "2 added, 0 changed, 2 destroyed"); strings.Contains(output, "may not start") {
