@@ -159,6 +159,7 @@ resource "proxmox_container" "test" {
   hostname     = "worker"
   clone_from   = proxmox_container.golden.vmid
   linked_clone = true
+  replace      = "auto"
   power        = "stopped"
 }
 `))

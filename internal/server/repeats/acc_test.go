@@ -58,6 +58,7 @@ variable "build" { default = 1 }
 resource "proxmox_container" "small" {
   hostname      = "small"
   template      = "local:vztmpl/debian-13-standard_13.1-${var.build}_amd64.tar.zst"
+  replace       = "auto"
   root_volume   = { storage = "local-lvm" }
   memory        = { mib = 48 }
   network       = { net0 = { bridge = "vmbr0", trunks = ["10"] } }
