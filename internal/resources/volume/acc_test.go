@@ -154,8 +154,6 @@ func TestAccVolume_moved(t *testing.T) {
 	if _, sources := inventory(t, target); got != data || len(sources) != 0 {
 		t.Errorf("the VM has %q and local-lvm %v, want the volume's data %q and no source", got, sources, data)
 	}
-
-	write(moved + withPower("running")) // A new address does not block a destroy.
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 

@@ -35,7 +35,7 @@ func pathOfMove(plan, state *model) path.Path {
 	return path.Root("storage")
 }
 
-// stayingAdvice is the way past each refusal of a move, which also blocks a destroy.
+// stayingAdvice is the way past each refusal of a move, which also blocks a destroy if the command is not known.
 func stayingAdvice(state *model) string {
 	return fmt.Sprintf("To leave the volume where it is, or to destroy it, set storage = %s and format = %s.", state.Storage, state.Format)
 }
@@ -47,7 +47,7 @@ func (r *Resource) planMove(ctx context.Context, plan, state *model, v volumes.H
 	where := placeOn(to, plan)
 	r.Data.Volumes().Create(plan.Name.ValueString(), where)
 	isCertain := settings.IsKnown(plan.Storage) && (!plan.Storage.Equal(state.Storage) || settings.IsKnown(plan.Format))
-	if !isCertain {
+	if !isCertain || r.Data.Command.Destroys {
 		return // The apply's plan checks it, if the volume moves after all.
 	}
 	if r.Data.Volumes().Move(v.ID(), where) {

@@ -148,6 +148,20 @@ func TestRefusedMoveHasAWayOut(t *testing.T) {
 	}
 }
 
+func TestDestroyIsNotBlockedByAMoveOrANewAddress(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "9.3")
+	volume, _, _ := inUse(t, lab, "local-lvm", nil)
+	lab.Destroys = true
+	refresh(t, lab, volume)
+	_, moved := volume.Plan(t, volumeOn("local-zfs", nil))
+	refresh(t, lab, volume)
+	volume.Plan(t, nil)
+	if _, added := lab.Manage(t, "proxmox_volume").Plan(t, volumeOn("local-lvm", nil)); len(moved)+len(added) != 0 {
+		t.Errorf("want no diagnostics, got %s and %s", moved, added)
+	}
+}
+
 func TestMoveMustSuitTheVM(t *testing.T) {
 	t.Parallel()
 	m, local := newMoving(t, "shared-nfs"), volumeOn("local-lvm", nil)

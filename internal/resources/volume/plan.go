@@ -75,14 +75,14 @@ func setPlan(ctx context.Context, resp *resource.ModifyPlanResponse, plan model)
 var destroyedNames, createdNames runfacts.Set[string]
 
 // rejectNewAddress adds a volume's name to one of these sets, and fails if the other has it. The CLI plans the two
-// addresses in either order.
+// addresses in either order, and also in the refresh before a destroy.
 func (r *Resource) rejectNewAddress(m *model, own, other *runfacts.Set[string], diags *diag.Diagnostics) {
-	if !r.Ready() || !settings.IsKnown(m.Name) {
+	if !r.Ready() || !settings.IsKnown(m.Name) || r.Data.Command.Destroys {
 		return
 	}
 	if own.Add(r.Data.Facts, m.String()); other.Has(r.Data.Facts, m.String()) {
 		diags.AddError(fmt.Sprintf("Cannot give %s a new address without a moved block", m),
-			"This plan destroys the volume with its data, and creates an empty one with the same name at another address. To keep the data, add:\n\n"+
+			"This plan destroys the volume with its data, and creates an empty one with the same name at another address. To keep the data, or before a destroy, add:\n\n"+
 				"  moved {\n    from = <the old address>\n    to   = <the new address>\n  }\n\n"+
 				"To start with an empty volume, give the new one another name, or remove the old one in a separate apply first.")
 	}
