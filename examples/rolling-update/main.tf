@@ -66,7 +66,7 @@ resource "proxmox_vm" "web" {
   agent    = { enabled = true }
   wait_for = "cloud-init"
 
-  reinstall      = { keep = ["scsi1"], rollback = true }
+  reinstall      = { rollback = true }
   rolling_update = { group = "web" }
 
   # Placement skips the nodes that cannot read the image.

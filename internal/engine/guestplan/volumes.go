@@ -60,7 +60,7 @@ func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, privat
 	}
 	planner.Fill(ctx)
 	for _, at := range kept {
-		if d.UpdatesInPlace() && !d.RunsReinstall {
+		if d.UpdatesInPlace() && !d.rebuildsVolume(d.Kind.SlotAt(at)) {
 			tfbase.WarnOutgrown(d.Diags, at, "volume in "+d.Kind.SlotAt(at)+" of "+d.Kind.Describe(d.State),
 				settings.InGiB(settings.BytesOf(configured.At(at))), settings.InGiB(settings.BytesOf(d.State.At(at))))
 			continue
@@ -71,6 +71,14 @@ func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, privat
 			d.mayKeep = append(d.mayKeep, at)
 		}
 	}
+}
+
+// rebuildsVolume reports whether a reinstall gives a slot a new volume of its configured size. A restored one has the backup's.
+func (c *Change) rebuildsVolume(slot string) bool {
+	if c.Recreates() {
+		return !slices.Contains(c.Decided.Keeps, slot)
+	}
+	return c.ReplacesDisk(slot) && !c.Restores
 }
 
 // planMissingVolumes makes the apply fail if it would create a volume on a storage where another of the guest's volumes

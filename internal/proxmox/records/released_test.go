@@ -119,6 +119,11 @@ func TestReleasedSwaps(t *testing.T) {
 			ByName: true, Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
 		},
 
+		// A restore in place.
+		"reinstall:restore0123456789abcdef-swapped-1:fingerprints=,was.efidisk0=,was.net0=virtio%3DBC%3A24%2Ctag%3D1+": {
+			Source: "restore" + source, Phase: SwapSwapped, Swaps: 1, Was: map[string]string{"efidisk0": "", "net0": "virtio=BC:24,tag=1 "},
+		},
+
 		// Written since 2d28bcfb.
 		"reinstall:0123456789abcdef-staging-0:":       {ByName: true, Source: source, Phase: SwapStaging},
 		"reinstall:0123456789abcdef-swapped-2-again:": {ByName: true, Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},

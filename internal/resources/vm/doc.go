@@ -9,6 +9,7 @@
 //   - create.go, update.go and delete.go put the steps in order.
 //   - reinstall*.go replace a VM's disks in place, through lifecycle/vmreinstall. The VM can roll back
 //     until its old disks are deleted.
+//   - restore.go does the same with the disks and settings of a backup, and undoes that if a step fails.
 //   - customize*.go boot a template's image once to run its user data. seed/signal.go explains how the
 //     guest reports the outcome without an agent.
 //   - migration_release.go releases the local images and devices that an update takes away, before the

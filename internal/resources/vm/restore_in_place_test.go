@@ -281,6 +281,9 @@ func TestRestoreInPlaceLeavesWhatItCannotChange(t *testing.T) {
 	unused := volumeIn(b.before["scsi1"])
 	attached := b.restoring.With(t, "disks.scsi1", block{"attach": unused})
 	b.converge(t, attached.With(t, "restore_from", protocol.Omitted))
-	b.converge(t, attached).WantContains(t, "scsi1: kept with its current data, although the backup has it")
+	_, err := b.lab.Do(http.MethodPut, "/nodes/pve1/qemu/20000/config", map[string]string{"args": "-name x", "serial1": "/dev/ttyS0"})
+	protocol.Must(t, err)
+	b.converge(t, attached).WantContains(t, "scsi1: kept with its current data, although the backup has it", "contain a secret: args, serial1.")
+	b.has(t, map[string]string{"args": "-name x", "serial1": "/dev/ttyS0", "keyboard": ""})
 	b.wantReplaced(t, b.present, "scsi0")
 }

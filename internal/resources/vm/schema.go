@@ -86,8 +86,9 @@ func reportedAttributes() map[string]schema.Attribute {
 		"addresses_stale": computed.Bool("Whether `addresses` contains the last known values because the guest agent does not respond. " +
 			"The agent's addresses are matched to network devices by MAC address, so interfaces inside the guest, such as container bridges, are omitted, " +
 			"as are loopback, link-local and multicast addresses. Without an agent, the addresses are those configured for cloud-init."),
-		vmmodel.ReinstallationName: computed.StringMap("What the planned or the last reinstall does to each disk, by slot: `kept`, `replaced`, `added` for a disk that only the new template has, " +
-			"`removed` for such a disk in the revert of an unfinished reinstall, or `copied` for the EFI disk of a linked clone. Null if the VM was never reinstalled."),
+		vmmodel.ReinstallationName: computed.StringMap("What the planned or the last reinstall or restore in place does to each disk, by slot: `kept`, `replaced`, `restored`, " +
+			"`added` for a disk that only the new template or the backup has, `removed` for such a disk in a revert, or `copied` for the EFI disk of a linked clone. " +
+			"Null if the VM was never reinstalled or restored in place."),
 		"devices": computed.StringMap("All drives and network devices by slot, configured here or not, in PVE's configuration syntax. A disk whose removal is pending has a key such as `sata1_until_reboot`. " +
 			"Detached volumes are `unused0` and so on."),
 	}

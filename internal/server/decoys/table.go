@@ -128,7 +128,7 @@ var (
 	}}
 )
 
-const wiped = "A reinstall keeps none of these volumes: their data is deleted."
+const wiped = "It has no effect on which volumes a reinstall keeps."
 
 var (
 	reinstall = &object{decoys: []decoy{

@@ -49,6 +49,8 @@ var promised = map[string]string{
 
 	"… is reinstalled by this apply":                       dataLoss,
 	"… may be reinstalled":                                 dataLoss,
+	"… is restored from a backup by this apply":            dataLoss,
+	"… may be restored from a backup":                      dataLoss,
 	"The update deletes volumes with their data: …":        dataLoss,
 	"The update may delete volumes with their data: …":     dataLoss,
 	"The update erases the encryption key of storage …":    dataLoss,

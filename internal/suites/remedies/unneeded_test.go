@@ -22,6 +22,13 @@ func TestAGrownVolumeBlocksNothing(t *testing.T) {
 	})
 }
 
+func TestAReinstallKeepsAGrownDataDisk(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		story(t, g.subject, applied(g.disk, g.data, "reinstall.trigger", "1"), grown(g.slot), applied("reinstall.trigger", "2"), has("devices."+g.slot, "size=20G"), isSettled)
+	})
+}
+
 func TestAReinstallGivesAGrownDiskItsConfiguredSize(t *testing.T) {
 	t.Parallel()
 	for _, g := range []guest{{subject: vm, slot: "scsi0", disk: "disks.scsi0"}, {subject: container, slot: "rootfs", disk: "root_volume"}} {

@@ -22,8 +22,9 @@ type Restoration struct {
 	LeftOut []string
 	// Settings has the other keys that change. "" deletes a key.
 	Settings map[string]string
-	// RootOnly has the sorted keys that differ from the backup but stay, because only root@pam can write them.
-	RootOnly []string
+	// Staying has the sorted keys that differ from the backup but stay: only root@pam can write them, or they may have a
+	// secret, which the way back would put into the VM's notes.
+	Staying []string
 }
 
 // keptKeys stay in a restore: they identify the VM, have the provider's records, or cannot be read for the way back.
@@ -52,8 +53,8 @@ func RestorationOf(config, plan settings.Document, removed []string, vm, backup 
 		value := restoredValue(key, had[key], backup.Get(key))
 		switch {
 		case strings.TrimSpace(value) == strings.TrimSpace(had[key]), slices.Contains(declined, key), !isRestoredKey(key, had[key], value):
-		case !isRoot && (needsRoot(key, value) || needsRoot(key, had[key])):
-			r.RootOnly = append(r.RootOnly, key)
+		case mustStay(key, value, isRoot), mustStay(key, had[key], isRoot):
+			r.Staying = append(r.Staying, key)
 		default:
 			r.Settings[key] = value
 		}
@@ -115,10 +116,12 @@ func isRestoredKey(key, had, value string) bool {
 	return key == settings.LegacyBootKey
 }
 
-// needsRoot reports whether only root@pam can write or replace a key's value.
-func needsRoot(key, value string) bool {
+// mustStay reports whether a key's value belongs into [Restoration.Staying].
+func mustStay(key, value string, isRoot bool) bool {
 	for _, row := range Kind.Table.RowsOf(key, value) {
-		if text, isSet := row.Place.Get(value); isSet && row.Root != nil && row.Root(text) {
+		text, isSet := row.Place.Get(value)
+		needsRoot := row.Root != nil && row.Root(text)
+		if isSet && (row.IsMasked() || (needsRoot && !isRoot)) {
 			return true
 		}
 	}

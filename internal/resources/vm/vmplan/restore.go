@@ -152,8 +152,8 @@ func (d *vmDraft) describeRestoredSettings() (text string) {
 	if keys := slices.Sorted(maps.Keys(d.restore.Settings)); len(keys) > 0 {
 		text = "\n\nThese keys return to the backup's values, as far as the configuration does not set them: " + strings.Join(keys, ", ") + "."
 	}
-	if len(d.restore.RootOnly) > 0 {
-		text += "\n\nThese keys differ from the backup and stay, because only root@pam can change them: " + strings.Join(d.restore.RootOnly, ", ") + "."
+	if len(d.restore.Staying) > 0 {
+		text += "\n\nThese keys differ from the backup and stay, because only root@pam can change them, or they may contain a secret: " + strings.Join(d.restore.Staying, ", ") + "."
 	}
 	if !settings.IsNull(d.Config.Values[vmsettings.ReinstallGroup.Name]) && (d.Differs("template") || !settings.IsSame(vmmodel.TriggerOf(d.Plan), vmmodel.TriggerOf(d.State))) {
 		text += "\n\nThe backup takes the place of the reinstall, so the new template or trigger is only recorded."
