@@ -81,6 +81,7 @@ func (v *Volumes) recordDetached(ctx context.Context, detached map[string]guests
 	if len(due) > 0 {
 		v.readFingerprints(ctx, detached, due)
 	}
+	maps.DeleteFunc(detached, func(slot string, _ guests.Detached) bool { return v.Configured && v.Decided.TakenBack[slot] != "" })
 	guests.PrivateDetached.SetOrDrop(ctx, v.Private, detached, v.Diags)
 }
 

@@ -54,11 +54,14 @@ func (d *Draft) PlanTakenBack(ctx context.Context, fits func(entry attr.Value, d
 // a migration would rename the volume first.
 func (c *Change) leavingVolume(slot string) (guests.Detached, bool) {
 	leaving := guests.Detached{Device: c.Device(slot + guests.UntilReboot)}
-	if recorded := c.detached[slot]; recorded.Volume() == leaving.Volume() {
-		leaving.Image = recorded.Image
+	isRecorded := c.detached[slot].Volume() == leaving.Volume()
+	if isRecorded {
+		leaving.Image = c.detached[slot].Image
 	}
-	// An earlier entry that did not describe the volume has requested a new one, which a container gets only at its next start.
-	isCorrected := codec.RequestsVolume(c.Device(slot)) && !settings.IsSame(c.Kind.DeviceIn(c.Plan, slot), c.Kind.DeviceIn(c.State, slot))
+	// An earlier entry that did not describe the volume has requested a new one, which a container gets only at its next
+	// start. An operator's request stays.
+	isOwnRequest := isRecorded && codec.RequestsVolume(c.Device(slot)) && c.Applied.Has(c.Kind.VolumeGroupOf(slot).PathOf(slot))
+	isCorrected := isOwnRequest && !settings.IsSame(c.Kind.DeviceIn(c.Plan, slot), c.Kind.DeviceIn(c.State, slot))
 	isFree := c.Device(slot) == "" || isCorrected
 	canStay := !c.RunsReinstall && !c.Moves() && !slices.Contains(c.pending.Deleted, slot)
 	return leaving, leaving.Device != "" && isFree && canStay

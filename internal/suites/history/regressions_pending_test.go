@@ -140,7 +140,7 @@ func TestNewlyConfiguredSlotWithAPendingVolumeIsNotResized(t *testing.T) {
 }
 
 func TestNewVolumeInASlotLeavesTheOutgoingOneAlone(t *testing.T) {
-	for _, volume := range []string{`"size_gib":1`, `"size_gib":8`, `"size_gib":4,"storage":"local-lvm"`} {
+	for _, volume := range []string{`"size_gib":1`, `"size_gib":8,"storage":"local-zfs"`, `"size_gib":4,"storage":"local-lvm"`} {
 		replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 			{Edits: []edit{
 				{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},

@@ -2,7 +2,7 @@ package history
 
 import "testing"
 
-func TestChangeOfSlotIsRefusedOnlyIfAVolumeIsDeleted(t *testing.T) {
+func TestChangeOfSlotIsRefusedOnlyIfTheGuestOwnsTheVolume(t *testing.T) {
 	const vm, ct, disk = "proxmox_vm.a", "proxmox_container.c", `{"on_removal":"destroy","size_gib":1}`
 	for want, before := range map[outcome][]act{
 		refused + "scsi1 would be a new, empty volume, and scsi2 would be destroyed": nil,
@@ -15,11 +15,12 @@ func TestChangeOfSlotIsRefusedOnlyIfAVolumeIsDeleted(t *testing.T) {
 	}
 
 	// A running container only detaches the volume.
+	const leftUnused = refused + "mp1 would be a new, empty volume, and the data of mp0 would be left unused"
 	const mount = `{"on_removal":"destroy","size_gib":1,"path":"/data"}`
 	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{{Of: ct, Value: container("c")}, {Of: ct, Path: "mount_points.mp0", Value: mount}}, Want: succeeded},
-		{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}, {Of: ct, Path: "mount_points.mp1", Value: mount}}, Want: succeeded},
-	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
+		{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}, {Of: ct, Path: "mount_points.mp1", Value: mount}}, Want: leftUnused},
+	}})
 }
 
 func TestKilledWhileARestartDeletesAMountPoint(t *testing.T) {
