@@ -44,7 +44,7 @@ resource "proxmox_container" "database" {
   network  = { net0 = { bridge = "vmbr0", ipv4 = { method = "dhcp" } } }
   wait_for = "addresses"
 
-  reinstall = { keep = ["mp0"] }
+  reinstall = {}
 }
 
 output "vmid" {

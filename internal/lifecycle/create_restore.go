@@ -27,6 +27,11 @@ type RestoreSpec struct {
 	UID string
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
+	// Settings is [proxmox.RestoreRequest.Settings].
+	Settings map[string]string
+	// Source and Stopped are as in [ContainerSpec].
+	Source  string
+	Stopped bool
 	// KeepsIdentity is [proxmox.RestoreRequest.KeepsIdentity].
 	KeepsIdentity bool
 	// IsTemporary is [proxmox.RestoreRequest.IsTemporary].
@@ -42,12 +47,12 @@ type RestoreSpec struct {
 func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, error) {
 	o := createRequest{
 		kind: s.Kind, node: s.Node, taskNode: s.Node, restores: true, filled: StoragesOfVolumes,
-		name: s.Name, description: s.Description, uid: s.UID, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
+		name: s.Name, description: s.Description, uid: s.UID, source: s.Source, stopped: s.Stopped, vmid: s.VMID, pool: s.Pool, progress: s.Progress,
 		operation: "restore " + s.Archive + " to", capability: "vm.restore", scope: privileges.Scope{"source": {proxmox.BackupVMID(s.Archive)}},
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
 				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool, LimitKiB: s.LimitKiB,
-				KeepsIdentity: s.KeepsIdentity, IsTemporary: s.IsTemporary,
+				Settings: s.Settings, KeepsIdentity: s.KeepsIdentity, IsTemporary: s.IsTemporary,
 			})
 		},
 	}
@@ -57,6 +62,11 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 	}
 	if s.Storage != "" {
 		o.storages = []string{s.Storage}
+		for slot, value := range s.Settings {
+			if guestconfig.IsMount(slot) {
+				o.storages = appendNew(o.storages, codec.ParseMount(value).Storage())
+			}
+		}
 		o.scope[content] = o.storages
 	}
 	if storage, _, err := codec.SplitVolID(s.Archive); err == nil {

@@ -247,6 +247,8 @@ func setLimit(params url.Values, kib int) {
 
 // RestoreRequest describes a guest to restore from a backup.
 type RestoreRequest struct {
+	// Settings override those in the backup. If they have a root volume, a container gets only their mount points.
+	Settings map[string]string
 	// KeepsIdentity keeps the MAC addresses and the system UUID in the backup. Otherwise the guest gets new ones.
 	KeepsIdentity bool
 	// IsTemporary is set for a guest that is destroyed again. It gets neither the backup's protection and start at boot, nor
@@ -292,9 +294,16 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 		params.Set("protection", codec.FormatBool(false))
 		params.Set("tags", "temporary")
 	}
+	for key, value := range r.Settings {
+		params.Set(key, value)
+	}
 	setLimit(params, r.LimitKiB)
 	defer s.c.View.dropFor(r.Node, r.VMID)
-	return s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)
+	upid, err := s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)
+	if len(r.Settings) > 0 {
+		grant{kind: s.kind, node: r.Node, vmid: r.VMID}.record(ctx, Write{Op: OpCreate, Update: ConfigUpdate{Set: r.Settings}}, err)
+	}
+	return upid, err
 }
 
 // Snapshot is a saved state that a guest can be rolled back to.

@@ -17,7 +17,7 @@ resource "proxmox_container" "db" {
 
   # Changing the template rebuilds the root volume and keeps mp0 with its data.
   # Without reinstall, that change would leave the container as it is.
-  reinstall = { keep = ["mp0"] }
+  reinstall = {}
 }
 
 output "address" {

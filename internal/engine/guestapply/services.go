@@ -95,6 +95,16 @@ func (s *Services) diff(g *settings.Group, at path.Path, has map[string]string, 
 	return w.Update(), errors.Join(w.Problems...)
 }
 
+// Return undoes [Services.Release] for a guest that was not recreated after all.
+func (s *Services) Return(ctx context.Context) error {
+	if !s.released {
+		return nil
+	}
+	err := s.apply(ctx)
+	s.released = err != nil
+	return err
+}
+
 // Release removes a guest from HA and replication before it is recreated. Both are restored at the guest's first start.
 // If an earlier run has already destroyed the guest, that run has also removed it from both.
 //

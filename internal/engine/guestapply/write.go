@@ -102,7 +102,8 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	if a.State.Exists() && !a.Unprovisioned && a.State.Values[guests.TagsName].Equal(a.Plan.Values[guests.TagsName]) {
+	hasItsTags := a.State.Exists() && !a.Unprovisioned && !a.Decided.Restores
+	if hasItsTags && a.State.Values[guests.TagsName].Equal(a.Plan.Values[guests.TagsName]) {
 		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have converted the tags to lower case.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")

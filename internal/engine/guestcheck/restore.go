@@ -70,12 +70,7 @@ func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestp
 // lines, and the copies of volumes for which an existing volume is configured.
 func warnOfUnusedBackupParts(c *guestplan.Change, diags *diag.Diagnostics) {
 	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
-	if lines := c.Source.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
-		diags.AddAttributeWarning(here, "The restore drops the container's lxc.* lines",
-			"Proxmox VE restores these lines of "+who+" only for root@pam, logged in with a password:\n"+losses.Bullets(strings.Split(lines, "\n"))+
-				"\n\nWithout them, ID maps are the default ones, and an OCI image's program runs as the container's root. Log in that way, "+
-				`or restore with power = "stopped" and add the lines to the container's file in /etc/pve/lxc. An ID map needs the login, because it decides who owns the restored files.`)
-	}
+	WarnOfDroppedRawLines(c, c.Source, diags)
 	for _, slot := range c.After().Copied {
 		if name := guests.ExistingVolumeAttribute(c.Kind.DeviceIn(c.Config, slot)); name != "" {
 			noun, device := "proxmox_volume", "disk"
@@ -89,6 +84,17 @@ func warnOfUnusedBackupParts(c *guestplan.Change, diags *diag.Diagnostics) {
 					"On ZFS or Ceph RBD, you have to delete it in Proxmox VE before the next recovery or destroy. "+
 					"To use that copy instead, remove the %s's %s attribute before you apply.", slot, who, noun, c.Kind, device, name))
 		}
+	}
+}
+
+// WarnOfDroppedRawLines warns of the lxc.* lines in a container's backup, unless the login can restore them.
+func WarnOfDroppedRawLines(c *guestplan.Change, backup *guestconfig.Config, diags *diag.Diagnostics) {
+	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
+	if lines := backup.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
+		diags.AddAttributeWarning(here, "The restore drops the container's lxc.* lines",
+			"Proxmox VE restores these lines of "+who+" only for root@pam, logged in with a password:\n"+losses.Bullets(strings.Split(lines, "\n"))+
+				"\n\nWithout them, ID maps are the default ones, and an OCI image's program runs as the container's root. Log in that way, "+
+				`or restore with power = "stopped" and add the lines to the container's file in /etc/pve/lxc. An ID map needs the login, because it decides who owns the restored files.`)
 	}
 }
 
@@ -120,7 +126,7 @@ func Backup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, sto
 		f.AddAttributeError(here, found, fmt.Sprintf("Set restore_from to the volume id of a backup of a %s. The data source proxmox_backups lists them.", c.Kind))
 		return nil
 	}
-	if !Can(ctx, c, f, useOfBackup(c, volid)) {
+	if !CanRestore(ctx, c, f, volid) {
 		return nil
 	}
 	backup := c.Source
@@ -183,6 +189,11 @@ func warnOfEmptyVolumes(c *guestplan.Change, f *guestplan.Findings) {
 		f.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "The backup has no data for some volumes",
 			"The backup has no data for "+strings.Join(slots, ", ")+". Each of these volumes was excluded from the backup or added later, and is created empty.")
 	}
+}
+
+// CanRestore is [Can] for the restore of a backup.
+func CanRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string) bool {
+	return Can(ctx, c, f, useOfBackup(c, volid))
 }
 
 // useOfBackup returns the operation of restoring the backup, for the check of the token's privileges.

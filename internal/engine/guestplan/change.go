@@ -65,6 +65,9 @@ type Change struct {
 	FollowsDestroy bool
 	// Restores is set if the update restores an existing guest from the planned restore_from.
 	Restores bool
+	// Backup is the configuration in the backup that a container is restored from in place. It is nil if an earlier run
+	// has already created the container from it.
+	Backup *guestconfig.Config
 	// RunsReinstall is set if the update recreates the guest under the same VMID.
 	RunsReinstall bool
 	// ResumesReinstall is set if the update continues an unfinished reinstall by destroying the old container.

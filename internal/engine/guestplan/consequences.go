@@ -62,7 +62,7 @@ func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	if cut := a.describePowerCut(consequences.Reinstall); cut != "" {
 		outages[0].Detail += "\n\n" + strings.TrimSpace(cut)
 	}
-	if a.Restores {
+	if a.Restores || a.Decided.Backup != "" {
 		outages[0].Of, outages[0].At = consequences.Restore, settings.At(guestschema.RestoreFromName)
 	}
 	var others []consequences.Statement

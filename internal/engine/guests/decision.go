@@ -45,6 +45,9 @@ type Decision struct {
 	RunsReinstall bool `json:"Rebuilds"`
 	// ReplacesVolumes is set if the reinstall of RunsReinstall replaces volumes.
 	ReplacesVolumes bool `json:"Reinstalls"`
+	// Backup is the backup that a container is restored from in place. Unlike Restores, it is also set if the apply
+	// finishes a restore that the configuration no longer asks for.
+	Backup string `json:",omitempty"`
 	// Keeps lists the mount points that a container keeps while it is destroyed and created again.
 	Keeps []string `json:",omitempty"`
 	// UndoesReinstall is set if the apply restores a container as it was before an unfinished

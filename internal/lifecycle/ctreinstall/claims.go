@@ -56,8 +56,10 @@ func (o *openClaims) add(c *claim) (earlier []*claim) {
 func (o *openClaims) release(c *claim) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.all = slices.DeleteFunc(o.all, func(each *claim) bool { return each == c })
-	close(c.released)
+	if i := slices.Index(o.all, c); i >= 0 {
+		o.all = slices.Delete(o.all, i, i+1)
+		close(c.released)
+	}
 }
 
 // claimRoom keeps the holder container of a trial from taking the room on a thick storage that another reinstall of the

@@ -1,7 +1,6 @@
 package ctreinstall
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +48,8 @@ type Holder struct {
 	OldSource string
 	// HasAccess is set if the holder container has a complete copy of the reinstalled container's firewall and ACL.
 	HasAccess bool
+	// Backup is what the holder container was restored from. Its VolID is "" if that was a template.
+	Backup records.TriedBackup
 
 	replicas []records.Replica
 }
@@ -108,7 +109,8 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		if marker, marked := config.Marker(); keeps && marked {
 			held := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: r.VMID, Node: config.Node, UID: marker.UID, MACs: config.MACs()}
 			found = append(found, Holder{
-				Guest: held, Slots: heldSlots(config), Volumes: config.Volumes(), WasRunning: running, HasAccess: !marker.Creating,
+				Guest: held, Slots: heldSlots(config), Volumes: config.Volumes(), WasRunning: running && !isTrialOfBackup(config),
+				HasAccess: !marker.Creating, Backup: records.TriedBackupIn(config.Description()),
 				OldConfig: records.OldConfigIn(config.Description()), OldSource: records.OldSourceIn(config.Description()), replicas: records.ReplicasIn(config.Description()),
 			})
 		}
@@ -205,7 +207,8 @@ func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
 // prepareHolder creates the holder container if the reinstall needs one, and copies the old container's firewall and
 // ACL to it. The argument config is the old container's configuration.
 func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.Config) error {
-	if marker, _ := config.Marker(); r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
+	marker, _ := config.Marker()
+	if r.holdsAccess && marker.Creating && marker.Progress != records.Reopened {
 		// The existing container is not the original: an interrupted reinstall has created it. So the holder
 		// container's copy of the original firewall and ACL must not be overwritten.
 		return nil
@@ -220,18 +223,27 @@ func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.
 		}
 		keepsVolumes := len(r.spec.Keep)+len(r.foreign) > 0 || hasUnusedVolumes(config)
 		keepsSettings := len(r.replicas) > 0 || !access.isEmpty()
-		isNeeded := keepsVolumes || keepsSettings || r.spec.ForceHolder
-		if !isNeeded && !r.spec.ChangesTemplate {
+		switch {
+		case r.restores():
+			if err = r.tryBackup(ctx, marker); err == nil { // The firewall may have changed meanwhile.
+				access, err = readAccess(ctx, r.c, r.guest)
+			}
+		case keepsVolumes, keepsSettings, r.spec.ForceHolder:
+			err = r.createNeededHolder(ctx)
+		case r.spec.ChangesTemplate:
+			return r.tryTemplate(ctx)
+		default:
 			return nil
 		}
-		if !isNeeded {
-			return r.tryTemplate(ctx)
-		}
-		if err := r.createNeededHolder(ctx); err != nil {
+		if err != nil {
 			return err
 		}
 	}
-	if access.isEmpty() && !r.holdsAccess {
+	if r.restores() { // Even an empty firewall has to replace the one in the backup.
+		if err := r.emptyTrial(ctx); err != nil {
+			return err
+		}
+	} else if access.isEmpty() && !r.holdsAccess {
 		return nil
 	}
 	warnings, err := writeAccess(ctx, r.c, r.holder, access)
@@ -294,13 +306,14 @@ func (r *reinstallation) createNeededHolder(ctx context.Context) error {
 	return r.createHolder(ctx, root)
 }
 
-// createHolder creates the temporary holder container, in the same pool and on the same node as the old container.
-func (r *reinstallation) createHolder(ctx context.Context, root string) error {
+// holderSpec describes the holder container, in the same pool and on the same node as the old container. Its notes get
+// the given records too.
+func (r *reinstallation) holderSpec(lines ...string) lifecycle.ContainerSpec {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, records.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
 	spec.IsOptional = r.isTrial
-	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled. Do not destroy it.\n\n%s\n",
+	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled or restored. Do not destroy it.\n\n%s\n",
 		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
 	for _, job := range r.replicas {
 		spec.Description += job.String() + "\n"
@@ -308,7 +321,16 @@ func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 	if r.spec.OldSource != "" {
 		spec.Description += records.OldSourceLine(r.spec.OldSource) + "\n"
 	}
+	for _, line := range lines {
+		spec.Description += line + "\n"
+	}
 	spec.Description += records.OldConfigLine(r.spec.OldConfig, len(spec.Description))
+	return spec
+}
+
+// createHolder creates the holder container from the new template.
+func (r *reinstallation) createHolder(ctx context.Context, root string) error {
+	spec := r.holderSpec()
 	spec.Settings = map[string]string{rootSlot: root, "memory": "16", "swap": "0"}
 	if system := r.spec.New.Settings["ostype"]; system == unmanagedSystem {
 		spec.Settings["ostype"] = system // Otherwise PVE detects the template's system, and rejects one that it does not support.
@@ -316,7 +338,7 @@ func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
 	var begun *lifecycle.UnfinishedError
 	if errors.As(err, &begun) {
-		return cmp.Or(r.adoptHolder(ctx, err), r.requireSystem(ctx))
+		return r.adoptHolder(ctx, err, func() error { return r.createHolder(ctx, root) })
 	}
 	if err != nil {
 		return fmt.Errorf("the container was not stopped, because a temporary container cannot be created from the new template: %w", err)
@@ -325,15 +347,19 @@ func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 	return r.requireSystem(ctx)
 }
 
-// adoptHolder takes over a holder container that an earlier run started to create.
-func (r *reinstallation) adoptHolder(ctx context.Context, cause error) error {
+// adoptHolder takes over a holder container that an earlier run started to create. If that is of no use, it is destroyed,
+// and the function again creates another.
+func (r *reinstallation) adoptHolder(ctx context.Context, cause error, again func() error) error {
 	if err := r.findHolder(ctx); err != nil {
 		return err
 	}
 	if r.holder.VMID == 0 {
 		return cause
 	}
-	return nil
+	if err := r.discardUselessHolder(ctx); err != nil || r.holder.VMID != 0 {
+		return err
+	}
+	return again()
 }
 
 func (r *reinstallation) destroyHolder(ctx context.Context) error {

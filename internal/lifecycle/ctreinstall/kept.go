@@ -47,17 +47,17 @@ func (e *KeptVolumeMissingError) Error() string {
 
 // checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
 func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconfig.Config) error {
-	held := map[string]codec.Mount{}
+	var held []string
 	if r.holder.VMID != 0 {
 		holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
 		if err != nil {
 			return err
 		}
-		held = holder.Mounts()
+		held = heldSlots(holder)
 	}
 	for _, slot := range r.spec.Keep {
 		mount, here := config.Mounts()[slot]
-		_, there := held[slot]
+		there := slices.Contains(held, slot)
 		switch {
 		case !here && !there:
 			return &KeptVolumeMissingError{Slot: slot}
@@ -156,7 +156,9 @@ func (r *reinstallation) moveKept(ctx context.Context, from, to proxmox.Guest) e
 // move reassigns a volume from one container to the other. If a user or HA has started the source container in the
 // meantime, it is stopped again.
 func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
-	err := moveVolume(ctx, r.c, from, to, slot)
+	// A kept volume whose slot the backup has filled becomes an unused one.
+	mayBeUnused := guestconfig.UnusedSlots.Has(slot) || (r.restores() && to.VMID == r.guest.VMID)
+	err := moveVolume(ctx, r.c, from, to, slot, mayBeUnused)
 	if misplaced, ok := errors.AsType[*misplacedError](err); ok && misplaced.isInBoth {
 		return fmt.Errorf("%w. That slot of %s has changed since the reinstall started: "+
 			"remove the new disk in slot %s in Proxmox VE, or reassign it to another container, and apply again", err, r.guest, slot)
@@ -167,14 +169,22 @@ func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot 
 	if _, err := lifecycle.Stop(ctx, r.c, from, nil, r.spec.Power); err != nil {
 		return fmt.Errorf("cannot stop %s: %w", from, err)
 	}
-	return moveVolume(ctx, r.c, from, to, slot)
+	return moveVolume(ctx, r.c, from, to, slot, mayBeUnused)
 }
 
 // errHolderNotEmpty prevents the destroy of a holder container that still has volumes other than its root volume.
 var errHolderNotEmpty = errors.New("the temporary container of the reinstall still has volumes")
 
-// heldSlots returns the slots of a holder container's volumes, except its root volume.
+// heldSlots returns the slots of the volumes that a holder container keeps for its guest.
 func heldSlots(config *guestconfig.Config) []string {
+	if isTrialOfBackup(config) {
+		return nil
+	}
+	return volumeSlots(config)
+}
+
+// volumeSlots returns the slots of a container's volumes, except its root volume.
+func volumeSlots(config *guestconfig.Config) []string {
 	slots := slices.Sorted(maps.Keys(config.Unused()))
 	for _, slot := range slices.Sorted(maps.Keys(config.Mounts())) {
 		if slot != rootSlot {

@@ -34,11 +34,11 @@ type misplacedError struct {
 func (e *misplacedError) Error() string { return e.text }
 
 // moveVolume reassigns a volume from one container to the same slot of another. It does nothing if
-// only the target has it. An unused volume gets another slot if its own is taken.
-func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string) error {
+// only the target has it. If mayBeUnused is set, a volume whose slot is taken goes to a free unused slot.
+func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string, mayBeUnused bool) error {
 	idle := false
 	return c.Retry(ctx, func() (again bool, _ error) {
-		err := tryMove(ctx, c, from, to, slot)
+		err := tryMove(ctx, c, from, to, slot, mayBeUnused)
 		var misplaced *misplacedError
 		if !errors.As(err, &misplaced) {
 			return apierrors.CanRetryGuardedChange(err), err
@@ -67,7 +67,7 @@ func isMoving(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool
 	}), nil
 }
 
-func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string) error {
+func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string, mayBeUnused bool) error {
 	source, err := c.Gate.Own(ctx, from)
 	if err != nil {
 		return err
@@ -77,10 +77,11 @@ func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slo
 		return err
 	}
 	targetSlot, isUnused := slot, guestconfig.UnusedSlots.Has(slot)
-	for n := 0; isUnused && target.Config().Get(targetSlot) != ""; n++ {
+	here, there := source.Config().Get(slot), target.Config().Get(slot)
+	for n := 0; mayBeUnused && here != "" && there != ""; n++ {
 		targetSlot = "unused" + strconv.Itoa(n)
+		there = target.Config().Get(targetSlot)
 	}
-	here, there := source.Config().Get(slot), target.Config().Get(targetSlot)
 	switch {
 	case here != "" && (lifecycle.IsProtected(source.Config()) || lifecycle.IsProtected(target.Config())):
 		return fmt.Errorf("cannot move %s from %s to %s: %w", slot, from, to, errProtectedMove)

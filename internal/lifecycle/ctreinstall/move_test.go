@@ -57,9 +57,9 @@ func TestMoveVolume_acceptsConcurrentMove(t *testing.T) {
 	content := lab.Contents(from.VMID)["mp0"]
 
 	late := clienttest.OnLab(t, lab, func(next http.RoundTripper) http.RoundTripper {
-		return &between{next: next, vmid: to.VMID, do: func() { pvetest.NoError(t, moveVolume(t.Context(), c, from, to, "mp0")) }}
+		return &between{next: next, vmid: to.VMID, do: func() { pvetest.NoError(t, moveVolume(t.Context(), c, from, to, "mp0", false)) }}
 	})
-	pvetest.NoError(t, moveVolume(t.Context(), late, from, to, "mp0"))
+	pvetest.NoError(t, moveVolume(t.Context(), late, from, to, "mp0", false))
 	if got := lab.Contents(to.VMID)["mp0"]; got != content || content == "" {
 		t.Errorf("the target has %q, want %q", got, content)
 	}
@@ -74,10 +74,10 @@ func TestMoveVolume_rejectsOccupiedSlot(t *testing.T) {
 	lab := clienttest.StartLab(t, "9.2")
 	c := clienttest.OnLab(t, lab)
 	from, to := pair(t, c, map[string]string{"mp0": "local-lvm:1,mp=/other"})
-	if err := moveVolume(t.Context(), c, from, to, "mp0"); err == nil || !strings.Contains(err.Error(), "already has another volume in that slot") {
+	if err := moveVolume(t.Context(), c, from, to, "mp0", false); err == nil || !strings.Contains(err.Error(), "already has another volume in that slot") {
 		t.Errorf("got %v", err)
 	}
-	if err := moveVolume(t.Context(), c, from, to, "mp7"); err == nil || !strings.Contains(err.Error(), "is in neither") {
+	if err := moveVolume(t.Context(), c, from, to, "mp7", false); err == nil || !strings.Contains(err.Error(), "is in neither") {
 		t.Errorf("got %v", err)
 	}
 	if moves := movesOf(lab); moves != 0 {
@@ -101,7 +101,7 @@ func TestMoveVolume_rejectsProtectedContainer(t *testing.T) {
 	}
 	for _, guest := range []proxmox.Guest{from, to} {
 		protect(guest, "1")
-		if err := moveVolume(t.Context(), c, from, to, "mp0"); !errors.Is(err, errProtectedMove) {
+		if err := moveVolume(t.Context(), c, from, to, "mp0", false); !errors.Is(err, errProtectedMove) {
 			t.Errorf("%s is protected: %v", guest, err)
 		}
 		protect(guest, "0")
@@ -114,7 +114,7 @@ func TestMoveVolume_rejectsProtectedContainer(t *testing.T) {
 	late := clienttest.OnLab(t, lab, func(next http.RoundTripper) http.RoundTripper {
 		return &beforeRequest{next: next, when: isMove, do: func() { protect(to, "1") }}
 	})
-	if err := moveVolume(t.Context(), late, from, to, "mp0"); !errors.Is(err, errProtectedMove) || lab.Contents(from.VMID)["mp0"] != content {
+	if err := moveVolume(t.Context(), late, from, to, "mp0", false); !errors.Is(err, errProtectedMove) || lab.Contents(from.VMID)["mp0"] != content {
 		t.Errorf("protected meanwhile: got %v and %v in the source, want errProtectedMove and mp0 unchanged", err, lab.Contents(from.VMID))
 	}
 }
@@ -132,7 +132,7 @@ func TestMoveVolume_acceptsFinishedMoveToProtectedContainer(t *testing.T) {
 	addContainer(cluster, "pve1", 150, "db", keys{"description": markerLine(150), "protection": "1", "mp0": "tank:subvol-150-disk-1,mp=/data"})
 	holder := listedGuest
 	holder.VMID = 151
-	pvetest.NoError(t, moveVolume(t.Context(), cluster.Client(t), holder, listedGuest, "mp0"))
+	pvetest.NoError(t, moveVolume(t.Context(), cluster.Client(t), holder, listedGuest, "mp0", false))
 }
 
 // TestMoveVolume_awaitsRunningMove has a killed run's move, during which neither container has the volume. The
@@ -159,7 +159,7 @@ func TestMoveVolume_awaitsRunningMove(t *testing.T) {
 			}
 			pvetest.Respond(w, pvetest.On("").Data(pvetest.PendingOf(settings)))
 		})
-		if err := moveVolume(t.Context(), cluster.Client(t), listedGuest, holder, "mp0"); err != nil {
+		if err := moveVolume(t.Context(), cluster.Client(t), listedGuest, holder, "mp0", false); err != nil {
 			t.Errorf("during the task %s: %v", id, err)
 		}
 	}

@@ -278,9 +278,7 @@ func TestReinstallStopsRestartedContainer(t *testing.T) {
 	}
 }
 
-// TestReinstallKeepsHolderWithUnknownVolumes checks that a holder with volumes that are no longer listed
-// as kept is not destroyed.
-func TestReinstallKeepsHolderWithUnknownVolumes(t *testing.T) {
+func TestReinstallReturnsAHeldVolumeThatIsNotListed(t *testing.T) {
 	t.Parallel()
 
 	lab := clienttest.StartLab(t, "9.2")
@@ -289,10 +287,10 @@ func TestReinstallKeepsHolderWithUnknownVolumes(t *testing.T) {
 	holder := createTestHolder(t, c, guest, map[string]string{"mp3": "local-lvm:1,mp=/a"})
 	before := lab.Contents(holder.VMID)["mp3"]
 	_, err := Reinstall(t.Context(), c, rebuilt(guest))
-	if !errors.Is(err, errHolderNotEmpty) || !strings.Contains(err.Error(), "mp3") {
-		t.Errorf("got %v", err)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if after := lab.Contents(holder.VMID)["mp3"]; after != before || after == "" {
+	if after := lab.Contents(guest.VMID)["mp3"]; after != before || after == "" {
 		t.Errorf("mp3 contains %q, want %q", after, before)
 	}
 }

@@ -1,5 +1,5 @@
-// Package ctreinstall reinstalls a container. The volumes to keep move to a temporary container, the holder. The
-// container is then recreated under its VMID, and the volumes move back.
+// Package ctreinstall reinstalls a container, or restores it in place. The volumes to keep move to a temporary
+// container, the holder. The container is then recreated under its VMID, and the volumes move back.
 package ctreinstall
 
 import (
@@ -7,12 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -45,6 +44,12 @@ type ReinstallSpec struct {
 	// New is the container to create. It gets the guest's VMID, UID and node, and no new volume for a kept
 	// mount point.
 	New lifecycle.ContainerSpec
+	// Backup is set if the container is restored. [ReinstallSpec.New] then has no template. Its settings are the volumes
+	// that the backup has data for, and the keys that override those in the backup.
+	Backup Backup
+	// BeforeStop is called once the holder container is ready, before the first change to the old container. It has to
+	// turn protection off. It may be nil.
+	BeforeStop func(context.Context) error
 	// ForceHolder creates the temporary holder container even if there is nothing to keep, so that the container's
 	// VMID stays in the state after a killed run. HA rules and replication jobs refer to that VMID.
 	ForceHolder bool
@@ -82,7 +87,7 @@ func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (life
 	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.WasRunning}
 	err := r.run(ctx)
 	if err != nil {
-		err = fmt.Errorf("reinstall %s: %w", r.guest, err)
+		err = fmt.Errorf("%s %s: %w", r.verb(), r.guest, err)
 	}
 	return r.created, err
 }
@@ -103,6 +108,8 @@ type reinstallation struct {
 	holdsAccess bool
 	// isTrial is set if this run needs a holder container only to try the new template.
 	isTrial bool
+	// triedSizes has the space that the mount points of a backup have used in its trial, by storage.
+	triedSizes map[string]codec.Size
 	// savedConfig is the old container's PVE configuration, as saved in the holder container's notes.
 	savedConfig map[string]string
 	// replicas are the old container's replication jobs, as saved in the holder container's notes.
@@ -183,7 +190,7 @@ func (r *reinstallation) isNew(config *guestconfig.Config) bool {
 
 // replace moves the kept volumes out of the container, destroys it and recreates it.
 func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config) error {
-	if lifecycle.IsProtected(config) {
+	if lifecycle.IsProtected(config) && r.spec.BeforeStop == nil {
 		return lifecycle.ErrProtected
 	}
 	if err := r.checkKeptVolumes(ctx, config); err != nil {
@@ -220,6 +227,9 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err != nil {
 		return err
 	}
+	if err := r.beforeStop(ctx); err != nil {
+		return err
+	}
 	if err := r.recordRunning(ctx); err != nil {
 		return err
 	}
@@ -253,6 +263,21 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	return r.build(ctx)
 }
 
+// beforeStop calls [ReinstallSpec.BeforeStop]. It first reads the power state again, because a trial may take hours.
+func (r *reinstallation) beforeStop(ctx context.Context) error {
+	if r.spec.BeforeStop == nil {
+		return nil
+	}
+	status, err := lifecycle.AwaitIdle(ctx, r.c, r.guest, r.spec.Power.Progress)
+	if err != nil {
+		return err
+	}
+	if status.Running() && !r.wasRunning {
+		r.wasRunning, r.recordsStopped = true, true
+	}
+	return r.spec.BeforeStop(ctx)
+}
+
 // checkDestroyable returns an error if the container still has a kept volume.
 func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	for _, slot := range r.spec.Keep {
@@ -277,16 +302,15 @@ func (r *reinstallation) build(ctx context.Context) error {
 	spec.Node, spec.Stopped = r.guest.Node, !r.wasRunning
 	// Volumes cannot be moved into a protected container. The caller's last write enables
 	// protection.
-	spec.Settings = maps.Clone(spec.Settings)
+	spec.Settings = r.newSettings()
 	delete(spec.Settings, "protection")
-	maps.DeleteFunc(spec.Settings, func(slot, _ string) bool { return slices.Contains(r.spec.Keep, slot) })
 	if r.holder.VMID != 0 {
 		spec.Node = r.holder.Node // The volumes are on that node.
 		if err := r.checkHolderVolumes(ctx); err != nil {
 			return err
 		}
 	}
-	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
+	created, err := r.create(ctx, spec)
 	created.Warnings = append(r.created.Warnings, created.Warnings...)
 	r.created = created
 	r.created.Guest.VMID, r.created.Guest.UID = r.guest.VMID, r.guest.UID
@@ -341,7 +365,7 @@ func (r *reinstallation) restoreTags(ctx context.Context) error {
 	if tags == "" && r.created.Own == nil { // An earlier run has created the container.
 		tags = r.savedConfig["tags"]
 	}
-	if tags == "" || r.spec.New.Pool == "" {
+	if tags == "" || r.spec.New.Pool == "" || r.restores() {
 		return nil
 	}
 	r.created.Own = nil

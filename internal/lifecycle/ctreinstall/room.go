@@ -58,10 +58,13 @@ func roomOf(setting string) map[string]codec.Size {
 }
 
 // requestedRoom returns the total size of the new container's volumes, by storage.
-func (r *reinstallation) requestedRoom() map[string]codec.Size {
+func (r *reinstallation) requestedRoom() map[string]codec.Size { return roomOfAll(r.newSettings()) }
+
+// roomOfAll returns the total size of the new volumes among a container's settings, by storage.
+func roomOfAll(settings map[string]string) map[string]codec.Size {
 	requested := map[string]codec.Size{}
-	for slot, value := range r.spec.New.Settings {
-		if guestconfig.IsMount(slot) && !slices.Contains(r.spec.Keep, slot) {
+	for slot, value := range settings {
+		if guestconfig.IsMount(slot) {
 			mount := codec.ParseMount(value)
 			requested[mount.Storage()] += requestedSize(mount)
 		}
@@ -97,7 +100,7 @@ func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config,
 	}
 	needed := requested
 	if !storage.Features().Thick {
-		needed = r.unpackedSize(ctx, storage.Storage)
+		needed = r.unpackedSize(ctx, storage.Storage) + r.triedSizes[storage.Storage]
 	}
 	if needed <= room {
 		return nil
@@ -107,9 +110,13 @@ func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config,
 		return nil
 	}
 	const mib = 1 << 20
+	remedy := "Free space there, or configure smaller volumes or another storage"
+	if r.restores() {
+		remedy = RoomRemedy
+	}
 	return fmt.Errorf("the container was not stopped, because storage %s has no room for its new volumes. They need %d MiB, "+
-		"but beside what the reinstall keeps and its temporary container, only %d MiB would be free after the old ones are destroyed. "+
-		"Free space there, or configure smaller volumes or another storage", storage.Storage, needed/mib, (room+freed)/mib)
+		"but beside what the %s keeps and its temporary container, only %d MiB would be free after the old ones are destroyed. "+
+		"%s", storage.Storage, needed/mib, r.verb(), (room+freed)/mib, remedy)
 }
 
 // unpackedSize returns the space that the holder container's root volume uses on a storage, or 0 if that is not known.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 const (
@@ -41,11 +43,21 @@ func (r *reinstallation) requireSystem(ctx context.Context) error {
 		"If it boots without that file, set os_type = %q", errNoSystem, r.spec.New.Template, unmanagedSystem), r.destroyHolder(ctx))
 }
 
-// discardUselessHolder destroys an earlier run's holder container that has not passed [reinstallation.requireSystem],
-// so that the configured template is tried.
+// discardUselessHolder destroys an earlier run's empty holder container that proves nothing about the configured
+// source: the trial of another backup, or one that has not passed [reinstallation.requireSystem].
 func (r *reinstallation) discardUselessHolder(ctx context.Context) error {
-	if lacks, err := r.lacksSystem(ctx); !lacks {
+	if r.holder.VMID == 0 {
+		return nil
+	}
+	config, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
+	if err != nil {
 		return err
+	}
+	isUseless := isTrialOfBackup(config) && records.TriedBackupIn(config.Description()).VolID != r.spec.Backup.VolID
+	if !isUseless {
+		if isUseless, err = r.lacksSystem(ctx); !isUseless {
+			return err
+		}
 	}
 	r.holdsAccess, r.recordsStopped = false, false
 	return r.destroyHolder(ctx)

@@ -15,12 +15,24 @@ import (
 
 // CanUndoReinstall reports whether an unfinished reinstall can be undone: the container is still the old container,
 // and all of its volumes exist. A destroy that failed halfway may have deleted some of them.
-func CanUndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
+func CanUndoReinstall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder) (bool, error) {
 	inspection, err := c.Inspect(ctx, guest)
-	if err != nil || inspection.Ownership != proxmox.Ours {
+	if err != nil {
 		return false, err
 	}
+	if inspection.Ownership != proxmox.Ours && !holder.foundUnfinished(inspection) {
+		return false, nil
+	}
 	return hasItsVolumes(ctx, c, inspection.Config)
+}
+
+// foundUnfinished reports whether an unfinished container is the one that the holder's restore has found.
+func (h Holder) foundUnfinished(inspection proxmox.Inspection) bool {
+	if inspection.Ownership != proxmox.Unfinished || h.Backup.VolID == "" {
+		return false
+	}
+	marker, _ := inspection.Config.Marker()
+	return marker.Progress == h.Backup.OldProgress
 }
 
 // hasItsVolumes reports false if a storage shows that a volume of the guest is missing.
@@ -44,8 +56,8 @@ var errUndoTooLate = errors.New("the old container has been destroyed since the 
 // any error.
 func BeginUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, o lifecycle.PowerOptions) (warnings []string, _ error) {
 	r := &reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
-	err := r.undo(ctx, holder.Slots)
-	return r.created.Warnings, undoError(guest, err)
+	err := r.undo(ctx, holder)
+	return r.created.Warnings, undoError(guest, holder, err)
 }
 
 // FinishUndo destroys the holder container. If the argument start is set and the old container was running before the
@@ -53,31 +65,39 @@ func BeginUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, hold
 func FinishUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, start bool, o lifecycle.PowerOptions) error {
 	if start && holder.WasRunning {
 		if _, err := lifecycle.Power(ctx, c, guest, nil, lifecycle.PowerRunning, o); err != nil {
-			return undoError(guest, err)
+			return undoError(guest, holder, err)
 		}
 	}
-	return undoError(guest, destroyEmpty(ctx, c, holder.Guest))
+	return undoError(guest, holder, destroyEmpty(ctx, c, holder.Guest))
 }
 
-func undoError(guest proxmox.Guest, err error) error {
+// Operation returns "restore" or "reinstall", whichever has created the holder.
+func (h Holder) Operation() string {
+	if h.Backup.VolID != "" {
+		return "restore"
+	}
+	return "reinstall"
+}
+
+func undoError(guest proxmox.Guest, holder Holder, err error) error {
 	if err != nil {
-		return fmt.Errorf("undo the reinstall of %s: %w", guest, err)
+		return fmt.Errorf("undo the %s of %s: %w", holder.Operation(), guest, err)
 	}
 	return nil
 }
 
-func (r *reinstallation) undo(ctx context.Context, held []string) error {
+func (r *reinstallation) undo(ctx context.Context, holder Holder) error {
 	// After a killed run, PVE may still be destroying the container.
 	if _, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node); err != nil {
 		return err
 	}
-	switch intact, err := CanUndoReinstall(ctx, r.c, r.guest); {
+	switch intact, err := CanUndoReinstall(ctx, r.c, r.guest, holder); {
 	case err != nil:
 		return err
 	case !intact:
 		return errUndoTooLate
 	}
-	for _, slot := range held {
+	for _, slot := range holder.Slots {
 		if err := r.migrateHolderToGuest(ctx); err != nil {
 			return err
 		}

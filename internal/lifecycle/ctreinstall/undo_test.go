@@ -25,7 +25,7 @@ func TestUndoIsTooLateOnlyIfAnOwnVolumeIsMissing(t *testing.T) {
 		if test.isHidden {
 			cluster["/access/permissions"] = clienttest.Entry{"/": clienttest.Entry{"Sys.Audit": 1, "VM.Audit": 1}}
 		}
-		got, err := CanUndoReinstall(t.Context(), cluster.Client(t), listedGuest)
+		got, err := CanUndoReinstall(t.Context(), cluster.Client(t), listedGuest, Holder{})
 		pvetest.NoError(t, err)
 		if got != test.want {
 			t.Errorf("%s: the reinstall can be undone: %t", name, got)

@@ -17,6 +17,8 @@ const (
 	oldSourceKey = "terraform-proxmox-from="
 	// replicaKey has one of that container's replication jobs.
 	replicaKey = "terraform-proxmox-replica="
+	// triedBackupKey has the backup that such a holder was restored from.
+	triedBackupKey = "terraform-proxmox-backup="
 	// volumeKey lists the volumes of a proxmox_volume's holder, for lifecycle/volumes.
 	volumeKey = "terraform-proxmox-volume="
 	// snapshotsKey lists the snapshots in those volumes, which no API call returns.
@@ -35,6 +37,8 @@ const (
 	Reopened = "changing"
 	// swapPrefix starts the progress of a VM's reinstall by lifecycle/vmreinstall.
 	swapPrefix = "reinstall:"
+	// containerRestorePrefix starts the progress of a container that lifecycle/ctreinstall has restored.
+	containerRestorePrefix = "restored:"
 	// customizePrefix starts the progress of a template's customization by package lifecycle.
 	customizePrefix = "customize:"
 	// inStateSuffix ends a [Customization] whose VM is in a state. It is no field of its own, because releases

@@ -89,9 +89,11 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 		return
 	}
 	if len(holders) > 0 {
-		f.Diags.AddWarning("A container is being reinstalled",
-			ctmodel.Kind.Describe(f.State)+" is being reinstalled, and does not exist at the moment. An earlier run did not finish the reinstall. "+
-				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the reinstall.")
+		operation := holders[0].Operation()
+		being := " is being " + strings.TrimSuffix(operation, "e") + "ed"
+		f.Diags.AddWarning("A container"+being,
+			ctmodel.Kind.Describe(f.State)+being+", and does not exist at the moment. An earlier run did not finish the "+operation+". "+
+				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the "+operation+".")
 		warnOfHeld(f.State, holders, f.Diags)
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.Values["status"] = types.StringNull() // The status "gone" would force a replacement, which deletes the kept volumes.

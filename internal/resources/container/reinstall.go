@@ -23,6 +23,11 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err := a.checkScript(); err != nil {
 		return err
 	}
+	if a.Unprovisioned {
+		if err := a.undoOtherSource(ctx); err != nil {
+			return err
+		}
+	}
 	had, err := a.previousConfig(ctx)
 	if err != nil {
 		return err
@@ -35,15 +40,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Turn.Take(ctx); err != nil {
-		return err
-	}
-	if had["protection"] == "1" {
-		if err := a.Unprotect(ctx); err != nil {
-			return err
-		}
-	}
-	if err := a.Services.Release(ctx); err != nil {
+	if err := a.takeOutOfService(ctx, had); err != nil {
 		return err
 	}
 	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
@@ -62,6 +59,19 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	}
 	a.resetImageSettings()
 	return a.finish(ctx)
+}
+
+// takeOutOfService prepares the destroy of the old container, whose configuration is had.
+func (a *containerApply) takeOutOfService(ctx context.Context, had map[string]string) error {
+	if err := a.Turn.Take(ctx); err != nil {
+		return err
+	}
+	if had["protection"] == "1" {
+		if err := a.Unprotect(ctx); err != nil {
+			return err
+		}
+	}
+	return a.Services.Release(ctx)
 }
 
 // newContainer returns the container that replaces one with the configuration had.
@@ -163,12 +173,17 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
-	if marker, _ := config.Marker(); marker.Creating && records.SourceIn(marker.Progress) == ctmodel.SourceDigest(a.Plan) {
-		return nil // This is already the new container.
+	verb, source := "reinstall", ctmodel.SourceDigest(a.Plan)
+	if a.Decided.Backup != "" {
+		verb, source = "restore", records.ContainerRestore(a.Decided.Backup)
+	}
+	getsLinesOfBackup := a.Decided.Backup != "" && a.Client.IsRoot()
+	if isNew := ctmodel.IsUnfinishedFrom(config, source); isNew || getsLinesOfBackup {
+		return nil
 	}
 	keys, err := a.Client.Containers.RawKeys(ctx, config.Node, config.VMID)
 	if lost := slices.DeleteFunc(keys, ctmodel.IsFromImage); err == nil && len(lost) > 0 {
-		return fmt.Errorf("it was not reinstalled, since its raw lxc.* lines would be lost: %s. %s", strings.Join(lost, ", "), ctmodel.RawRemedy(config.VMID))
+		return fmt.Errorf("it was not changed, since its raw lxc.* lines would be lost: %s. %s", strings.Join(lost, ", "), ctmodel.RawRemedy(verb, config.VMID))
 	}
 	return err
 }

@@ -36,8 +36,8 @@ func wantOnlyLost(t *testing.T, lab *protocol.Lab, before []pvelab.Volume, confi
 	if !slices.Equal(got, want) {
 		t.Errorf("lost %v, want %v", got, want)
 	}
-	if ids := vmids(t, lab); ids != "[{20000}]" {
-		t.Errorf("got containers %s, want only 20000", ids)
+	if ids := vmids(t, lab); strings.Contains(ids, "{20001}") || strings.Contains(ids, "{20002}") {
+		t.Errorf("got containers %s, want no temporary one", ids)
 	}
 }
 

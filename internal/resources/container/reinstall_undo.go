@@ -13,19 +13,19 @@ import (
 // undoReinstall restores the old container, and applies the rest of the plan as in any update. A container that
 // the plan showed as stopped is changed before it starts, and starts even if a change fails.
 func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstall.Holder) error {
-	for _, holder := range holders {
-		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.DiscardOptions(ctx))
-		for _, warning := range warnings {
-			a.Diags.AddWarning("The reinstall was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
-		}
-		if err != nil {
+	if err := a.beginUndo(ctx, holders); err != nil {
+		return err
+	}
+	mayStart := a.Plan.Power() != guests.PowerStopped && guests.HAPower(a.Plan) != guests.PowerStopped
+	if len(holders) > 0 && holders[0].Backup.OldProgress != "" { // The container was unfinished before its restore.
+		if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 			return err
 		}
+		return a.finishEarlierRun(ctx)
 	}
-	a.Permission.Take() // Its configuration lacks the volumes that have come back.
 	a.Unprovisioned = false
 	if guests.WasSeenUp(a.State) {
-		if err := a.finishUndo(ctx, holders); err != nil {
+		if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 			return err
 		}
 		return a.change(ctx)
@@ -37,9 +37,9 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 	if err != nil {
 		ctx, cancel := a.Afterwards(ctx)
 		defer cancel()
-		return errors.Join(err, a.finishUndo(ctx, holders))
+		return errors.Join(err, a.finishUndo(ctx, holders, mayStart))
 	}
-	if err := a.finishUndo(ctx, holders); err != nil {
+	if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 		return err
 	}
 	if _, err := a.Power.BringUp(ctx); err != nil {
@@ -48,9 +48,23 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 	return a.wait(ctx)
 }
 
-// finishUndo starts the container if it was running before the reinstall, and destroys its holders.
-func (a *containerApply) finishUndo(ctx context.Context, holders []ctreinstall.Holder) error {
-	mayStart := a.Plan.Power() != guests.PowerStopped && guests.HAPower(a.Plan) != guests.PowerStopped
+// beginUndo gives the old container its volumes back.
+func (a *containerApply) beginUndo(ctx context.Context, holders []ctreinstall.Holder) error {
+	for _, holder := range holders {
+		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.DiscardOptions(ctx))
+		for _, warning := range warnings {
+			a.Diags.AddWarning("The "+holder.Operation()+" was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	a.Permission.Take() // Its configuration lacks the volumes that have come back.
+	return nil
+}
+
+// finishUndo starts the container if it was running before the reinstall and mayStart is set, and destroys its holders.
+func (a *containerApply) finishUndo(ctx context.Context, holders []ctreinstall.Holder, mayStart bool) error {
 	for _, holder := range holders {
 		if err := ctreinstall.FinishUndo(ctx, a.Client, a.Guest, holder, mayStart, a.Power.DiscardOptions(ctx)); err != nil {
 			return err

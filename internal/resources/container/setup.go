@@ -21,7 +21,7 @@ import (
 // allowForSetup gives an apply that may run a setup script the time for it. A timeout before the script has succeeded is an
 // error, because dependent resources would go on after a warning.
 func (a *containerApply) allowForSetup() {
-	isRestore := !a.State.Exists() && guests.IsRestored(a.Plan)
+	isRestore := (!a.State.Exists() && guests.IsRestored(a.Plan)) || a.Decided.Backup != ""
 	hasNewSystem := a.Unprovisioned || a.Decided.ReplacesVolumes
 	if ctmodel.HasSetup(a.Plan) && hasNewSystem && !isRestore {
 		a.Extend(ctmodel.SetupTimeout(a.Plan))

@@ -6,12 +6,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
-// Update changes the container in place, reinstalls it, or resumes an unfinished run.
+// Update changes the container in place, reinstalls or restores it, or resumes an unfinished run.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	begun := guestapply.BeginUpdate(ctx, &r.resourceFor(req.State.Raw).Resource, req, resp)
 	if begun == nil {
@@ -19,7 +20,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := &containerApply{Apply: begun}
 	a.allowForSetup()
-	if a.Decided.ReplacesVolumes {
+	if a.Decided.ReplacesVolumes && a.Decided.Backup == "" {
 		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
 	finished := a.Run(ctx, a.update)
@@ -33,7 +34,12 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 
 // update runs the operation that the plan has decided on.
 func (a *containerApply) update(ctx context.Context) error {
+	if a.Unprovisioned && (!settings.IsNull(a.Plan.Values["reinstall"]) || a.Decided.Backup != "") {
+		ctreinstall.RecordACLRestored(a.Client, a.Guest.VMID)
+	}
 	switch {
+	case a.Decided.Backup != "":
+		return a.restore(ctx)
 	case a.Unprovisioned:
 		return a.resume(ctx)
 	case a.Decided.ReplacesVolumes:
@@ -44,9 +50,6 @@ func (a *containerApply) update(ctx context.Context) error {
 
 // resume finishes a create or reinstall that an earlier run started.
 func (a *containerApply) resume(ctx context.Context) error {
-	if !settings.IsNull(a.Plan.Values["reinstall"]) {
-		ctreinstall.RecordACLRestored(a.Client, a.Guest.VMID)
-	}
 	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
 	if err != nil {
 		return err
@@ -54,9 +57,17 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if a.Decided.UndoesReinstall {
 		return a.undoReinstall(ctx, holders)
 	}
+	if len(holders) > 0 && holders[0].Backup.VolID != "" && !a.Decided.ReplacesVolumes {
+		return guests.NewChangedError([]string{"it has an unfinished restore, which the plan did not show"})
+	}
 	if len(holders) > 0 || a.Decided.ReplacesVolumes {
 		return a.reinstall(ctx)
 	}
+	return a.finishEarlierRun(ctx)
+}
+
+// finishEarlierRun provisions a container that an earlier run has created, or has stopped for a change.
+func (a *containerApply) finishEarlierRun(ctx context.Context) error {
 	if err := a.Resume(ctx); err != nil {
 		return err
 	}

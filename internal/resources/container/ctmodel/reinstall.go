@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -14,6 +15,12 @@ import (
 func SourceDigest(d settings.Document) string {
 	trigger := settings.TextOf(d.Reinstall()["trigger"])
 	return records.ContainerSource(d.Text("template"), trigger)
+}
+
+// IsUnfinishedFrom reports whether a container is an unfinished one from the given source, such as a [SourceDigest].
+func IsUnfinishedFrom(config *guestconfig.Config, source string) bool {
+	marker, _ := config.Marker()
+	return marker.Creating && records.SourceIn(marker.Progress) == source
 }
 
 // ChangesTemplate reports whether a plan has, or may have, another OS template than the state.
@@ -43,8 +50,8 @@ func IsFromImage(key string) bool {
 	return strings.HasPrefix(key, "lxc.init.") || key == "lxc.signal.halt"
 }
 
-// RawRemedy is the way out if a reinstall would lose lxc.* lines.
-func RawRemedy(vmid int) string {
-	return fmt.Sprintf("No API call can write these lines, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, reinstall with power = \"stopped\", "+
-		"and add them again before the container starts", vmid)
+// RawRemedy is the way out if a reinstall or restore, which verb names, would lose lxc.* lines.
+func RawRemedy(verb string, vmid int) string {
+	return fmt.Sprintf("No API call can write these lines, not even for root@pam. Remove them from /etc/pve/lxc/%d.conf, %s with power = \"stopped\", "+
+		"and add them again before the container starts", vmid, verb)
 }

@@ -26,7 +26,7 @@ import (
 
 // checkSystemSource requires what a container is unpacked from, and to.
 func checkSystemSource(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if template := c.Plan.Values["template"]; c.RunsReinstall && !template.IsUnknown() && settings.TextOf(template) == "" {
+	if template := c.Plan.Values["template"]; reinstalls(c) && !template.IsUnknown() && settings.TextOf(template) == "" {
 		f.AddAttributeError(settings.At("template"), "There is no template to reinstall the container from", "The container is a clone, or the state does not record its OS template. Set template.")
 	}
 	root := c.Config.Values["root_volume"]
@@ -71,7 +71,7 @@ func warnOfUnusedSource(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 func checkMount(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, mount map[string]attr.Value) {
 	volume := mount["volume"]
 	isNew := settings.IsNull(volume) && isNewVolume(c, slot)
-	keepsFinishedContainer := !c.Creates() && !c.Unfinished() && (!c.RunsReinstall || isErased(c, slot) == predict.No)
+	keepsFinishedContainer := !c.Creates() && !c.Unfinished() && !restores(c) && (!c.RunsReinstall || isErased(c, slot) == predict.No)
 	switch {
 	case isNew && c.Applied.Has(at) && keepsFinishedContainer:
 		f.AddAttributeError(at, slot+" was removed from the container outside Terraform",
@@ -163,7 +163,7 @@ func checkWaitHasAddress(_ context.Context, c *guestplan.Change, f *guestplan.Fi
 // checkCreateOnly warns about changes to settings that only apply at creation.
 func checkCreateOnly(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	isFirstRecorded := settings.IsNull(c.State.Values["ssh_keys"]) && (c.Imported || c.Adopting != "") // Proxmox VE does not report the keys.
-	writesKeys := c.Creates() || c.RunsReinstall
+	writesKeys := c.Creates() || reinstalls(c)
 	if writesKeys || isFirstRecorded || !c.Differs("ssh_keys") {
 		return
 	}
@@ -223,7 +223,7 @@ func warnOfLostImageSettings(_ context.Context, c *guestplan.Change, f *guestpla
 	isFromOtherBackup := guests.IsRestored(c.Plan) && !guests.IsFromOwnBackup(c.State, c.State.VMID())
 	isCopy := ctmodel.IsClone(c.Plan) || isFromOtherBackup
 	isFromOSTemplate := template != "" && !ctmodel.MayBeOCIImage(template)
-	if isCopy || c.RunsReinstall || isFromOSTemplate {
+	if isCopy || reinstalls(c) || isFromOSTemplate {
 		return
 	}
 	for _, s := range ctmodel.ImageSettings {

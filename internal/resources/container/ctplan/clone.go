@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -119,7 +120,7 @@ func deviceOf(c *guestplan.Change, slot string) string {
 func isNewVolume(c *guestplan.Change, slot string) bool {
 	unseen := c.Creates() && inherits(c.Config) && c.Source == nil
 	inHolder := c.Unfinished() && slices.Contains(c.Decided.Keeps, slot) && (c.Held[slot] != "" || c.Applied.Has(ctmodel.VolumeAt(slot)))
-	return !unseen && !inHolder && deviceOf(c, slot) == ""
+	return !unseen && !inHolder && !isRestored(c, slot) && deviceOf(c, slot) == ""
 }
 
 // checkBackup checks the backup that the container is restored from.
@@ -145,8 +146,8 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 
 // usesOfRestore returns the capabilities that a restore requires besides reading the backup. PVE 9
 // checks Sys.Modify only in the task, after the container being replaced was destroyed.
-func usesOfRestore(ctx context.Context, c *guestplan.Change) []tfbase.Use {
-	if c.Source == nil || c.Source.Get("unprivileged") == "1" {
+func usesOfRestore(ctx context.Context, c *guestplan.Change, backup *guestconfig.Config) []tfbase.Use {
+	if backup == nil || backup.Get("unprivileged") == "1" {
 		return nil
 	}
 	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {

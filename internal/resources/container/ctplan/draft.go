@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/predict"
@@ -54,6 +55,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planClone(ctx)
 	staysClone := ctmodel.IsClone(d.State) && ctmodel.IsClone(d.Config) && !guests.IsRestored(d.State)
 	d.PlanLinked(staysClone)
+	d.recallBackup(ctx)
 	d.PlanRestore(ctx)
 	if d.OnlyImported() && !d.LacksSource() {
 		return
@@ -66,6 +68,9 @@ func (d *containerDraft) Fill(ctx context.Context) {
 			d.PlanAllowedNode(d.Config.Text("template"), !d.HasUnknown("template"))
 		}
 		return
+	}
+	if d.Restores && len(d.Replaces) == 0 {
+		d.planRestore(ctx, d.Plan.Text(guestschema.RestoreFromName))
 	}
 	d.planFailedSetup()
 	d.PlanTakenBack(ctx, hasPathOf)
@@ -80,6 +85,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planResumedDeletions(ctx)
 	d.checkResumedKeep()
 	d.planKeeps()
+	d.showRestore()
 	d.planSetup()
 	d.PlanMoves(ctx, needsStop)
 	d.planProtectedMoves(ctx)
@@ -142,6 +148,10 @@ func (d *containerDraft) planTemplate(ctx context.Context) {
 // decideReinstall plans a reinstall that is wanted, or that an unknown value makes possible.
 func (d *containerDraft) decideReinstall(wanted, possible bool) {
 	switch {
+	case d.Restores:
+		if wanted {
+			d.warnOfSkippedReinstall()
+		}
 	case d.Unfinished():
 		d.Decided.ReplacesVolumes = wanted && d.State.Text("template") != ""
 	case wanted:
@@ -244,7 +254,9 @@ func usesOf(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	switch {
 	case c.Creates() && guests.IsRestored(c.Config):
-		return usesOfRestore(ctx, c)
+		return usesOfRestore(ctx, c, c.Source)
+	case c.RunsReinstall && restores(c):
+		return append(usesOfReinstall(ctx, c), usesOfRestore(ctx, c, c.Backup)...)
 	case c.Creates() && ctmodel.IsClone(c.Config):
 		return usesOfClone(c)
 	case c.RunsReinstall:

@@ -28,7 +28,7 @@ func (d *containerDraft) planHolder() {
 	d.Held = map[string]string{}
 	for _, holder := range d.holders {
 		for _, slot := range holder.Slots {
-			if holder.Volumes[slot] != "" && d.Device(slot) == "" {
+			if isMissing := d.Device(slot) == "" || d.IsLost(); isMissing && holder.Volumes[slot] != "" {
 				d.Held[slot] = holder.Volumes[slot]
 			}
 		}

@@ -11,7 +11,7 @@ import (
 
 // warnOfRehashedPassword warns if the apply sets a password whose hash Proxmox VE would hash again.
 func warnOfRehashedPassword(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if (c.Creates() || c.RunsReinstall) && seed.IsNewerHash(textfile.Decode(settings.TextOf(c.Config.Values["password_wo"]))) {
+	if (c.Creates() || reinstalls(c)) && seed.IsNewerHash(textfile.Decode(settings.TextOf(c.Config.Values["password_wo"]))) {
 		f.AddAttributeWarning(settings.At("password_wo"), "Proxmox VE would take the hash for the password itself",
 			"The intended password would not log in. Give a hash from `openssl passwd -6`.")
 	}

@@ -61,7 +61,7 @@ func (predictor) WriteBaseline(_ *guestplan.Change, _ *guestplan.Origin, _ *pred
 
 // AddSteps adds what a container gets from its OS template, and a reinstall.
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
-	mayResume := c.Unfinished() && !settings.IsNull(c.Config.Values["reinstall"])
+	mayResume := c.Unfinished() && (!settings.IsNull(c.Config.Values["reinstall"]) || restores(c))
 	mayReinstall := c.RunsReinstall && !c.Decided.ReplacesVolumes
 	steps.Recreate = predict.Recreate{Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume)}
 	addSetupSteps(c, steps)
@@ -69,7 +69,9 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 	isUnpacked := createsFromOSTemplate(c) || steps.Recreate.Happens != predict.No
 	writeSettings := steps.Write
 	steps.Write = func(values *predict.Values) {
-		if isUnpacked {
+		if c.Backup != nil {
+			writeBackup(c, values)
+		} else if isUnpacked {
 			for _, key := range ctmodel.KeysFromTemplate(c.Plan.Text("template")) {
 				values.Set(key, predict.Unknown)
 			}
@@ -87,14 +89,14 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 		volume := steps.Volumes[slot]
 		switch {
 		case isCarriedOver(c, slot, effect):
-		case effect != volumeRebuilt:
+		case effect != volumeRebuilt && effect != volumeRestored:
 			steps.Recreate.Drops = append(steps.Recreate.Drops, slot)
 		case isErased(c, slot) == predict.Maybe:
 			volume.Replaced = predict.Maybe
 		default:
 			volume.Replaced = steps.Recreate.Happens
 		}
-		volume.IsRebuilt = effect == volumeRebuilt && settings.IsNull(settings.Field(c.Config.MountPoints()[slot], "volume"))
+		volume.IsRebuilt = (effect == volumeRebuilt || effect == volumeRestored) && !isNamedByID(c, slot)
 		steps.Volumes[slot] = volume
 	}
 }

@@ -9,11 +9,13 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/predict"
@@ -30,25 +32,34 @@ import (
 func (d *containerDraft) planReinstall(happens predict.Fact) {
 	effects := effectsOf(d.Change)
 	values := make(map[string]attr.Value, len(effects))
-	var lines []string
-	for _, slot := range slices.Sorted(maps.Keys(effects)) {
-		values[slot] = types.StringValue(effects[slot])
-		line := fmt.Sprintf("  %s: %s", slot, effects[slot])
-		switch mount := codec.ParseMount(deviceOf(d.Change, slot)); {
-		case effects[slot] != volumeKept && survives(d.Change, mount):
-			line += fmt.Sprintf(" (%s does not belong to the container, and keeps its data)", mount.Volume)
-		case effects[slot] == volumeDetached:
-			line += " (it stays as an unused volume)"
-		case effects[slot] == volumeRebuilt && isErased(d.Change, slot) == predict.Maybe:
-			line += " " + ifErased
-		}
-		lines = append(lines, line)
+	for slot, effect := range effects {
+		values[slot] = types.StringValue(effect)
 	}
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
 	d.setVolumesUnknown(func(string) bool { return true })
 	d.planReinstallDeletions()
 	d.Reinstall = guestplan.Reinstall{Happens: happens, How: "It is stopped, destroyed and created again under the same VMID. " +
-		"The apply keeps its firewall, its ACL entries, and the volumes that are listed as kept.\n\n" + strings.Join(lines, "\n")}
+		"The apply keeps its firewall, its ACL entries, and the volumes that are listed as kept.\n\n" + describeEffects(d.Change, effects)}
+}
+
+// describeEffects returns one line for each volume of a reinstall or restore.
+func describeEffects(c *guestplan.Change, effects map[string]string) string {
+	var lines []string
+	for _, slot := range slices.Sorted(maps.Keys(effects)) {
+		line := fmt.Sprintf("  %s: %s", slot, effects[slot])
+		switch mount := codec.ParseMount(deviceOf(c, slot)); {
+		case effects[slot] == volumeRestored && c.Held[slot] != "":
+			line += " (the volume that an earlier apply has kept stays as an unused volume)"
+		case effects[slot] != volumeKept && mount.Volume != "" && survives(c, mount):
+			line += fmt.Sprintf(" (%s does not belong to the container, and keeps its data)", mount.Volume)
+		case effects[slot] == volumeDetached:
+			line += " (it stays as an unused volume)"
+		case effects[slot] == volumeRebuilt && isErased(c, slot) == predict.Maybe:
+			line += " " + ifErased
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // planReinstallDeletions adds the volumes that are destroyed with the old container to the deletions.
@@ -100,33 +111,52 @@ func (d *containerDraft) setVolumesUnknown(renamed func(slot string) bool) {
 	}
 }
 
-// checkReinstall rejects, before anything is changed, a container with anything that could not be
-// restored.
+// verbOf returns "restore" or "reinstall", and the attribute that asks for it.
+func verbOf(c *guestplan.Change) (verb string, at path.Path) {
+	if restores(c) {
+		return "restore", settings.At(guestschema.RestoreFromName)
+	}
+	return "reinstall", settings.At("reinstall")
+}
+
+// reject fails the plan of a reinstall or restore. The argument cause follows "Cannot reinstall" in the summary.
+func reject(c *guestplan.Change, f *guestplan.Findings, at path.Path, cause, detail string) {
+	if restores(c) { // The error blocks -replace too, for which the CLI first plans this update.
+		detail += "\n\nTo destroy the container with all its volumes before the restore instead, run `terraform taint` with its address, and apply."
+	}
+	verb, _ := verbOf(c)
+	f.AddAttributeError(at, "Cannot "+verb+" "+cause, detail)
+}
+
+// checkReinstall rejects, before anything is changed, a container with anything that its reinstall or restore would lose.
 func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.RunsReinstall {
+	if restoresUnfinished := c.Backup != nil && !c.IsLost(); !c.RunsReinstall && !restoresUnfinished {
 		return
 	}
 	if !guestcheck.CanCreate(ctx, c, f) {
 		f.Halt()
 		return
 	}
-	here, vmid := settings.At("reinstall"), c.State.VMID()
-	checkTemplate(ctx, c, f)
+	verb, here := verbOf(c)
+	vmid := c.State.VMID()
+	if !restores(c) {
+		checkTemplate(ctx, c, f)
+	}
 	if !rejectKeptTwice(c, f) {
 		checkLists(c, f)
 		checkKept(c, f)
 	}
 	config, err := c.Client.Containers.Pending(ctx, c.Node, vmid)
 	if err != nil {
-		explain.AddAttributeError(&f.Diagnostics, here, "read the container that is to be reinstalled", err)
+		explain.AddAttributeError(&f.Diagnostics, here, "read the container before its "+verb, err)
 		return
 	}
 	if config.Get("protection") == "1" && !c.MayTurnProtectionOff() {
-		f.AddAttributeError(settings.At("protection"), "Cannot reinstall the container: it is protected", guestplan.UnprotectRemedy)
+		f.AddAttributeError(settings.At("protection"), "Cannot "+verb+" the container: it is protected", guestplan.UnprotectRemedy)
 	}
 	if lost := unwritable(c, config); len(lost) > 0 {
-		f.AddAttributeError(here, "Cannot reinstall the container: some of its settings require root@pam",
-			"Only root@pam, logged in with a password, can set these, so the reinstalled container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
+		reject(c, f, here, "the container: some of its settings require root@pam",
+			"Only root@pam, logged in with a password, can set these, so the new container would lack them: "+strings.Join(lost, ", ")+". Remove them in Proxmox VE first, or log in as root@pam.")
 	}
 	checkPendingKept(c, f, config)
 	checkSnapshots(ctx, c, f, config)
@@ -141,11 +171,12 @@ func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.
 	if !c.RunsReinstall && !c.ResumesReinstall {
 		return
 	}
-	guestcheck.VMIDIsReusable(ctx, c, f, settings.At("reinstall"), c.State.VMID(), explain.NextIDRemedy+" Or revert the edit that causes the reinstall.")
+	verb, here := verbOf(c)
+	guestcheck.VMIDIsReusable(ctx, c, f, here, c.State.VMID(), explain.NextIDRemedy+" Or revert the edit that causes the "+verb+".")
 	switch {
 	case c.HasHolder, f.HasError():
-	case keepsVolumes(c):
-		guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary container of the reinstall")
+	case keepsVolumes(c), restores(c):
+		guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary container of the "+verb)
 	case ctmodel.ChangesTemplate(c.Plan, c.State):
 		warnOfUntriedTemplate(ctx, c, f)
 	}
@@ -155,9 +186,8 @@ func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.
 // is needed anyway takes any VMID that is left.
 func warnOfUntriedTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	ctx = proxmox.IgnoringNewGuests(ctx)
-	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: c.State.VMID(), Node: c.State.Node(), UID: c.State.UID()}
 	err := c.Client.IDs.CheckSpare(ctx)
-	if err != nil && (ctmodel.ForcesHolder(c.Plan) || ctreinstall.HasAccessToKeep(ctx, c.Client, guest)) {
+	if err != nil && (ctmodel.ForcesHolder(c.Plan) || ctreinstall.HasAccessToKeep(ctx, c.Client, guestOf(c))) {
 		err = c.Client.IDs.CheckAvailable(ctx)
 	}
 	if err = cmp.Or(err, c.Client.IDs.CheckAllowed(ctx)); proxmox.IsOutOfVMIDs(err) {
@@ -173,24 +203,28 @@ const backupSnapshot = "vzdump"
 // checkSnapshots rejects a container with snapshots. A running backup's snapshot is ignored,
 // because the apply waits for the backup.
 func checkSnapshots(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, config *guestconfig.Config) {
-	here := settings.At("reinstall")
+	verb, here := verbOf(c)
 	snapshots, err := c.Client.Containers.Snapshots(ctx, config.Node, config.VMID)
 	explain.AddAttributeError(&f.Diagnostics, here, "list the container's snapshots", err)
 	names := slices.DeleteFunc(proxmox.SnapshotNames(snapshots), func(name string) bool { return proxmox.IsSnapshotOfRunningBackup(config, name) })
 	if len(names) > 0 {
-		f.AddAttributeError(here, "Cannot reinstall the container: it has snapshots",
-			"A reinstall cannot move volumes that have snapshots, and would lose these snapshots: "+strings.Join(names, ", ")+". Delete them first.")
+		reject(c, f, here, "the container: it has snapshots",
+			"A "+verb+" cannot move volumes that have snapshots, and would lose these snapshots: "+strings.Join(names, ", ")+". Delete them first.")
 	}
 }
 
 // checkRawLines rejects a container with raw lxc.* lines, except those from an OCI image.
 func checkRawLines(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	here, vmid := settings.At("reinstall"), c.State.VMID()
+	if getsLinesOfBackup := restores(c) && c.Client.IsRoot(); getsLinesOfBackup {
+		return
+	}
+	verb, here := verbOf(c)
+	vmid := c.State.VMID()
 	keys, err := c.Client.Containers.RawKeys(ctx, c.Node, vmid)
 	explain.AddAttributeError(&f.Diagnostics, here, "read the container's raw lxc.* lines", err)
 	if lost := slices.DeleteFunc(keys, ctmodel.IsFromImage); len(lost) > 0 {
-		f.AddAttributeError(here, fmt.Sprintf("Cannot reinstall container %d: its raw lxc.* lines would be lost", vmid),
-			fmt.Sprintf("It has %s. %s.", strings.Join(lost, ", "), ctmodel.RawRemedy(vmid)))
+		reject(c, f, here, fmt.Sprintf("container %d: its raw lxc.* lines would be lost", vmid),
+			fmt.Sprintf("It has %s. %s.", strings.Join(lost, ", "), ctmodel.RawRemedy(verb, vmid)))
 	}
 }
 
@@ -207,9 +241,18 @@ func checkUnmanagedHA(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	if status, err := c.Client.View.HA(ctx); err == nil && status.Services[proxmox.HASID(guestconfig.KindContainer, vmid)].Settings() == nil {
 		return
 	}
-	f.AddAttributeError(settings.At("ha"), fmt.Sprintf("Cannot reinstall container %d: its HA resource is not configured here", vmid),
-		"A reinstall removes the HA resource and creates it again from the ha attribute. "+
-			"Configure ha and apply that first, with the old template and reinstall.trigger, or remove the container from HA.")
+	verb, _ := verbOf(c)
+	reject(c, f, settings.At("ha"), fmt.Sprintf("container %d: its HA resource is not configured here", vmid),
+		"A "+verb+" removes the HA resource and creates it again from the ha attribute. "+
+			"Configure ha and apply that first, "+withoutTheCause(c)+", or remove the container from HA.")
+}
+
+// withoutTheCause describes a configuration that does not ask for the reinstall or restore yet.
+func withoutTheCause(c *guestplan.Change) string {
+	if restores(c) {
+		return "with restore_from as it was"
+	}
+	return "with the old template and reinstall.trigger"
 }
 
 // checkReplicationTargets rejects a reinstall while the target of a replication job is absent. PVE would keep the job
@@ -230,10 +273,11 @@ func checkReplicationTargets(ctx context.Context, c *guestplan.Change, f *guestp
 		}
 		target := job.TargetFrom(c.State.Node())
 		if absence := proxmox.AbsenceOf(nodes, target); absence != "" {
-			f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall container %d: its replication target %s %s", c.State.VMID(), target, absence),
-				fmt.Sprintf("A reinstall has to delete the replication job %s and its replicas on that node. Apply when the node is back. "+
-					"Or remove the job from the configuration and apply that first, with the old template and reinstall.trigger. "+
-					"If Terraform does not manage the job, remove it with `pvesr delete %[1]s --keep`, which leaves the replicas on that node.", job.ID))
+			verb, here := verbOf(c)
+			reject(c, f, here, fmt.Sprintf("container %d: its replication target %s %s", c.State.VMID(), target, absence),
+				fmt.Sprintf("A %[2]s has to delete the replication job %[1]s and its replicas on that node. Apply when the node is back. "+
+					"Or remove the job from the configuration and apply that first, %[3]s. "+
+					"If Terraform does not manage the job, remove it with `pvesr delete %[1]s --keep`, which leaves the replicas on that node.", job.ID, verb, withoutTheCause(c)))
 		}
 	}
 }
@@ -244,8 +288,9 @@ func checkACL(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if granted, err := c.Client.View.Permissions(ctx); f.CouldNotCheck("whether the ACL entries can be restored", err) || granted.Holds(proxmox.GuestACLPath(vmid), "Permissions.Modify") {
 		return
 	}
+	verb, here := verbOf(c)
 	entries, err := c.Client.Access.GuestACL(ctx, vmid)
-	explain.AddAttributeError(&f.Diagnostics, settings.At("reinstall"), "list the container's ACL entries", err)
+	explain.AddAttributeError(&f.Diagnostics, here, "list the container's ACL entries", err)
 	if len(entries) == 0 {
 		return
 	}
@@ -253,7 +298,7 @@ func checkACL(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for i, entry := range entries {
 		names[i] = entry.String()
 	}
-	f.AddAttributeWarning(settings.At("reinstall"), "A reinstall may lose ACL entries",
+	f.AddAttributeWarning(here, "A "+verb+" may lose ACL entries",
 		fmt.Sprintf("Container %d has %s. The token lacks Permissions.Modify, so it can restore only roles whose privileges it holds itself. "+
 			"The apply names the entries that it could not keep.", vmid, strings.Join(names, ", ")))
 }
@@ -282,10 +327,11 @@ func unwritable(c *guestplan.Change, config *guestconfig.Config) []string {
 	var lost []string
 	for key, value := range config.Current {
 		switch {
-		case key == "hookscript" || ctmodel.DeviceGroup.Has(key):
-			lost = append(lost, key)
 		case ctmodel.MountGroup.Has(key) && !ctmodel.IsVolume(value):
 			lost = append(lost, key+" (bind mount or device)")
+		case restores(c): // PVE takes the others from a backup, whoever restores it.
+		case key == "hookscript" || ctmodel.DeviceGroup.Has(key):
+			lost = append(lost, key)
 		case key == "features" && value != "nesting=1" && value != "nesting=0":
 			lost = append(lost, "features")
 		}

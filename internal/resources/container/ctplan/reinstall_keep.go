@@ -21,7 +21,7 @@ import (
 func rejectKeptTwice(c *guestplan.Change, f *guestplan.Findings) (found bool) {
 	for slot, mount := range c.Elements("mount_points") {
 		volid, lists := settings.TextOf(mount["volume"]), "mount_points"
-		if volid == "" && isErased(c, slot) == predict.No {
+		if volid == "" && isErased(c, slot) == predict.No && !isRestored(c, slot) {
 			volid = c.OwnVolume(slot)
 		}
 		if slices.Contains(ctmodel.KeptSlots(c.Plan), slot) {
@@ -29,9 +29,10 @@ func rejectKeptTwice(c *guestplan.Change, f *guestplan.Findings) (found bool) {
 		}
 		if keeping := slotThatKeeps(c, volid); ctmodel.MountGroup.Has(keeping) && keeping != slot {
 			found = true
-			f.AddAttributeError(ctmodel.VolumeAt(slot), "Cannot reinstall the container: "+slot+" mounts the kept volume of "+keeping,
-				fmt.Sprintf("A reinstall renames %s, so it can keep that volume in only one mount point. Remove %s from %s. "+
-					"The data stays in %s, and a later apply can mount it again by its new name.", volid, slot, lists, keeping))
+			verb, _ := verbOf(c)
+			reject(c, f, ctmodel.VolumeAt(slot), "the container: "+slot+" mounts the kept volume of "+keeping,
+				fmt.Sprintf("A %s renames %s, so it can keep that volume in only one mount point. Remove %s from %s. "+
+					"The data stays in %s, and a later apply can mount it again by its new name.", verb, volid, slot, lists, keeping))
 		}
 	}
 	return found
@@ -45,6 +46,9 @@ const ignoredVolume = "\n\nignore_changes on mount_points, or on a whole slot, a
 // checkLists rejects the entries of reinstall.keep and reinstall.erase that name no configured mount point, and those of
 // reinstall.keep that have no volume.
 func checkLists(c *guestplan.Change, f *guestplan.Findings) {
+	if restores(c) {
+		return
+	}
 	kept := ctmodel.KeptSlots(c.Plan)
 	check := func(list, slot string) {
 		switch {
@@ -68,23 +72,26 @@ func checkLists(c *guestplan.Change, f *guestplan.Findings) {
 // checkKept rejects the volumes that cannot move to a holder, and mount points that name a volume whose ID changes.
 func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 	effects := effectsOf(c)
+	verb, here := verbOf(c)
 	for slot, mount := range volumesOf(c) {
 		if !keepsData(effects[slot]) || survives(c, mount) || !mount.IsDirectorySubvolume() {
 			continue
 		}
-		remedy := "Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size. To delete its data instead, have " +
-			slot + " in mount_points and in reinstall.erase."
-		if guests.IsDetached(slot) {
+		remedy := "Move it to a ZFS storage in an earlier apply, or copy its data to a mount point with a size."
+		switch {
+		case guests.IsDetached(slot):
 			remedy = "Delete it in Proxmox VE, or mount it and move it to a ZFS storage."
+		case !restores(c):
+			remedy += " To delete its data instead, have " + slot + " in mount_points and in reinstall.erase."
 		}
-		f.AddAttributeError(settings.At("reinstall"), "Cannot keep "+slot+" in a reinstall: it is a subvolume on a directory or Btrfs storage",
+		reject(c, f, here, "the container with "+slot+": it is a subvolume on a directory or Btrfs storage",
 			"A kept volume is reassigned to a temporary container, which Proxmox VE cannot do with a volume that has size_gib = 0 on such a storage. "+remedy)
 	}
 	for slot, mount := range c.Elements("mount_points") {
 		if volid := settings.TextOf(mount["volume"]); codec.MayBelongTo(volid, c.State.VMID()) {
-			f.AddAttributeError(ctmodel.VolumeAt(slot).AtName("volume"), "Cannot reinstall the container: "+slot+" names one of its own volumes",
-				fmt.Sprintf("The reinstall renames %s, or deletes it if reinstall.erase has its slot, so the new container could not mount it by that name. "+
-					"Remove the volume attribute: the provider then mounts the volume again under a new name.", volid)+ignoredVolume)
+			reject(c, f, ctmodel.VolumeAt(slot).AtName("volume"), "the container: "+slot+" names one of its own volumes",
+				fmt.Sprintf("The %s renames or replaces %s, so the new container could not mount it by that name. "+
+					"Remove the volume attribute: the provider then mounts the volume again under a new name.", verb, volid)+ignoredVolume)
 		}
 	}
 }
@@ -94,9 +101,14 @@ func checkKept(c *guestplan.Change, f *guestplan.Findings) {
 func checkPendingKept(c *guestplan.Change, f *guestplan.Findings, config *guestconfig.Config) {
 	for _, slot := range c.Decided.Keeps {
 		if guests.IsIncoming(config, slot) {
-			f.AddAttributeError(settings.At("reinstall"), "Cannot keep "+slot+" in a reinstall: it has a pending volume change",
-				fmt.Sprintf("The slot has %s now, and %s from the next start on. Reboot the container first, revert the pending change in Proxmox VE, or add %s to reinstall.erase.",
-					cmp.Or(codec.VolumeIn(config.Get(slot)), "no volume"), codec.VolumeIn(config.Wanted(slot)), slot))
+			verb, here := verbOf(c)
+			remedy := "Reboot the container first, or revert the pending change in Proxmox VE."
+			if !restores(c) {
+				remedy += " To delete the data of the new volume instead, add " + slot + " to reinstall.erase."
+			}
+			f.AddAttributeError(here, "Cannot keep "+slot+" in a "+verb+": it has a pending volume change",
+				fmt.Sprintf("The slot has %s now, and %s from the next start on. %s",
+					cmp.Or(codec.VolumeIn(config.Get(slot)), "no volume"), codec.VolumeIn(config.Wanted(slot)), remedy))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/predict"
@@ -28,7 +29,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	if !d.continuesUnfinished() || d.HasUnknown("template") || d.HasUnknown("reinstall") {
 		return
 	}
-	guest := proxmox.Guest{Kind: guestconfig.KindContainer, VMID: d.State.VMID(), Node: d.State.Node(), UID: d.State.UID()}
+	guest := guestOf(d.Change)
 	if named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
 		d.planReturn(ctx)
 		return
@@ -49,19 +50,27 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	if len(holders) != 1 || !isReverted(d.Change, holders[0]) {
 		return
 	}
-	here := settings.At("reinstall")
-	switch intact, err := ctreinstall.CanUndoReinstall(ctx, d.Client, guest); {
+	operation, here := holders[0].Operation(), settings.At("reinstall")
+	if holders[0].Backup.VolID != "" {
+		here = settings.At(guestschema.RestoreFromName)
+	}
+	switch intact, err := ctreinstall.CanUndoReinstall(ctx, d.Client, guest, holders[0]); {
 	case err != nil:
-		explain.AddAttributeError(d.Diags, here, "check whether the reinstall of "+ctmodel.Kind.Describe(d.State)+" can be undone", err)
+		explain.AddAttributeError(d.Diags, here, "check whether the "+operation+" of "+ctmodel.Kind.Describe(d.State)+" can be undone", err)
 	case intact:
 		d.Decided.UndoesReinstall, d.Decided.ReplacesVolumes = true, false
 		d.Plan.Values["reinstallation"] = d.State.Values["reinstallation"]
-		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is undone by this apply",
-			fmt.Sprintf("The configuration no longer asks for the reinstall of container %d, which keeps all of its data. "+
-				"The apply removes the temporary container, and starts the container if it was running before.", guest.VMID))
+		d.Diags.AddAttributeWarning(here, "An unfinished "+operation+" is undone by this apply",
+			fmt.Sprintf("The configuration no longer asks for the %s of container %d, which keeps all of its data. "+
+				"The apply removes the temporary container, and starts the container if it was running before.", operation, guest.VMID))
 	case isLostSinceRefresh(ctx, d.Change, guest):
-		d.Diags.AddAttributeError(here, "Cannot undo the reinstall of "+ctmodel.Kind.Describe(d.State)+": it has changed since the plan",
+		d.Diags.AddAttributeError(here, "Cannot undo the "+operation+" of "+ctmodel.Kind.Describe(d.State)+": it has changed since the plan",
 			"The old container no longer exists. Plan again, without -refresh=false or -minimal-refresh, and check that the new plan does what you want.")
+	case holders[0].Backup.VolID != "":
+		d.Diags.AddAttributeWarning(here, "An unfinished restore is finished by this apply",
+			fmt.Sprintf("The restore of container %d cannot be undone, because the old container or one of its volumes is gone. "+
+				"The container gets the data in %s, and its kept volumes.", guest.VMID, holders[0].Backup.VolID))
+		d.planRestore(ctx, holders[0].Backup.VolID)
 	default:
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is finished by this apply",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old container or one of its volumes is gone. "+
@@ -78,6 +87,9 @@ func isLostSinceRefresh(ctx context.Context, c *guestplan.Change, guest proxmox.
 // if the old container had nothing there.
 func (d *containerDraft) checkStillKept(holders []ctreinstall.Holder) {
 	for _, holder := range holders {
+		if holder.Backup.VolID != "" || restores(d.Change) {
+			continue
+		}
 		for _, slot := range ctmodel.KeptSlots(d.Plan) {
 			wasEmpty := holder.OldConfig != nil && holder.OldConfig[slot] == ""
 			if slot != "" && wasEmpty && deviceOf(d.Change, slot) == "" {
@@ -110,11 +122,11 @@ func (d *containerDraft) checkResumedKeep() {
 	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.UndoesReinstall
 	held := heldMountPoints(d.holders)
 	for _, slot := range held {
-		const cause = "The reinstall of container %d has moved this volume to a temporary container, and has to move it back first. "
+		const cause = "An earlier apply has moved this volume of container %d to a temporary container, and it has to move back first. "
 		isRemoved := configured[slot] == nil && d.Applied.Has(ctmodel.VolumeAt(slot))
 		switch {
 		case isRemoved:
-			d.Diags.AddAttributeError(settings.At("mount_points"), "Cannot remove "+slot+" during an unfinished reinstall",
+			d.Diags.AddAttributeError(settings.At("mount_points"), "Cannot remove "+slot+" during an unfinished "+d.holders[0].Operation(),
 				fmt.Sprintf(cause+"Add %s to mount_points again and apply. You can remove it in the apply after that.", d.State.VMID(), slot))
 		case goesOn && isErased(d.Change, slot) == predict.Yes:
 			d.Diags.AddAttributeError(settings.At("reinstall").AtName("erase"), "Cannot erase "+slot+" during an unfinished reinstall",
@@ -122,7 +134,7 @@ func (d *containerDraft) checkResumedKeep() {
 		}
 	}
 	for _, slot := range kept {
-		if goesOn && configured[slot] == nil && !slices.Contains(held, slot) {
+		if goesOn && !restores(d.Change) && configured[slot] == nil && !slices.Contains(held, slot) {
 			rejectUnlisted("keep", slot, d.Diags)
 		}
 	}
@@ -132,15 +144,14 @@ func (d *containerDraft) checkResumedKeep() {
 // destroy.
 func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 	mayResume := d.continuesUnfinished() && !settings.IsNull(d.Plan.Values["reinstall"])
-	if !mayResume || d.Decided.UndoesReinstall {
+	if !mayResume || d.Decided.UndoesReinstall || restores(d.Change) {
 		return
 	}
 	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
 	if err != nil {
 		return // It is gone, or the apply reports the error.
 	}
-	marker, _ := config.Marker()
-	isNew := marker.Creating && records.SourceIn(marker.Progress) == ctmodel.SourceDigest(d.Plan)
+	isNew := ctmodel.IsUnfinishedFrom(config, ctmodel.SourceDigest(d.Plan))
 	if !isNew && (d.Decided.ReplacesVolumes || d.HasHolder) {
 		d.ResumesReinstall = true
 		d.Reinstall.Happens = predict.Yes
@@ -165,7 +176,7 @@ func (d *containerDraft) checkVolumesInState(config *guestconfig.Config) {
 // planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
 // from a source that the configuration no longer asks for. The state still has the old one.
 func (d *containerDraft) planReturn(ctx context.Context) {
-	if d.Decided.ReplacesVolumes || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
+	if d.Decided.ReplacesVolumes || restores(d.Change) || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
 		return
 	}
 	vmid := d.State.VMID()
@@ -173,7 +184,8 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	if err != nil {
 		return // The apply reports it.
 	}
-	if marker, _ := config.Marker(); marker.Creating && !slices.Contains([]string{"", records.Reopened, ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
+	marker, _ := config.Marker()
+	if marker.Creating && !marker.IsRestoredContainer() && !slices.Contains([]string{"", records.Reopened, ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
 		d.Decided.ReplacesVolumes = true
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "An unfinished reinstall has created it from another template or trigger. " +
 			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}
@@ -184,6 +196,10 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 // reinstall. The state does not suffice: an interrupted run saves what it planned.
 func isReverted(c *guestplan.Change, holder ctreinstall.Holder) bool {
 	switch {
+	case restores(c):
+		return false
+	case holder.Backup.VolID != "":
+		return !c.Decided.ReplacesVolumes
 	case settings.IsNull(c.Plan.Values["reinstall"]):
 		return true
 	case holder.OldSource != "":

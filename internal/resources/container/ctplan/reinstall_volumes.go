@@ -14,10 +14,11 @@ import (
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
-// Effects of a reinstall on a volume.
+// Effects of a reinstall or restore on a volume.
 const (
 	volumeKept      = "kept"
 	volumeRebuilt   = "rebuilt"
+	volumeRestored  = "restored"
 	volumeDestroyed = "destroyed"
 	volumeDetached  = "detached"
 )
@@ -52,7 +53,7 @@ func effectsOf(c *guestplan.Change) map[string]string {
 			effects[slot] = volumeDestroyed
 		}
 	}
-	effects[ctmodel.RootSlot] = volumeRebuilt
+	effects[ctmodel.RootSlot] = effectOn(c, ctmodel.RootSlot, codec.Mount{})
 	return effects
 }
 
@@ -64,6 +65,10 @@ func effectOn(c *guestplan.Change, slot string, mount codec.Mount) string {
 	isLeftover := guests.IsDetached(slot) && slices.Contains(guests.DeletableLeftovers(c.Known), mount.Volume)
 	isPending := codec.RequestsVolume(mount.Volume)
 	switch {
+	case isRestored(c, slot):
+		return volumeRestored
+	case slot == ctmodel.RootSlot:
+		return volumeRebuilt
 	case survives(c, mount) && isNamedByID(c, slot):
 		return volumeKept
 	case survives(c, mount) && (isRemoved || guests.IsDetached(slot)):
@@ -74,7 +79,7 @@ func effectOn(c *guestplan.Change, slot string, mount codec.Mount) string {
 		return volumeDetached
 	case isPending && !isConfigured(c, slot):
 		return volumeDestroyed
-	case slot == ctmodel.RootSlot, isPending, isErased(c, slot) != predict.No:
+	case isPending, isErased(c, slot) != predict.No:
 		return volumeRebuilt
 	}
 	return volumeKept
@@ -86,7 +91,7 @@ func isErased(c *guestplan.Change, slot string) predict.Fact {
 	isListUnknown := c.HasUnknown("reinstall") || !settings.IsFullyKnown(c.Plan.Reinstall()["erase"])
 	mayBeConfigured := isConfigured(c, slot) || c.HasUnknown("mount_points")
 	switch {
-	case !ctmodel.MountGroup.Has(slot), !mayBeConfigured, slices.Contains(ctmodel.KeptSlots(c.Plan), slot):
+	case restores(c), !ctmodel.MountGroup.Has(slot), !mayBeConfigured, slices.Contains(ctmodel.KeptSlots(c.Plan), slot):
 		return predict.No
 	case slices.Contains(erased, slot):
 		return predict.Yes
@@ -136,7 +141,9 @@ func (d *containerDraft) planKeeps() {
 	if !d.RunsReinstall && !d.Unfinished() {
 		return
 	}
-	keeps := slices.DeleteFunc(ctmodel.KeptSlots(d.Plan), func(slot string) bool { return slot == "" || isNamedByID(d.Change, slot) })
+	keeps := slices.DeleteFunc(ctmodel.KeptSlots(d.Plan), func(slot string) bool {
+		return slot == "" || isNamedByID(d.Change, slot) || restores(d.Change)
+	})
 	effects := effectsOf(d.Change)
 	for slot, mount := range volumesOf(d.Change) {
 		isMountedAgain := survives(d.Change, mount) && effects[slot] == volumeKept && !isNamedByID(d.Change, slot)
@@ -163,7 +170,7 @@ func (d *containerDraft) missingKeeps(found []string) (missing []string) {
 	}
 	for slot := range d.Elements("mount_points") {
 		volid := codec.VolumeIn(d.holders[0].OldConfig[slot])
-		isToKeep := codec.MayBelongTo(volid, d.State.VMID()) && isErased(d.Change, slot) == predict.No
+		isToKeep := codec.MayBelongTo(volid, d.State.VMID()) && isErased(d.Change, slot) == predict.No && !isRestored(d.Change, slot)
 		isThere := slices.Contains(found, slot) || (d.Device(slot) != "" && !d.IsLost())
 		if isToKeep && !isThere {
 			missing = append(missing, slot)

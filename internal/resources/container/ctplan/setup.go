@@ -22,7 +22,7 @@ import (
 // planFailedSetup plans a new root volume for a container whose setup script has failed: by a reinstall if that
 // is configured, and otherwise by a replacement.
 func (d *containerDraft) planFailedSetup() {
-	if !d.Unfinished() || !d.setupStage.HasFailed() {
+	if !d.Unfinished() || !d.setupStage.HasFailed() || restores(d.Change) {
 		return
 	}
 	who := ctmodel.Kind.Describe(d.State)
@@ -51,7 +51,7 @@ func (d *containerDraft) planSetup() {
 	isDue := d.setupStage == ctmodel.SetupDue && ctmodel.HasSetup(d.Plan)
 	isOpen := d.setupStage == ctmodel.SetupBegun || isDue
 	d.ResumesSetup = d.Unfinished() && isOpen && d.Reinstall.Happens == predict.No
-	if d.Reinstall.Happens != predict.No && settings.IsKnown(d.Plan.Values[ctmodel.SetupName]) {
+	if d.Reinstall.Happens != predict.No && !restores(d.Change) && settings.IsKnown(d.Plan.Values[ctmodel.SetupName]) {
 		d.Reinstall.How += "\n\nThe new container boots once to run its setup script, also if it is to stay stopped."
 	}
 }
@@ -59,6 +59,7 @@ func (d *containerDraft) planSetup() {
 // addSetupSteps adds the shutdown that follows the setup script of an existing container.
 func addSetupSteps(c *guestplan.Change, steps *predict.Steps) {
 	switch setup := c.Config.Values[ctmodel.SetupName]; {
+	case restores(c):
 	case c.ResumesSetup: // An earlier run may have shut it down.
 		steps.SetsUp, steps.Stops = predict.Maybe, max(steps.Stops, predict.Maybe)
 	case setup.IsUnknown():
@@ -79,7 +80,7 @@ func (d *containerDraft) warnOfEditedScript() {
 	isEdited := settings.IsKnown(planned) && hasOtherScript
 	isFirstRecorded := settings.IsNull(prior) && (d.Imported || d.Adopting != "")
 	isCreatedAgain := len(d.Replaces) > 0 || d.IsGone()
-	isReinstalled := d.RunsReinstall || d.ResumesReinstall
+	isReinstalled := (d.RunsReinstall || d.ResumesReinstall) && !restores(d.Change)
 	isLostUnfinished := d.Unfinished() && d.IsLost()
 	getsRootVolume := isCreatedAgain || isReinstalled || isLostUnfinished
 	isDue := d.Unfinished() && (d.setupStage == ctmodel.SetupDue || d.setupStage.HasFailed())
@@ -102,6 +103,9 @@ func mayRunSetup(c *guestplan.Change) bool {
 	}
 	if c.Creates() {
 		return !guests.IsRestored(c.Config)
+	}
+	if restores(c) {
+		return false
 	}
 	finishesNewSystem := c.Unfinished() && (c.Decided.ReplacesVolumes || !guests.IsRestored(c.State))
 	return c.RunsReinstall || finishesNewSystem

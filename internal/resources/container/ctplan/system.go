@@ -34,7 +34,7 @@ func checkSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 
 // unpacksTemplate reports whether the apply unpacks an OS template into the container.
 func unpacksTemplate(c *guestplan.Change) bool {
-	return createsFromOSTemplate(c) || c.RunsReinstall
+	return createsFromOSTemplate(c) || reinstalls(c)
 }
 
 // createsFromOSTemplate reports whether the plan creates a container that is neither cloned nor restored.

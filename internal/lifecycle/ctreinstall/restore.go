@@ -1,0 +1,187 @@
+package ctreinstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// A restore in place is a reinstall whose source is a backup. PVE's own restore over a container deletes all of its
+// volumes before it has read the backup. So the holder is restored first, as a trial, while the container still runs.
+// Its mount points are copies until its marker is complete: they are deleted before it gets the kept volumes. PVE cannot
+// reassign a root volume, so the backup is then restored a second time, under the container's VMID.
+
+// Backup is the source of a restore in place.
+type Backup struct {
+	VolID string
+	// Config is the configuration in the backup.
+	Config *guestconfig.Config
+	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's default.
+	LimitKiB int
+}
+
+// RoomRemedy is the way out if a storage has no room for the trial of a backup.
+const RoomRemedy = "Free space there, or apply with -replace, which destroys the container with all its volumes before it restores the backup"
+
+func (r *reinstallation) restores() bool { return r.spec.Backup.VolID != "" }
+
+// verb names the operation in messages.
+func (r *reinstallation) verb() string {
+	if r.restores() {
+		return "restore"
+	}
+	return "reinstall"
+}
+
+// isTrialOfBackup reports whether a holder container still has the volumes of its backup, and none of its guest.
+func isTrialOfBackup(config *guestconfig.Config) bool {
+	marker, _ := config.Marker()
+	return marker.Creating && records.TriedBackupIn(config.Description()).VolID != ""
+}
+
+// newSettings returns the settings of the new container. A template is not unpacked into a slot that is kept. A backup
+// needs all its slots, or their files would end up on the root volume.
+func (r *reinstallation) newSettings() map[string]string {
+	settings := maps.Clone(r.spec.New.Settings)
+	maps.DeleteFunc(settings, func(slot, _ string) bool { return !r.restores() && slices.Contains(r.spec.Keep, slot) })
+	return settings
+}
+
+// create creates the new container or the holder container from the template or the backup.
+func (r *reinstallation) create(ctx context.Context, s lifecycle.ContainerSpec) (lifecycle.Created, error) {
+	if !r.restores() {
+		return lifecycle.CreateContainer(ctx, r.c, s)
+	}
+	s.Settings["protection"] = codec.FormatBool(false)
+	return lifecycle.Restore(ctx, r.c, lifecycle.RestoreSpec{
+		Kind: guestconfig.KindContainer, Node: s.Node, Archive: r.spec.Backup.VolID, Storage: codec.ParseMount(s.Settings[rootSlot]).Storage(), Pool: s.Pool,
+		Name: s.Name, Description: s.Description, UID: s.UID, VMID: s.VMID, Source: s.Source, Stopped: s.Stopped, Settings: s.Settings,
+		KeepsIdentity: s.VMID == r.guest.VMID, LimitKiB: r.spec.Backup.LimitKiB, Progress: s.Progress,
+	})
+}
+
+// tryBackup restores the backup to a new holder container. The argument old is the container's ownership marker.
+func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) error {
+	mounts := maps.Clone(r.spec.New.Settings)
+	maps.DeleteFunc(mounts, func(key, _ string) bool { return !guestconfig.IsMount(key) })
+	if shortage := TrialShortage(ctx, r.c, r.guest.Node, r.spec.Backup.VolID, mounts); shortage != "" {
+		return fmt.Errorf("the container was not changed, because %s. %s", shortage, RoomRemedy)
+	}
+	claimed, err := r.claimRoom(ctx, r.requestedRoom(), nil, true)
+	if err != nil {
+		return err
+	}
+	defer r.release(claimed)
+	tried := records.TriedBackup{VolID: r.spec.Backup.VolID, OldProgress: old.Progress, Config: essentialsOf(r.spec.Backup.Config, r.guest.VMID)}
+	spec := r.holderSpec(tried.String())
+	spec.Settings = mounts
+	spec.Settings["onboot"] = codec.FormatBool(false)
+	created, err := r.create(ctx, spec)
+	switch {
+	case errors.As(err, new(*lifecycle.UnfinishedError)):
+		return r.adoptHolder(ctx, err, func() error {
+			r.release(claimed)
+			return r.tryBackup(ctx, old)
+		})
+	case err != nil:
+		return r.explainFailedTrial(ctx, created.Guest, err)
+	}
+	r.holder = created.Guest
+	return nil
+}
+
+// essentialsOf returns the keys of a backup from which a later run can repeat its restore.
+func essentialsOf(backup *guestconfig.Config, vmid int) map[string]string {
+	essentials := maps.Clone(backup.Current)
+	maps.DeleteFunc(essentials, func(key, _ string) bool {
+		return !guestconfig.IsMount(key) && !guestconfig.NetworkSlots.Has(key) && key != "hostname" && key != "unprivileged"
+	})
+	if marker, isMarked := records.ParseMarker(backup.Description(), vmid); isMarked {
+		essentials["description"] = marker.String()
+	}
+	return essentials
+}
+
+// explainFailedTrial adds the remedies to the error of a trial. The argument trial has a VMID if it may still exist.
+func (r *reinstallation) explainFailedTrial(ctx context.Context, trial proxmox.Guest, err error) error {
+	err = fmt.Errorf("the container was not changed, because its backup cannot be restored to a temporary container: %w", err)
+	if apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err) {
+		err = fmt.Errorf("%w. %s", err, RoomRemedy)
+	}
+	if trial.VMID == 0 || ctx.Err() != nil {
+		return err
+	}
+	if s, readErr := r.c.Gate.Observe(ctx, trial); readErr != nil || !lifecycle.IsUnsettled(s) {
+		return err
+	}
+	return fmt.Errorf("%w\n\nProxmox VE has left container %d with the lock \"create\". That blocks no later apply. To remove it, run \"pct unlock %[2]d && "+
+		"pct destroy %[2]d --destroy-unreferenced-disks\" on node %s", err, trial.VMID, trial.Node)
+}
+
+// emptyTrial deletes the mount points of a holder container that has tried a backup. It also removes the backup's group
+// tags, which would make it a member of the container's groups.
+func (r *reinstallation) emptyTrial(ctx context.Context) error {
+	own, err := r.c.Gate.Own(ctx, r.holder)
+	if err != nil || !isTrialOfBackup(own.Config()) {
+		return err
+	}
+	copies := lifecycle.DeletionsIn(own.Config(), volumeSlots(own.Config())...)
+	r.triedSizes = map[string]codec.Size{}
+	for _, each := range copies {
+		_, used, _ := r.c.Storage.Usage(ctx, r.holder.Node, each.Volume) // A size that cannot be read does not stop the restore.
+		r.triedSizes[codec.ParseMount(each.Volume).Storage()] += used
+	}
+	_, err = lifecycle.Configure(ctx, r.c, r.holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		switch user, _ := records.SplitTags(config.Get("tags")); user {
+		case config.Get("tags"):
+			return proxmox.ConfigUpdate{}, nil
+		case "":
+			return proxmox.ConfigUpdate{Delete: []string{"tags"}}, nil
+		default:
+			return proxmox.ConfigUpdate{Set: map[string]string{"tags": user}}, nil
+		}
+	})
+	if err == nil {
+		err = lifecycle.DeleteVolumes(ctx, r.c, r.holder, nil, copies)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot empty the temporary %s: %w", r.holder, err)
+	}
+	return nil
+}
+
+// TrialShortage returns a clause about a storage that is certain to have no room for the trial of a backup, or "". The
+// argument settings has the volumes that the restore creates. On a thin-provisioned storage, only the size of the backup
+// is certain to be written.
+func TrialShortage(ctx context.Context, c *proxmox.Client, node, backup string, settings map[string]string) string {
+	requested := roomOfAll(settings)
+	storages, _ := c.View.FreshStorages(ctx, node) // A storage that cannot be listed is not known to lack room.
+	for _, name := range slices.Sorted(maps.Keys(requested)) {
+		storage, needed := storages.Named(name), requested[name]
+		free := codec.Size(storage.Avail)
+		isUnlimited := needed == 0
+		if storage.Total == 0 || (needed <= free && !isUnlimited) {
+			continue
+		}
+		if !storage.Features().Thick {
+			if len(requested) > 1 {
+				continue // Nothing tells how the files are spread over the volumes.
+			}
+			archive, _, _ := c.Storage.Volume(ctx, node, backup) // The restore reports a missing backup.
+			needed = codec.Size(archive.Size)
+		}
+		if needed > free {
+			return fmt.Sprintf("storage %s has no room to try the backup beside the container: that takes at least %d MiB, and %d MiB are free", name, needed>>20, free>>20)
+		}
+	}
+	return ""
+}

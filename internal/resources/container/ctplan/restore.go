@@ -1,0 +1,177 @@
+package ctplan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+)
+
+// A restore in place is planned as a reinstall whose source is a backup.
+
+// restores reports whether the update restores the container in place, or finishes such a restore.
+func restores(c *guestplan.Change) bool { return c.Decided.Backup != "" }
+
+// reinstalls reports whether the update may unpack an OS template into a provisioned container.
+func reinstalls(c *guestplan.Change) bool { return c.RunsReinstall && !restores(c) }
+
+// recallBackup offers what the holder of a destroyed container has recorded of its backup, to a token that has lost the
+// privilege to read that backup with the container.
+func (d *containerDraft) recallBackup(ctx context.Context) {
+	if d.Client == nil || !d.Unfinished() || !d.IsLost() {
+		return
+	}
+	holders, _ := ctreinstall.Holders(ctx, d.Client, guestOf(d.Change)) // The apply reports a container that cannot be read.
+	for _, holder := range holders {
+		if holder.Backup.VolID == "" {
+			continue
+		}
+		backup := guestconfig.New(guestconfig.KindContainer, d.State.Node(), 0)
+		maps.Copy(backup.Current, holder.Backup.Config)
+		backup.Set("description", strings.TrimSpace(holder.OldConfig["description"]+"\n\n"+backup.Description()))
+		guests.BackupsRead.Put(d.Client.Facts, holder.Backup.VolID, backup)
+	}
+}
+
+func guestOf(c *guestplan.Change) proxmox.Guest {
+	return proxmox.Guest{Kind: guestconfig.KindContainer, VMID: c.State.VMID(), Node: c.State.Node(), UID: c.State.UID()}
+}
+
+// planRestore plans the restore from a backup. If an earlier run has already created the container from it, the apply
+// only finishes that.
+func (d *containerDraft) planRestore(ctx context.Context, volid string) {
+	d.Decided.Backup = volid
+	if d.Unfinished() && !d.IsLost() {
+		config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
+		if err == nil && ctmodel.IsUnfinishedFrom(config, records.ContainerRestore(volid)) {
+			return
+		}
+		if err == nil { // Otherwise the apply reports the error.
+			d.checkVolumesInState(config)
+		}
+	}
+	backup, err := guests.ReadBackup(ctx, d.Client, d.State.Node(), volid)
+	if err != nil {
+		explain.AddError(d.Diags, "read the backup "+volid, err,
+			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups.")
+		return
+	}
+	d.Backup, d.Decided.ReplacesVolumes, d.Reinstall.Happens = backup, true, predict.Yes
+	d.RunsReinstall, d.ResumesReinstall = !d.Unfinished(), d.Unfinished()
+}
+
+// showRestore plans the values that come from the backup, and what happens to each volume.
+func (d *containerDraft) showRestore() {
+	if d.Backup == nil {
+		return
+	}
+	d.PlanReplacedSettings()
+	d.Plan.SetUnknown("addresses")
+	d.setVolumesUnknown(func(string) bool { return true })
+	effects := effectsOf(d.Change)
+	if d.IsLost() { // The state has the volumes of the destroyed container.
+		maps.DeleteFunc(effects, func(slot, _ string) bool { return d.OwnVolume(slot) != "" })
+	}
+	for slot := range d.Held {
+		effects[slot] = volumeKept
+	}
+	for slot := range d.Elements("mount_points") {
+		if effects[slot] == "" && !isNamedByID(d.Change, slot) {
+			effects[slot] = "created empty"
+		}
+	}
+	for slot := range d.Backup.Mounts() {
+		if isRestored(d.Change, slot) {
+			effects[slot] = volumeRestored
+		}
+	}
+	if !d.IsLost() {
+		d.planReinstallDeletions()
+	}
+	d.Reinstall.How = "The backup is first restored to a temporary container, and a failure there changes nothing. " +
+		"The container is then stopped, destroyed and restored under the same VMID. " +
+		"The apply keeps its MAC addresses, its firewall, its ACL entries, and the volumes that are listed as kept."
+	if d.IsLost() {
+		d.Reinstall.How = "It does not exist at the moment. The apply restores it from " + d.Decided.Backup + ", and gives it the volumes that are listed as kept."
+	}
+	d.Reinstall.How += "\n\n" + describeEffects(d.Change, effects)
+}
+
+// isRestored reports whether a slot gets its data from the backup.
+func isRestored(c *guestplan.Change, slot string) bool {
+	return ctmodel.HasData(c.Backup, slot) && !isNamedByID(c, slot)
+}
+
+// warnOfSkippedReinstall warns that a restore takes the place of a reinstall that the same plan asks for.
+func (d *containerDraft) warnOfSkippedReinstall() {
+	d.Diags.AddAttributeWarning(settings.At("reinstall"), "The container is not reinstalled by this apply",
+		fmt.Sprintf("Container %d gets the system in its backup, so this apply only records template and reinstall.trigger. A later change of trigger reinstalls it.", d.State.VMID()))
+}
+
+// checkRestore checks the backup that an existing container is restored from, and the room for its trial.
+func checkRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.Backup == nil {
+		return
+	}
+	here := settings.At(guestschema.RestoreFromName)
+	if isUnprivileged := c.Backup.Get("unprivileged") == "1"; isUnprivileged != ctmodel.IsUnprivileged(c.State) {
+		reject(c, f, here, "the container: its backup has another value of unprivileged", "The files on the kept volumes would get other owners. Choose another backup.")
+	}
+	values, err := ctmodel.RestoreSettings(c.Config, c.Backup, c.State.VMID(), guests.DevicesIn(c.State))
+	if explain.AddAttributeError(&f.Diagnostics, here, "restore "+c.Decided.Backup, err); err != nil {
+		return
+	}
+	guestcheck.WarnOfDroppedRawLines(c, c.Backup, &f.Diagnostics)
+	for slot, mount := range c.Elements("mount_points") {
+		if ctmodel.HasData(c.Backup, slot) && !isRestored(c, slot) {
+			f.AddAttributeWarning(here, "A mounted volume is not restored from the backup",
+				fmt.Sprintf("%s of %s keeps %s with its current data. To get a volume with the data in the backup instead, remove its volume attribute before you apply.",
+					slot, ctmodel.Kind.Describe(c.State), cmp.Or(settings.TextOf(mount["volume"]), "the configured volume")))
+		}
+	}
+	if c.IsLost() || !guestcheck.CanRestore(ctx, c, f, c.Decided.Backup) || c.HasHolder || handover.IsRepeated(ctx) {
+		return
+	}
+	// An error would also block -replace, for which the CLI first plans this update.
+	if shortage := ctreinstall.TrialShortage(ctx, c.Client, c.State.Node(), c.Decided.Backup, values); shortage != "" {
+		f.AddAttributeWarning(here, "A storage has no room for a restore in place",
+			fmt.Sprintf("%s. Otherwise the apply fails before it changes %s, because %s.", ctreinstall.RoomRemedy, ctmodel.Kind.Describe(c.State), shortage))
+	}
+}
+
+// writeBackup gives the predicted container the settings in its backup. Its volumes are predicted like those of a
+// reinstall.
+func writeBackup(c *guestplan.Change, values *predict.Values) {
+	had := guests.DevicesIn(c.State)
+	restored := guests.ValuesOfCopy(c.Backup)
+	overrides, _ := ctmodel.RestoreSettings(c.Config, c.Backup, c.State.VMID(), had) // checkRestore reports the error.
+	maps.Copy(restored, overrides)
+	restored[guests.ProtectionName] = codec.FormatBool(false)
+	keys := slices.Collect(maps.Keys(restored))
+	for key := range values.All() {
+		keys = append(keys, key)
+	}
+	for _, key := range keys {
+		if key != ctmodel.RootSlot && !ctmodel.OtherVolumes.Has(key) && key != proxmox.RawLinesKey {
+			values.Set(key, predict.Value{Text: restored[key]})
+		}
+	}
+	values.Open(ctmodel.OtherVolumes)
+}
