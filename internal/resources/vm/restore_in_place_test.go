@@ -287,3 +287,35 @@ func TestRestoreInPlaceLeavesWhatItCannotChange(t *testing.T) {
 	b.has(t, map[string]string{"args": "-name x", "serial1": "/dev/ttyS0", "keyboard": ""})
 	b.wantReplaced(t, b.present, "scsi0")
 }
+
+func TestRestoreInPlaceOfAVMThatIsNotProvisioned(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.createUntilWait(t, database(nil))
+	inBackup, backup := d.writeData(t), d.backUp(t, 20000)
+	b := &recoverable{device: d, inBackup: inBackup, present: d.writeData(t), before: d.real(t)}
+	b.runAsPredicted(t, protocol.Step{Config: database(block{"restore_from": backup})})
+	b.wantRestored(t, "running")
+}
+
+func TestRestoreInPlaceWithUnknownValues(t *testing.T) {
+	t.Parallel()
+	for _, unknown := range []string{"disks", "disks.scsi1.size_gib", "cpu", "description"} {
+		t.Run(unknown, func(t *testing.T) {
+			t.Parallel()
+			b := newRecoverable(t, newDevice(t, "9.2"), database(block{"description": "db"}), nil)
+			b.runAsPredicted(t, protocol.Step{Config: b.restoring, Unknown: []string{unknown}})
+			b.wantRestored(t, "running")
+		})
+	}
+}
+
+func TestRestoreInPlaceBesideOtherEdits(t *testing.T) {
+	t.Parallel()
+	b := newRecoverable(t, newDevice(t, "9.2"), database(nil).With(t, "disks.scsi1.on_removal", "destroy"), nil)
+	edited := b.restoring.With(t, "disks.scsi1", protocol.Omitted).With(t, "disks.scsi4", block{"size_gib": 1}).With(t, "cpu", protocol.Omitted)
+	b.runAsPredicted(t, protocol.Step{Config: edited})
+	b.wantDisks(t, "scsi0", "scsi2", "scsi4")
+	b.wantReplaced(t, b.present, "scsi0", "scsi1")
+	b.has(t, map[string]string{"cores": "2", "memory": "2048"})
+}

@@ -2,12 +2,15 @@ package vm_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
@@ -44,7 +47,7 @@ func (b *breaker) RoundTrip(req *http.Request) (*http.Response, error) {
 	case isDead:
 		return nil, context.Canceled
 	case isHit && kill == nil:
-		return &http.Response{StatusCode: http.StatusBadRequest, Status: "400 injected", Body: io.NopCloser(strings.NewReader(`{"data":null}`)), Request: req}, nil
+		return rejected(req), nil
 	case isHit:
 		defer kill()
 	}
@@ -174,4 +177,50 @@ func TestLockOfAKilledRestoreTaskIsNamedAndBlocksNothing(t *testing.T) {
 	b.converge(t, b.base.With(t, "description", "still managed"))
 	b.converge(t, b.restoring.With(t, "description", "still managed"))
 	b.wantReplaced(t, b.present, "scsi0", "scsi1")
+}
+
+func TestDestroyAfterAKilledRestoreLeavesNothing(t *testing.T) {
+	t.Parallel()
+	for _, write := range []int{2, 4, 9} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			d, network := newBreakable(t, "9.2")
+			b := newRecoverable(t, d, database(withFirmwareState), nil)
+			network.applyUntil(t, d, b.restoring, write, true)
+			time.Sleep(time.Minute)
+			b.lab.Restart(t)
+			b.wantDestroyed(t)
+			if i := slices.IndexFunc(b.lab.Volumes(), func(v pvelab.Volume) bool { return strings.Contains(v.ID, "vm-200") }); i >= 0 {
+				t.Errorf("%s is left after write %d", b.lab.Volumes()[i].ID, write)
+			}
+		})
+	}
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
+
+// PVE renames a reassigned volume and takes it from its VM before it writes the target, which can still fail.
+func TestVolumeThatAFailedReassignmentLeavesInNeitherVMIsDeleted(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		d := newDevice(t, "9.2")
+		d.lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper {
+			return roundTripper(func(req *http.Request) (*http.Response, error) {
+				if !strings.HasSuffix(req.URL.Path, "/20001/move_disk") {
+					return nodes.RoundTrip(req)
+				}
+				_, detached := d.lab.Do(http.MethodPut, "/nodes/pve1/qemu/20001/config", map[string]string{"delete": "scsi0", "force": "1"})
+				_, renamed := d.lab.Do(http.MethodPost, "/nodes/pve1/storage/local-lvm/content", map[string]string{"vmid": "20000", "filename": "vm-20000-disk-9", "size": "3G"})
+				return rejected(req), errors.Join(detached, renamed)
+			})
+		})
+		b := newRecoverable(t, d, database(nil), nil)
+		b.Apply(t, b.restoring).Errors().Single(t, "injected")
+		b.wantAsBefore(t, "running")
+	})
+}
+
+func rejected(req *http.Request) *http.Response {
+	return &http.Response{StatusCode: http.StatusBadRequest, Status: "400 injected", Body: io.NopCloser(strings.NewReader(`{"data":null}`)), Request: req}
 }
