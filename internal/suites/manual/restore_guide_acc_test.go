@@ -21,7 +21,7 @@ func TestAccGuideRecoversABrokenGuest(t *testing.T) {
 	const vmid = 20100
 	target := samples.NewLab(t, "")
 	guide := string(checkout.Read(t, "templates/guides/backups-and-snapshots.md"))
-	recovery := target.Provider() + exampleWith(t, guide, `resource "proxmox_vm" "db"`)
+	recovery := target.Provider() + strings.Replace(exampleWith(t, guide, `resource "proxmox_vm" "db"`), "{", "{\nvmid = 20100", 1)
 	usual := regexp.MustCompile(`restore_from = .*`).ReplaceAllString(recovery, "")
 	workspace := target.Workspace(t)
 	apply := func(configuration string) string {
@@ -33,18 +33,23 @@ func TestAccGuideRecoversABrokenGuest(t *testing.T) {
 	const config = "/nodes/pve1/qemu/20100/config"
 	samples.Replay(t, target, []samples.Request{
 		{Method: http.MethodPost, Path: "/storage", Form: "storage=pbs&type=pbs&server=pbs.example.com&datastore=main&username=lab@pbs"},
-		{Method: http.MethodPut, Path: config, Form: "tags=working"},
+		{Method: http.MethodPut, Path: config, Form: "onboot=1"},
 		{Method: http.MethodPost, Path: "/nodes/pve1/vzdump", Form: "vmid=20100&storage=pbs", At: time.Date(2026, time.January, 31, 2, 30, 0, 0, time.UTC)},
-		{Method: http.MethodPut, Path: config, Form: "tags=broken"},
+		{Method: http.MethodPut, Path: config, Form: "onboot=0"},
 	})
 
 	apply(recovery)
-	if output := apply(usual); !strings.Contains(output, "No changes.") {
-		t.Errorf("removing restore_from causes a diff:\n%s", output)
+	calls := len(target.Proxy.Calls())
+	apply(usual)
+	for _, call := range target.Proxy.Calls()[calls:] {
+		if call.Method != http.MethodGet && !strings.Contains(call.Path, "/agent/") {
+			t.Errorf("removing restore_from has sent %s", call)
+		}
 	}
+	acctest.EmptyPlan(t, workspace)
 	restored, err := target.Hand.Config(t.Context(), vmid)
-	if acctest.Must(t, err); restored["tags"] != "working" {
-		t.Errorf("the VM has the tags %q, want those of the backup", restored["tags"])
+	if acctest.Must(t, err); restored["onboot"] != "1" {
+		t.Errorf("the VM has onboot = %q, want that of the backup", restored["onboot"])
 	}
 }
 
@@ -69,13 +74,18 @@ func TestAccFixedVMIDWithTheBootstrapToken(t *testing.T) {
 
 	var backups []struct{ VolID string }
 	acctest.Must(t, hand.Call(t.Context(), http.MethodPut, "/storage/shared-nfs", byhand.Params{"content": "images,backup"}, nil))
-	acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"tags": "working"}))
+	acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"onboot": 1}))
 	acctest.Must(t, hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": 20000, "storage": "shared-nfs"}))
 	acctest.Must(t, hand.List(t.Context(), "/nodes/pve1/storage/shared-nfs/content", byhand.Params{"content": "backup"}, &backups))
-	acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"tags": "broken"}))
-	acctest.OutputContains(t, apply(fixed+"restore_from = "+strconv.Quote(backups[0].VolID)), replaced)
-	restored, err := hand.Config(t.Context(), 20000)
-	if acctest.Must(t, err); restored["tags"] != "working" {
-		t.Errorf("the VM has the tags %q, want those of the backup", restored["tags"])
+	restores := func(want string, flags ...string) {
+		t.Helper()
+		acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"onboot": 0}))
+		acctest.OutputContains(t, apply(fixed+"restore_from = "+strconv.Quote(backups[0].VolID), flags...), want)
+		restored, err := hand.Config(t.Context(), 20000)
+		if acctest.Must(t, err); restored["onboot"] != "1" {
+			t.Errorf("the VM has onboot = %q, want that of the backup", restored["onboot"])
+		}
 	}
+	restores("0 added, 1 changed, 0 destroyed")
+	restores(replaced, "-replace=proxmox_vm.first")
 }

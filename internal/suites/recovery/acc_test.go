@@ -3,6 +3,7 @@ package recovery_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -27,16 +28,18 @@ resource "proxmox_vm" "db" {
   power        = "stopped"
   disks        = { scsi1 = { size_gib = 1, backup = false } }
   restore_from = var.backup
+  replace      = "auto"
 }`
 	acctest.Must(t, workspace.Write(config))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_vm.db", "-var=backup="+backUp(t, lab))
+	time.Sleep(time.Second) // A backup is named after its second.
 	backup := "-var=backup=" + backUp(t, lab)
 	if output := acctest.MustRun(t, workspace, "plan", "-out=saved", backup); !strings.Contains(output, "does not bring back some volumes") {
 		t.Errorf("the plan does not name scsi1:\n%s", output)
 	}
 	acctest.MustRun(t, workspace, "apply", "saved")
-	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_vm.db", backup)
-	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
+	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode", backup)
 
 	// A restore to another VMID must come before the destroy, also for a tainted VM.
 	acctest.MustRun(t, workspace, "taint", "proxmox_vm.db")
@@ -46,5 +49,5 @@ resource "proxmox_vm" "db" {
 	}
 	acctest.Must(t, workspace.Write(strings.Replace(config, "20010", "20011\n  lifecycle { create_before_destroy = true }", 1)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", backup)
-	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode")
+	acctest.MustRun(t, workspace, "plan", "-detailed-exitcode", backup)
 }
