@@ -32,6 +32,11 @@ func (s said) asksForReinstall() bool {
 	return s.isMidReinstall || s.block["reinstall"] != nil && isTriggered
 }
 
+// asksForRestore reports whether the configuration has got another backup.
+func (s said) asksForRestore() bool {
+	return s.block["restore_from"] != nil && (s.isEdited("restore_from") || s.changes("restore_from"))
+}
+
 // knows reports whether a slot comes from the guest's source or from its configuration.
 func (s said) knows(slot string) bool {
 	if isClaimed, isDecided := s.claims[slot]; isDecided {
@@ -54,6 +59,8 @@ func (s said) givesUp(slot string, isOperators bool) bool {
 		return typeOf(s.address) == volumeType || s.knows(slot) || s.had(unknownDisks, "destroy") || isUnfinished && !isOperators
 	case !isConfigured && s.had(attribute+".on_removal", "destroy") && s.knows(slot):
 		return true
+	case s.asksForRestore():
+		return true // The plan's word tells which volumes the backup has.
 	case !s.asksForReinstall(), slices.Contains(list(s.block, "reinstall.keep"), any(slot)):
 		return false
 	case isContainer:

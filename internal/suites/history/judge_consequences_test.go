@@ -103,6 +103,8 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	}
 	// The undo of a reinstall keeps the system disk if an operator has deleted the old one.
 	isReinstalled := isSwapped(system) || s.isMidReinstall && s.warns(reinstallation.will) && slices.ContainsFunc(before.disks(), isSwapped)
+	// A restored disk has the identity of the one that it replaces.
+	isReinstalled = isReinstalled || s.isMidReinstall && s.Planning.Contains("before its unfinished restore")
 	cameBack := before.running && after.running && !wentDown.IsZero()
 	isLive := before.running && !moved.IsZero() && before.kind == "qemu" && (wentDown.IsZero() || wentDown.After(moved))
 	isCold := cameBack && !moved.IsZero() && !isLive
@@ -130,7 +132,7 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	deleted, left := r.deletionOf(s, before), r.disksThatLeft(before, after)
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
-		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold},
+		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold && !s.restores()},
 		shutdown.name:      exactly(before.running && !after.running),
 		liveMigration.name: {isLive, isLive && s.block["node"] == nil},
 		coldMigration.name: exactly(isCold),
@@ -140,9 +142,9 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
 			keepsRunning && isFinished && (hasNewPending || isNewToGuest),
 		},
-		reinstallation.name: {isReinstalled && deleted.happened, isReinstalled},
+		reinstallation.name: {isReinstalled && deleted.happened, isReinstalled && !s.restores()},
 		deletion.name:       deleted,
-		userDataRun.name:    {hasOtherInstance, isNewToGuest && isFinished && !isReinstalled && !s.isMidReinstall},
+		userDataRun.name:    {hasOtherInstance, isNewToGuest && isFinished && !isReinstalled && !s.isMidReinstall && !s.restores()},
 	}
 }
 
@@ -199,7 +201,7 @@ func (r *run) deletionOf(s said, before *guest) effect {
 			return names(line, v) && !strings.Contains(line, ", if ") && !strings.Contains(line, ", when ")
 		})
 		hasTwin := slices.ContainsFunc(r.before.volumes, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk })
-		isCopied := slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
+		isCopied := s.touchesReinstall() && s.Planning.Contains("restore") || slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
 		isGone := !r.now.has(v.Contents.Disk) || (hasTwin || isCopied) && find(r.now.volumes, v.Node, v.ID) != v
 		e.happened = e.happened && (!isClaimed || isGone || hasTwin)
 		e.isNews = e.isNews || !r.now.has(v.Contents.Disk) && !slices.ContainsFunc(ofReinstall, func(line string) bool { return names(line, v) })

@@ -85,7 +85,7 @@ func (r *run) checkEffects(s said, g *guest) {
 	want(g.node == s.block["node"], "node")
 	want(!s.changes("power") || g.running == (s.block["power"] == "running"), "power")
 	onlyFinishes := s.Before["provisioned"] == false && s.Planning.Contains("is not reinstalled by this apply")
-	if before := r.before.guestOf(s.Before); before != nil && s.reinstalls() && !onlyFinishes && !s.isMidReinstall && len(s.inForce) == 1 {
+	if before := r.before.guestOf(s.Before); before != nil && s.reinstalls() && !s.restores() && !onlyFinishes && !s.isMidReinstall && len(s.inForce) == 1 {
 		system := map[string]string{"qemu": "scsi0", "lxc": "rootfs"}[g.kind]
 		want(r.before.in(before, system).Contents.Disk != r.now.in(g, system).Contents.Disk, "reinstall")
 	}
@@ -132,7 +132,8 @@ func (r *run) resetsLeftOption(s said, path string, after *guest) bool {
 // isRecovered reports whether a guest was restored from a backup of itself.
 func (r *run) isRecovered(s said, g *guest) bool {
 	state := r.state.values(s.address)
-	return state["earlier_uids"] != nil && strings.Contains(text(state, "restore_from"), fmt.Sprintf("-%d-", g.vmid))
+	wasRestoredInPlace := state["reinstallation"] != nil
+	return (state["earlier_uids"] != nil || wasRestoredInPlace) && strings.Contains(text(state, "restore_from"), fmt.Sprintf("-%d-", g.vmid))
 }
 
 // backupOf reads the backup that a guest was restored from. It has no values if that is gone.

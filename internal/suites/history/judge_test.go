@@ -149,7 +149,7 @@ func (w *world) checkUnmanaged() {
 func (r *run) checkService(s said, before *guest) {
 	kind := typeOf(s.address)
 	// The plan showed a running VM's reinstall, and an earlier run of that may have stopped it.
-	resumes := s.reinstalls() && text(s.Before, "status") == "running" && strings.Contains(before.config["description"], " reinstall:")
+	resumes := (s.reinstalls() || s.restores()) && text(s.Before, "status") == "running" && strings.Contains(before.config["description"], " reinstall:")
 	for _, change := range r.lab.PowerChanges()[r.before.powerChanges:] {
 		switch {
 		case change.VMID != before.vmid:
@@ -259,7 +259,7 @@ func storageOf(v pvelab.Volume) string {
 
 // checkSettings checks that an apply leaves alone what its plan does not change.
 func (r *run) checkSettings(s said, before, after *guest) {
-	if r.plan.failed[s.address] || s.changes("provisioned") && !s.reinstalls() {
+	if r.plan.failed[s.address] || s.restores() || s.changes("provisioned") && !s.reinstalls() {
 		return // The work is halfway, or is that of an earlier plan.
 	}
 	for key, attribute := range map[string]string{"memory": "memory", "protection": "protection", "cores": "cpu", "onboot": "on_boot"} {

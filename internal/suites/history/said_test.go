@@ -51,7 +51,9 @@ func (s said) warns(about *regexp.Regexp) bool {
 	return false
 }
 
-var aboutReinstall = regexp.MustCompile(`(may be|is being) reinstalled|is reinstalled by this apply|(unfinished|back from a) reinstall`)
+var aboutReinstall = regexp.MustCompile(`(may be|is being) reinstalled|is reinstalled by this apply|(unfinished|back from a) reinstall|unfinished restore`)
+
+var aboutRestore = regexp.MustCompile(`is restored from a backup by this apply`)
 
 // warnsOfDetaching reports whether a warning of the plan says that a slot's volume becomes unused.
 func (s said) warnsOfDetaching(slot string) bool {
@@ -79,8 +81,11 @@ func (s said) reinstalls() bool {
 
 // touchesReinstall reports whether the plan begins, finishes or undoes a reinstall, and has a reason to.
 func (s said) touchesReinstall() bool {
-	return s.asksForReinstall() && (s.reinstalls() || s.warns(aboutReinstall))
+	return s.restores() || s.asksForReinstall() && (s.reinstalls() || s.warns(aboutReinstall))
 }
+
+// restores reports whether the plan restores the guest in place, and has a reason to.
+func (s said) restores() bool { return s.asksForRestore() && s.warns(aboutRestore) }
 
 // attributeOf returns the path of the attribute that configures a slot.
 func (s said) attributeOf(slot string) string {
@@ -131,7 +136,7 @@ func (s said) approvals() map[int]approval {
 		case v.VMID != owner:
 		case get(s.After, attribute) == nil && text(s.Before, attribute+".on_removal") == "destroy":
 			all[v.Contents.Disk] = approval{removed: true}
-		case s.touchesReinstall() && slices.Contains([]string{"replaced", "copied", "rebuilt", "destroyed"}, fate):
+		case s.touchesReinstall() && slices.Contains([]string{"replaced", "restored", "copied", "rebuilt", "destroyed"}, fate):
 			all[v.Contents.Disk] = approval{}
 		}
 	}
