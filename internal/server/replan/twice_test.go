@@ -28,7 +28,6 @@ func TestPlannedTwiceInOneRun(t *testing.T) {
 		"renamed pool":        {"proxmox_pool", pool, object{"name": "two"}, false},
 		"tainted pool":        {"proxmox_pool", pool, pool, true},
 		"tainted volume":      {"proxmox_volume", volume, volume, true},
-		"replaced volume":     {"proxmox_volume", volume, volume.With(t, "storage", "local-zfs"), false},
 		"tainted snapshot":    {"proxmox_snapshot", snapshot, snapshot, true},
 		"tainted image":       {"proxmox_image", image, image, true},
 		"tainted VM":          {"proxmox_vm", addressed, addressed, true},

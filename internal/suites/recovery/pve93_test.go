@@ -65,7 +65,7 @@ func TestLockedRemainderOfFailedReinstall(t *testing.T) {
 		lab := upgradedLab(t, "full")
 		config := withSecondVolume(t, "container", containerOn("local-lvm")).With(t, "vmid", 20010).
 			With(t, `mount_points["mp1"]`, object{"storage": "local-lvm", "size_gib": 1, "path": "/cache", "backup": true}).
-			With(t, "reinstall", object{"trigger": "1", "keep": []any{"mp0"}})
+			With(t, "reinstall", object{"trigger": "1", "erase": []any{"mp1"}})
 		r := create(t, lab, "container", config)
 		data, reinstalled := lab.Contents(20010)["mp0"], config.With(t, "reinstall.trigger", "2")
 
