@@ -109,8 +109,8 @@ func TestVolumeByIDCannotChange(t *testing.T) {
 		"mount_points.mp0.storage", "mp0 cannot move to another storage while its volume attribute is set")
 }
 
-// When a mount point changes its slot, the data stays in the old volume. The plan warns about that,
-// and never destroys the volume for it.
+// When a mount point changes its slot, the data stays in the old volume. The plan fails for that, and only
+// warns if the new mount point has another path.
 func TestMountPointInAnotherSlot(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
@@ -121,7 +121,8 @@ func TestMountPointInAnotherSlot(t *testing.T) {
 	apply(t, guest, with("mp0", "destroy"))
 	wantRefused(t, guest, with("mp1", "destroy"), "mount_points.mp1", "mp1 would be a new, empty volume, and mp0 would be destroyed")
 	apply(t, guest, with("mp0", "detach"))
-	_, diagnostics := guest.Plan(t, with("mp1", "detach"))
+	wantRefused(t, guest, with("mp1", "detach"), "mount_points.mp1", "the data of mp0 would be left unused")
+	_, diagnostics := guest.Plan(t, with("mp1", "detach").With(t, "mount_points.mp1.path", "/other"))
 	diagnostics.Warnings().WantContains(t, "mp1 will be new", "mp0 (local-lvm:vm-20000-disk-1) is detached and keeps its data")
 }
 

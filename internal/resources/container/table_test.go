@@ -139,6 +139,7 @@ func TestUnknownVolumes(t *testing.T) {
 	}
 	allowed := ctmodel.DestroyGroup.Object(map[string]attr.Value{
 		"unknown_disks": types.StringValue("destroy"), "unreferenced_disks": types.BoolValue(false), "purge": types.BoolValue(false),
+		"shutdown_timeout": types.StringNull(),
 	})
 	if err := ctmodel.Kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, proxmox.KnownVolumes{}, nil); err != nil {
 		t.Error(err)

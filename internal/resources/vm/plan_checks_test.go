@@ -104,8 +104,8 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	}
 }
 
-// TestDiskInAnotherSlot checks that the plan warns that a disk's data does not follow its settings
-// to another slot. Such a change never destroys the data.
+// TestDiskInAnotherSlot checks that the plan fails if a disk's settings move to another slot, because its data
+// would not follow. It only warns of a disk with another size.
 func TestDiskInAnotherSlot(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -115,7 +115,8 @@ func TestDiskInAnotherSlot(t *testing.T) {
 	d.apply(t, with("scsi1", "destroy"))
 	d.wantPlanError(t, with("scsi2", "destroy"), "scsi2 would be a new, empty volume, and scsi1 would be destroyed")
 	d.apply(t, with("scsi1", "detach"))
-	plan, diagnostics := d.Plan(t, with("scsi2", "detach"))
+	d.wantPlanError(t, with("scsi2", "detach"), "the data of scsi1 would be left unused")
+	plan, diagnostics := d.Plan(t, with("scsi2", "detach").With(t, "disks.scsi2.size_gib", 2))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
