@@ -148,7 +148,7 @@ func TestPlanOfAHeldVolumeThatWasMovedThroughItsHolder(t *testing.T) {
 	const moved, copied = "A volume was moved while it was attached", "local-zfs:vm-20000-disk-0"
 	d := newDevice(t, "9.2")
 	_, volid := d.createDataVolume(t, "local-lvm")
-	mustRun(t, d.Resource, userOfHeldVolume(volid, nil))
+	mustRun(t, d.Resource, userOfHeldVolume(volid, block{"power": "running"}))
 	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/move_disk", byhand.Params{"disk": "scsi0", "storage": "local-zfs", "delete": 1}))
 	d.wantOutcomes(t, planOutcomes{
 		"the copy": {config: userOfHeldVolume(copied, nil), verb: protocol.Update, says: moved},

@@ -126,8 +126,8 @@ func TestSlowOrDeadStorageDoesNotBlockOthers(t *testing.T) {
 	lab.Faults().StorageAway(lab.DiskStorage("rbd"), true)
 	vm, container := lab.Manage(t, "proxmox_vm"), lab.Manage(t, "proxmox_container")
 	with := func(disk block) block { return config(block{"storage": "local-zfs", "disks": block{"scsi1": disk}}) }
-	mustRun(t, vm, with(block{"size_gib": 1, "storage": "local-zfs", "format": "raw"}))
-	mustRun(t, vm, with(block{"size_gib": 2, "storage": "shared-nfs", "format": "qcow2"}))
+	mustRun(t, vm, with(block{"size_gib": 1, "storage": "shared-nfs", "format": "qcow2"}))
+	mustRun(t, vm, with(block{"size_gib": 2, "storage": "local-zfs", "format": "raw"}))
 	for want, disk := range map[string]block{
 		"does not support the format qcow2": {"size_gib": 2, "storage": "local-zfs", "format": "qcow2"},
 		"There is no storage":               {"size_gib": 2, "storage": "none"},

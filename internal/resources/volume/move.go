@@ -118,6 +118,8 @@ func move(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, pla
 		diags.AddWarning("The source of a moved volume was not deleted",
 			fmt.Sprintf("To free its space, turn off the protection of %s, and remove the unused disk %s there. Otherwise it is deleted with %s. %s",
 				v.Holder, v.ID(), plan, explain.Sentence(err.Error())))
+	} else {
+		moved.Former = v.Former
 	}
 	explain.AddWarning(diags, "protect the holder VM of a moved volume", volumes.SecureVolume(ctx, client, moved, plan.Name.ValueString()))
 	return moved, nil

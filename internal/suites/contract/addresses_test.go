@@ -96,6 +96,11 @@ func (w *world) rename(t *testing.T, destroysFirst bool) {
 	recreates := slices.Contains(recreatable, w.subject.kind)
 	inOrder(destroysFirst, func() { gone = h.Save(t, protocol.Step{}) }, func() { made = renamed.Save(t, protocol.Step{Config: w.subject.config}) })
 	planning := slices.Concat(gone.Planning, made.Planning)
+	if w.subject.kind == "volume" { // It would be another volume, but without the data.
+		planning.Errors().WantContains(t, "moved {")
+		w.wantUnchanged(t)
+		return
+	}
 	if !w.subject.createsAnother() && !recreates {
 		planning.Errors().WantContains(t, "another resource creates it again", "moved {")
 		w.wantUnchanged(t)
