@@ -88,7 +88,8 @@ func TestCloudInitImageIsRegeneratedOnlyIfNeeded(t *testing.T) {
 		{"running, link_down changed", with("running", "ops", block{"network": block{"net0": block{"link_down": true}}}), 0},
 		{"running, name changed", with("running", "ops", block{"name": "renamed"}), 1},
 		{"paused in the same apply", with("paused", "admin", block{"name": "renamed"}), 1},
-		{"stopped in the same apply", with("stopped", "ops", block{"name": "renamed", "stop": block{"force": true}}), 0},
+		{"resumed", with("running", "admin", block{"name": "renamed"}), 0},
+		{"stopped in the same apply", with("stopped", "ops", block{"name": "renamed"}), 0},
 	} {
 		before := d.lab.Counters().Snapshot()
 		d.apply(t, each.given)
