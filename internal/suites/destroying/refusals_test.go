@@ -404,10 +404,7 @@ func TestRemovedDiskWarnsOfTheDestroy(t *testing.T) {
 				}
 				return
 			}
-			removal.Single(t, blocks, test.slot+" (local-zfs:", `20000 "web"`)
-			if got, want := removal.Contains("set attach"), test.slot == "scsi1"; got != want {
-				t.Errorf("the warning names attach, which only disks have: %t, want %t: %s", got, want, removal)
-			}
+			removal.Single(t, blocks, test.slot+" (local-zfs:", `20000 "web"`, "put the entry back")
 			r.Run(t, step{}).Planning.Single(t, "Cannot destroy", "unused0")
 		})
 	}
