@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // One guard hides a mistake of the next, so each is first tested by itself, with volumes that differ from the
@@ -164,8 +165,8 @@ func TestLookalikeOfAKnownVolumeIsAnUnknownDisk(t *testing.T) {
 		isUnknown := func(slot, device string) bool {
 			pending := s.having(map[string]string{})
 			pending.Pending = map[string]string{slot: device}
-			known := proxmox.KnownVolumes{Slots: []string{s.slot, "unused0"}, Leftovers: []string{ownVolume}}
-			now, later := s.kind.CheckUnknown(settings.Document{}, s.having(pending.Pending), known, nil), s.kind.CheckUnknown(settings.Document{}, pending, known, nil)
+			known := run.ManagedGuest{Known: proxmox.KnownVolumes{Slots: []string{s.slot, "unused0"}}, Proven: []string{ownVolume}}
+			now, later := s.kind.CheckVolumes(known, s.having(pending.Pending)), s.kind.CheckVolumes(known, pending)
 			if (now == nil) != (later == nil) {
 				t.Errorf("%s=%s is judged differently while it is pending: %v, %v", slot, device, now, later)
 			}

@@ -9,7 +9,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -43,21 +42,12 @@ func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) 
 		}
 		known = slices.Concat(known, slices.DeleteFunc(attached, isAdded))
 	}
-	return k.checkKnown(config, known, guest.Proven, nil)
-}
-
-// CheckUnknown returns an error if a guest has a volume outside the known slots, unless on_destroy allows destroying
-// such volumes. The argument kept has the slots whose volumes are kept, whatever changes are pending for them.
-func (k *Kind) CheckUnknown(d settings.Document, config *guestconfig.Config, known proxmox.KnownVolumes, kept []string) error {
-	if DestroysUnknownDisks(d) {
-		return nil
-	}
-	return k.checkKnown(config, known.Slots, known.Leftovers, kept)
+	return k.checkKnown(config, known, guest.Proven)
 }
 
 // checkKnown returns an [UnknownDisksError] if the guest has volumes other than those in the known slots and the unused
 // disks in volids.
-func (k *Kind) checkKnown(config *guestconfig.Config, known, volids, kept []string) error {
+func (k *Kind) checkKnown(config *guestconfig.Config, known, volids []string) error {
 	known = slices.Concat(known, config.PendingDestroy) // PVE deletes these volumes at the next stop anyway.
 	swap, _ := vmreinstall.SwapOf(config)
 	known = append(known, swap.AddedSlots(config)...)
@@ -67,7 +57,7 @@ func (k *Kind) checkKnown(config *guestconfig.Config, known, volids, kept []stri
 		if config.Wanted(slot) == "" {
 			known = append(known, slot) // Its volume is reported below, as one that a stop detaches.
 		}
-		if slices.Contains(known, slot) && !slices.Contains(kept, slot) && !slices.Contains(volids, volid) {
+		if slices.Contains(known, slot) && !slices.Contains(volids, volid) {
 			detaching = append(detaching, slot+UntilReboot+"="+volid)
 		}
 	}

@@ -60,7 +60,7 @@ func TestBindMountDoesNotBecomeAVolume(t *testing.T) {
 
 func TestRebuiltSubvolumeMayGetASize(t *testing.T) {
 	t.Parallel()
-	given := stoppedWith("shared-nfs", 0, object{"reinstall": object{}})
+	given := stoppedWith("shared-nfs", 0, object{"reinstall": object{"erase": []any{"mp0"}}})
 	lab, guest := labWithContainer(t, given)
 	const size, cannot = "mount_points.mp0.size_gib", "Cannot give mp0 a size"
 	sized := given.With(t, size, 1)
