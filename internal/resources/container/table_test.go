@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 func TestSchema(t *testing.T) {
@@ -104,7 +105,7 @@ func TestSourceChangesWithTemplateAndTrigger(t *testing.T) {
 	t.Parallel()
 
 	of := func(template, trigger string) string {
-		reinstall := ctmodel.ReinstallGroup.Object(map[string]attr.Value{"keep": types.SetNull(types.StringType), "trigger": types.StringValue(trigger)})
+		reinstall := ctmodel.ReinstallGroup.Object(map[string]attr.Value{"keep": types.SetNull(types.StringType), "erase": types.SetNull(types.StringType), "trigger": types.StringValue(trigger)})
 		return ctmodel.SourceDigest(settings.Document{Values: map[string]attr.Value{"template": types.StringValue(template), "reinstall": reinstall}})
 	}
 	source, again := of("a", "1"), of("a", "1")
@@ -124,7 +125,7 @@ func TestUnknownVolumes(t *testing.T) {
 		"unused0": "l:vm-1-disk-3", "net0": "name=eth0",
 	}
 	config := &guestconfig.Config{VMID: 1, Current: values}
-	err := ctmodel.Kind.CheckUnknown(settings.Document{}, config, proxmox.KnownVolumes{Slots: []string{"mp0", "unused0"}}, nil)
+	err := ctmodel.Kind.CheckVolumes(run.ManagedGuest{Known: proxmox.KnownVolumes{Slots: []string{"mp0", "unused0"}}}, config)
 	var unknown *guests.UnknownDisksError
 	if !errors.As(err, &unknown) {
 		t.Fatalf("got %v, want an UnknownDisksError", err)
@@ -137,11 +138,7 @@ func TestUnknownVolumes(t *testing.T) {
 			t.Errorf("the error does not contain %q: %v", want, err)
 		}
 	}
-	allowed := ctmodel.DestroyGroup.Object(map[string]attr.Value{
-		"unknown_disks": types.StringValue("destroy"), "unreferenced_disks": types.BoolValue(false), "purge": types.BoolValue(false),
-		"shutdown_timeout": types.StringNull(),
-	})
-	if err := ctmodel.Kind.CheckUnknown(settings.Document{Values: map[string]attr.Value{"on_destroy": allowed}}, config, proxmox.KnownVolumes{}, nil); err != nil {
+	if err := ctmodel.Kind.CheckVolumes(run.ManagedGuest{AnyDisks: true}, config); err != nil {
 		t.Error(err)
 	}
 }

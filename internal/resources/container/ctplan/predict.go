@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
@@ -78,6 +79,14 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 		}
 		writeSettings(values)
 		restoreGateways(c, values)
+		for slot, volid := range c.Held {
+			if values.Get(slot).Exists() == predict.No {
+				values.Set(slot, predict.NewVolume(codec.Mount{Volume: volid}.Storage()))
+			}
+			if guests.IsDetached(slot) { // It gets another slot if its own is taken.
+				values.Open(guestconfig.UnusedSlots)
+			}
+		}
 		if c.Creates() && values.Get(ctmodel.RootSlot).Exists() == predict.No {
 			values.Set(ctmodel.RootSlot, p.NewDevice(c, ctmodel.RootGroup, ctmodel.RootSlot))
 		}
