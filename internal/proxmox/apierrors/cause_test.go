@@ -94,6 +94,8 @@ var unrecorded = []string{
 	`command socket: (Connection reset by peer|Broken pipe)`,
 	`short read on command socket`,
 	`(^|: )partial read$`,
+	// A real node of 9.3 ends a shutdown task with this text.
+	`container did not stop`,
 	`VM is paused - cannot shutdown`,
 	`disk is already at specified size`,
 	`error on hot-unplugging device`,
