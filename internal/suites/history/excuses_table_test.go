@@ -239,6 +239,7 @@ var excuses = map[excuse]limit{
 			Edits: []edit{
 				{Of: "proxmox_vm.a", Path: "ha"},
 				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`},
+				{Of: "proxmox_vm.a", Path: "reinstall.erase", Value: `["scsi1"]`},
 			},
 			Troubles: []trouble{{Is: "all calls fail after one for HA or replication"}},
 			Want:     failed + "Cannot update VM",

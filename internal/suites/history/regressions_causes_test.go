@@ -36,7 +36,7 @@ func TestReinstallOfAContainerThatWasNeverReadNeedsARefresh(t *testing.T) {
 func TestRevertedReinstallIsRefusedIfTheOldDiskIsTooLarge(t *testing.T) {
 	revert := edit{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`}
 	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi2":{"size_gib":2}}}`}, revert}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi2":{"size_gib":2}},"reinstall":{"erase":["scsi2"]}}`}, revert}, Want: succeeded},
 		{
 			Before:   []act{{Do: "replace a disk", On: "proxmox_vm.a", Slot: "scsi2"}},
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},

@@ -49,7 +49,7 @@ func TestReinstallIsRepeatedAsPlannedIfOneOldDiskIsBack(t *testing.T) {
 	const a = "proxmox_vm.a"
 	replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
 		{Edits: []edit{
-			{Of: a, Value: `{"name":"a","template":9000,"power":"stopped","disks":{"scsi2":{"size_gib":2}},"reinstall":{"trigger":"first"}}`},
+			{Of: a, Value: `{"name":"a","template":9000,"power":"stopped","disks":{"scsi2":{"size_gib":2}},"reinstall":{"erase":["scsi2"],"trigger":"first"}}`},
 			{Of: a, Path: "on_destroy.unknown_disks", Value: `"destroy"`},
 		}, Want: succeeded},
 		{
@@ -157,7 +157,7 @@ func TestPendingDeletionBlocksNoDestroy(t *testing.T) {
 func TestDiskOfABackupGoesWithTheRestoredVM(t *testing.T) {
 	const vm = "proxmox_vm.a"
 	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
-		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"tpm":{"on_removal":"destroy"}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"power":"stopped","tpm":{"on_removal":"destroy"}}`}}, Want: succeeded},
 		{Before: []act{{Do: "back up", On: vm}}, Edits: []edit{{Of: vm, Path: "tpm"}}, Want: succeeded},
 		{Edits: []edit{{Of: vm, Path: "restore_from", Value: lastBackup}}, Want: succeeded},
 		{Edits: []edit{{Of: vm, Path: "restore_from"}}, Want: succeeded},

@@ -213,6 +213,7 @@ func TestSwappedDiskCannotShrink(t *testing.T) {
 		{
 			Edits: []edit{
 				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`},
+				{Of: "proxmox_vm.a", Path: "reinstall.erase", Value: `["scsi1"]`},
 				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
 			},
 			SilentAgent: true,
@@ -301,7 +302,7 @@ func TestStagingIsRetriedAfterSomeDisks(t *testing.T) {
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","size_gib":2}`},
-			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi1","scsi2"],"trigger":"first"}`},
 		}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},

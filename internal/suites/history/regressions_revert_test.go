@@ -46,7 +46,7 @@ func TestDiscardedDiskOfAReinstallDoesNotBlockReplication(t *testing.T) {
 func TestReinstallThatFindsAnotherDiskLeavesTheVMRunning(t *testing.T) {
 	r := replay(t, history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reinstall":{"trigger":"first"},"disks":{"scsi1":{"size_gib":30}}}`},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reinstall":{"erase":["scsi1"],"trigger":"first"},"disks":{"scsi1":{"size_gib":30}}}`},
 			{Of: "proxmox_vm.a", Path: "on_destroy.unknown_disks", Value: `"destroy"`},
 		}, Want: succeeded},
 		{

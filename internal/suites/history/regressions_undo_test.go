@@ -196,6 +196,7 @@ func TestRevertGivesAnUnlistedSlotItsOldDiskBack(t *testing.T) {
 			Before: []act{{Do: "tag", On: "proxmox_vm.a", To: "late6"}},
 			Edits: []edit{
 				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v6"`},
+				{Of: "proxmox_vm.a", Path: "reinstall.erase", Value: `["scsi2"]`},
 				{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
 			},
 			Troubles: []trouble{{Is: "a call is denied", After: 1}},
@@ -214,7 +215,7 @@ func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
-			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"rollback":true,"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi1","scsi2"],"rollback":true,"trigger":"first"}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
 		}, Want: succeeded},
@@ -241,7 +242,7 @@ func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.
 
 func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {
 	const vm = "proxmox_vm.a"
-	keeps := []edit{set(vm, "reinstall.rollback", true), {Of: vm, Path: "reinstall.keep", Value: `["scsi1"]`}}
+	keeps := []edit{set(vm, "reinstall.rollback", true), {Of: vm, Path: "reinstall.keep", Value: `["scsi1"]`}, {Of: vm, Path: "reinstall.erase"}}
 	reinstalls := append([]edit{set(vm, "reinstall.trigger", "third")}, keeps...)
 	const isNew, mayRollBack = "scsi1: kept. This is the new disk", "scsi1: kept, unless a rollback"
 	for name, tc := range map[string]struct {
@@ -255,7 +256,7 @@ func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 				{Edits: []edit{
-					{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"trigger":"first"}}`},
+					{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"erase":["scsi1"],"trigger":"first"}}`},
 					{Of: vm, Path: "disks.scsi1", Value: `{"size_gib":1}`},
 				}, Want: succeeded},
 				{Edits: []edit{set(vm, "reinstall.trigger", "second")}, SilentAgent: true, Want: succeeded},

@@ -62,7 +62,7 @@ func TestRollbackKeepsTheOldDiskOfAnEarlierReinstall(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi2"],"trigger":"first"}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":2}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
 		}, Want: succeeded},
@@ -90,7 +90,7 @@ func TestUndoOfAReinstallWithoutItsOldSystemDisk(t *testing.T) {
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
-			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`},
+			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi1","scsi2"],"trigger":"first"}`},
 		}, Want: succeeded},
 		{
 			Edits:       []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
@@ -123,9 +123,9 @@ func TestRecoveryOfAVMWhoseVolumeWasRestoredIntoIt(t *testing.T) {
 		{
 			Edits:   []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20002-2000_01_01-00_03_10.vma"`}},
 			Between: []act{{Do: "restore", On: "proxmox_vm.a"}},
-			Want:    failed + "Cannot destroy VM",
+			Want:    failed + "Cannot update VM: it has changed since the plan",
 		},
-	}, Obstacles: []outcome{refused + "Cannot destroy VM"}})
+	}, Obstacles: []outcome{refused + "The VM has a copy in place of the proxmox_volume in scsi3"}})
 }
 
 func TestMountPointIsReplacedAfterItHasGrown(t *testing.T) {
