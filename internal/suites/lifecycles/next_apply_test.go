@@ -148,7 +148,9 @@ func TestNextApplyFinishesMove(t *testing.T) {
 		vm := config(c.newVM("vm"))
 		r := c.create(t, "proxmox_vm", vm)
 		vm = vm.With(t, `disks["scsi1"].storage`, otherStorage)
-		c.lock(t, lock{Op: pvelab.StorageFree})
+		if vm["power"] == "running" { // Only then does the task itself delete the source.
+			c.lock(t, lock{Op: pvelab.StorageFree})
+		}
 		defer c.breakDeletion(t)()
 		wantFailure(t, r, protocol.Step{Config: vm}, "ceph:vm-20000-disk-1")
 		return c, r, vm
