@@ -9,7 +9,9 @@
 // The test sees the provider only as a user does: planned values, warnings and errors. It compares
 // them with the configuration and with the lab's truth:
 //
-//   - Contents vanish or are overwritten only where the configuration allows it and the plan said so.
+//   - No sequence of edits, failed tasks and kills loses the contents of a volume. The exceptions are a destroy, a removed
+//     resource, -replace, a taint, and what a written option asks for: replace, reinstall, restore_from or on_removal.
+//     Even then, the plan has to say so.
 //   - No guest stops, starts or moves, and no device changes, unless the plan said so. A stop and a
 //     replacement also need a reason in the configuration.
 //   - With create_before_destroy, a guest goes only for a successor that works. In a rolling update group,

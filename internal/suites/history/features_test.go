@@ -41,6 +41,7 @@ var (
 		{edit: power, acts: []string{"stop", "start"}},
 		{edit: protection, acts: []string{"protect"}},
 		{edit: ownTemplate},
+		{edit: newSource},
 		{edit: restoreFrom, acts: []string{"back up", "restore"}, later: true},
 		{edit: existence, acts: []string{"delete"}, later: true},
 	}
@@ -235,6 +236,8 @@ func heldVolume(e *editor) []edit {
 		return append(attachment, set(volume, "", with(block, "format", get(e.block, "disks.scsi0.format"))))
 	case e.chance(0.2):
 		return []edit{set(volume, "size_gib", number(e.draft[volume], "size_gib")+1)}
+	case e.chance(0.2):
+		return []edit{set(volume, "storage", pick(e.generator, e.history.Storage, e.second))}
 	case !attached && e.chance(0.3):
 		return []edit{set(volume, "", nil)}
 	}
@@ -343,6 +346,9 @@ func ownTemplate(e *editor) []edit {
 		if e.chance(0.3) {
 			edits = append(edits, e.set("linked_clone", true)...)
 		}
+		if e.chance(0.6) {
+			edits = append(edits, e.set("replace", "auto")...)
+		}
 		return edits
 	case e.chance(0.3):
 		return e.toggle("linked_clone", true)
@@ -350,7 +356,23 @@ func ownTemplate(e *editor) []edit {
 	return []edit{grow}
 }
 
+// newSource makes an edit that only a replacement could put into effect, or changes whether the guest may be replaced.
+func newSource(e *editor) []edit {
+	switch {
+	case e.chance(0.3):
+		return e.toggle("replace", pick(e.generator, "auto", "never"))
+	case e.chance(0.15):
+		return e.toggle("vmid", 20105+10*slices.Index(e.guests, e.address))
+	case e.isVM():
+		return ownTemplate(e)
+	}
+	return slices.Concat(e.set("clone_from", nil), e.change("template", slices.Clone(archives)...))
+}
+
 func restoreFrom(e *editor) []edit {
+	if e.has("restore_from") && e.chance(0.5) {
+		return e.set("restore_from", nil)
+	}
 	if g := e.now.guestOf(e.state.values(e.address)); g != nil && e.now.lastBackup(g) != "" {
 		return e.set("restore_from", e.now.lastBackup(g))
 	}

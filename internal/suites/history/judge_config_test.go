@@ -32,9 +32,25 @@ func (s said) asksForReinstall() bool {
 	return s.isMidReinstall || s.block["reinstall"] != nil && isTriggered
 }
 
-// asksForRestore reports whether the configuration has got another backup.
+// asksForRestore reports whether the configuration has got restore_from, or has another backup and follows its source.
 func (s said) asksForRestore() bool {
-	return s.block["restore_from"] != nil && (s.isEdited("restore_from") || s.changes("restore_from"))
+	isAdded := slices.ContainsFunc(s.inForce, func(block object) bool { return block["restore_from"] == nil })
+	follows := s.followsSource() && (s.isEdited("restore_from") || s.changes("restore_from"))
+	return s.block["restore_from"] != nil && (isAdded || follows)
+}
+
+// followsSource reports whether a written option lets a new source replace the guest.
+func (s said) followsSource() bool {
+	return s.block["replace"] == "auto" || s.block["replace"] == nil && get(s.block, "rolling_update.allow_replace") == true
+}
+
+// allowsReplacement reports whether the user has asked that the resource be replaced with its data, or whether a guest has
+// none: it is gone, it is a template, or its setup script has failed.
+func (s said) allowsReplacement() bool {
+	hasNewSource := slices.ContainsFunc([]string{"template", "clone_from", "restore_from"}, s.isEdited) || s.changes("template") || s.changes("clone_from")
+	isAsked := s.isForced || s.wasTainted || s.block["replace"] == "auto" || s.followsSource() && hasNewSource
+	isTemplate := typeOf(s.address) == templateType || get(s.Before, "as_template") == true
+	return isAsked || isTemplate || get(s.Before, "status") == "gone" || s.Planning.Contains("its setup script has failed")
 }
 
 // knows reports whether a slot comes from the guest's source or from its configuration.
@@ -53,6 +69,8 @@ func (s said) givesUp(slot string, isOperators bool) bool {
 	attribute, isContainer := s.attributeOf(slot), typeOf(s.address) == containerType
 	isConfigured := get(s.block, attribute) != nil
 	switch {
+	case s.Verb == protocol.Replace && !s.allowsReplacement():
+		return false
 	case s.Verb == protocol.Delete, s.Verb == protocol.Replace:
 		// The disks of an unfinished guest count as those of its creation, unless an operator has added them.
 		isUnfinished := get(s.Before, "provisioned") == false && (isContainer || diskSlot.MatchString(slot))
@@ -185,7 +203,9 @@ func (r *run) checkReplacement(s said) {
 	if s.Verb != protocol.Replace || isBroken || r.step.Replace == s.address || typeOf(s.address) == templateType {
 		return
 	}
-	if !slices.ContainsFunc([]string{"template", "clone_from", "linked_clone", "restore_from", "vmid"}, s.isEdited) {
+	// A guest that has kept its source gets the configured one once replace is set.
+	isDifferent := func(name string) bool { return s.isEdited(name) || s.block[name] != nil && s.changes(name) }
+	if !slices.ContainsFunc([]string{"template", "clone_from", "linked_clone", "restore_from", "vmid"}, isDifferent) {
 		r.failGravely("a "+typeOf(s.address)+" is replaced without a reason in its configuration", "%s, for %v", s.address, s.Forcing)
 	}
 }

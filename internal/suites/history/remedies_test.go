@@ -102,6 +102,9 @@ var remedies = []struct {
 		kept := slices.DeleteFunc(dataSlots(r.address), func(slot string) bool { return get(r.block, "mount_points."+slot) == nil })
 		r.edit("reinstall", object{"keep": kept})
 	}},
+	{regexp.MustCompile(`without replacing it|from the backup of another guest|its linked clones stay|together with its source`), func(r refusal) {
+		r.edit("replace", "auto")
+	}},
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
 	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},
@@ -172,7 +175,8 @@ var remedies = []struct {
 	{regexp.MustCompile(`Destroy or replace all of its linked clones`), func(r refusal) {
 		for _, clone := range r.reinstalledClonesOf(r.said) {
 			r.address = clone
-			r.edit("reinstall", nil) // The new template then replaces the clone.
+			r.edit("reinstall", nil)
+			r.edit("replace", "auto")
 		}
 	}},
 	{regexp.MustCompile(`unless you free VMID (\d+)`), func(r refusal) {

@@ -28,7 +28,8 @@ type circumstances struct {
 	// claims tells of some slots whether their disk is the configuration's, whatever the blocks of failed updates list.
 	claims map[string]bool
 
-	wasTainted, isMidReinstall bool
+	// isForced is set by -replace.
+	isForced, wasTainted, isMidReinstall bool
 	// source is the history's.
 	source source
 }

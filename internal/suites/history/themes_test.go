@@ -96,6 +96,14 @@ var rareThemes = map[uint64]theme{
 		edits: edits(pendingLine, pendingLine, pendingLine, pendingMount, pendingMount, rewiring, rebootMode), acts: []string{"stop", "start"},
 		chances: chances{drift: 0.1, danger: 0.2},
 	},
+	11: { // Guests with data get new sources and backups, while tasks fail and the provider is killed.
+		guests: oneGuest, edits: edits(newSource, restoreFrom, restoreFrom, disks), acts: []string{"back up"},
+		chances: chances{drift: 0.6, danger: 0.4},
+	},
+	13: { // Restores are interrupted, repeated and withdrawn.
+		guests: oneGuest, edits: edits(restoreFrom, restoreFrom, restoreFrom, disks), acts: []string{"back up"},
+		chances: chances{drift: 0.6, danger: 0.6},
+	},
 }
 
 // destroyedDisk adds a disk or mount point that is deleted on removal, or removes it.
