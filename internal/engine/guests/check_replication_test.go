@@ -174,6 +174,9 @@ func TestReinstallOfVolumeThatReplicationSkips(t *testing.T) {
 	t.Parallel()
 	eachReplicatedKind(t, func(t *testing.T, g replicatedGuest) {
 		trigger := func(value string) protocol.Object {
+			if g.isVM() {
+				return protocol.Object{"reinstall": protocol.Object{"trigger": value, "erase": []any{g.slot}}}
+			}
 			return protocol.Object{"reinstall": protocol.Object{"trigger": value}}
 		}
 		data := g.data(excluded)

@@ -79,7 +79,7 @@ func reservedLast(slots, reserved []string) []string {
 
 // ErrNoSpareSlot reports that a VM has too few free slots for its new disks.
 var ErrNoSpareSlot = errors.New("each new disk needs a free SATA or IDE slot while it is copied: " +
-	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or add disks to reinstall.keep so that fewer are replaced")
+	"free a slot first, in an apply that keeps the old source and reinstall.trigger, or take disks out of reinstall.erase so that fewer are replaced")
 
 // DiscardStaged deletes the new disks that an earlier run has created in spare slots. It keeps a disk if it was copied
 // from the template or image in the argument source, and is meant for a slot in the argument replaced. It returns a
@@ -219,8 +219,8 @@ func stagingUpdate(config *guestconfig.Config, guest proxmox.Guest, fresh Swap, 
 		case staged[slot] != "": // An attempt that failed has created the disk, but has not written the marker.
 		case len(spares) == 0:
 			return proxmox.ConfigUpdate{}, ErrNoSpareSlot
-		default: // Backups and replication skip a staged disk.
-			update.Set[spares[0]], spares = disks[slot]+",backup=0,replicate=0,serial="+records.StagedSerial(slot), spares[1:]
+		default:
+			update.Set[spares[0]], spares = asStaged(disks[slot], slot), spares[1:]
 		}
 		swap.recordOld(config, slot)
 	}
