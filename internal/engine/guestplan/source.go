@@ -39,6 +39,8 @@ func (d *Draft) PlanSource(ctx context.Context, at path.Path) {
 	}
 	switch {
 	case config.Equal(d.State.At(at)):
+	case d.Restores: // The guest gets its system from the backup, so the source is only recorded.
+		d.Plan.SetAt(at, config)
 	case !d.followsNewSource():
 		if isNew {
 			d.newSources = append(d.newSources, newSource{at, config})

@@ -166,6 +166,8 @@ func TestOnlyAnAddedRestoreFromIsARequest(t *testing.T) {
 		removed := do(omit("restore_from"), plans(protocol.Update), staysTheSame(apply), isSettled)
 		story(t, g.subject, recovered, removed, ignore("all"), announces(), plans(protocol.NoOp), ignore(), backsUp, plans(protocol.Update), isNotTold(keepsSource))
 		story(t, g.subject, recovered, func(u *user) { do(removed, set("restore_from", u.config["restore_from"]), plans(protocol.Update))(u) })
+		other := map[string]any{vm.resource: 9001, container.resource: olderTemplate}[g.resource]
+		story(t, g.subject, stopped, apply, backsUp, set("template", other), replaceable, plans(protocol.Update), apply, isSettled)
 		story(t, g.subject, stopped, apply, backsUp, unknown("restore_from"), planSays("is not restored"))
 
 		ofEarlierGuest := do(stopped, applied("vmid", 20000), backsUp, func(u *user) {
