@@ -91,11 +91,14 @@ func (a *containerApply) readBackup(ctx context.Context, spec *ctreinstall.Reins
 	return err
 }
 
-// deleteUnwantedCopies deletes the volumes that this apply has restored into slots whose volume attribute is set. PVE
-// cannot leave their files out of a restore.
+// deleteUnwantedCopies deletes the volumes that this apply has restored into slots whose volume attribute is set, or
+// that it removes with on_removal = "destroy". PVE cannot leave their files out of a restore.
 func (a *containerApply) deleteUnwantedCopies(ctx context.Context, restored []string) error {
 	named := ctmodel.VolumeValues(a.Managed, "volume")
-	restored = slices.DeleteFunc(restored, func(slot string) bool { return settings.IsNull(named[slot]) })
+	restored = slices.DeleteFunc(restored, func(slot string) bool { 
+		isDestroyed := a.Decided.Removed.Has(ctmodel.VolumeAt(slot)) && guestschema.DestroysOnRemoval(a.State.MountPoints()[slot])
+		return settings.IsNull(named[slot]) && !isDestroyed
+	})
 	if len(restored) == 0 {
 		return nil
 	}

@@ -262,7 +262,7 @@ var excuses = map[excuse]limit{
 		},
 		{
 			Edits: []edit{
-				{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp0"]`},
+				{Of: "proxmox_container.c", Path: "reinstall.erase", Value: `["mp1"]`},
 				{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`},
 				{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
 			},

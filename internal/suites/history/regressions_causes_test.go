@@ -213,7 +213,7 @@ func TestAMountPointIsRemovedWhileItsContainerDoesNotExist(t *testing.T) {
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
 			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
-			{Of: "proxmox_container.c", Path: "reinstall.keep", Value: `["mp0"]`},
+			{Of: "proxmox_container.c", Path: "reinstall.erase", Value: `["mp1"]`},
 		}, Want: succeeded},
 		{
 			Edits: []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v4"`}},
@@ -223,7 +223,7 @@ func TestAMountPointIsRemovedWhileItsContainerDoesNotExist(t *testing.T) {
 			},
 			Want: killed,
 		},
-		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}, {Of: "proxmox_container.c", Path: "reinstall.erase"}}, Want: succeeded},
 	}})
 }
 

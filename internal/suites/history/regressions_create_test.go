@@ -131,6 +131,7 @@ func TestRestoreOfALargerVolumeIsRefusedInThePlan(t *testing.T) {
 				{Of: ct, Path: "root_volume.size_gib", Value: "2"},
 				{Of: ct, Path: "restore_from", Value: lastBackup},
 			},
+			Replace: ct,
 			Want: refused + "rootfs cannot shrink: it is larger than configured",
 		},
 	}})
@@ -283,6 +284,7 @@ func TestReinstallOfUnfinishedContainerTimesOut(t *testing.T) {
 		{
 			Edits: []edit{
 				{Of: "proxmox_container.c", Path: "vmid", Value: "20100"},
+				{Of: "proxmox_container.c", Path: "replace", Value: `"auto"`},
 				{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
 			},
 			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},

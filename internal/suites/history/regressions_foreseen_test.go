@@ -55,7 +55,7 @@ func TestPendingMountPointIsLargerThanConfigured(t *testing.T) {
 
 func TestKeptMountPointHasAPendingVolume(t *testing.T) {
 	const ct = "proxmox_container.c"
-	reinstall := []edit{{Of: ct, Path: "reinstall", Value: `{"keep":["mp0"],"trigger":"v1"}`}}
+	reinstall := []edit{{Of: ct, Path: "reinstall", Value: `{"erase":["mp1"],"trigger":"v1"}`}}
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: ct, Value: container("c")},

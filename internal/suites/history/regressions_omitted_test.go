@@ -7,7 +7,7 @@ func TestHeldMountPointIsRemovedDuringAReinstall(t *testing.T) {
 	mount, keep, trigger := edit{Of: ct, Path: "mount_points.mp1"}, edit{Of: ct, Path: "reinstall.keep"}, edit{Of: ct, Path: "reinstall.trigger"}
 	for name, last := range map[string]step{
 		"from mount_points":            {Edits: []edit{mount}, Want: refusal},
-		"from keep":                    {Edits: []edit{keep}, Want: refusal},
+		"from keep":                    {Edits: []edit{keep}, Want: succeeded},
 		"from both":                    {Edits: []edit{mount, keep}, Want: refusal},
 		"from mount_points by an undo": {Edits: []edit{mount, trigger}, Want: refusal},
 		"from keep by an undo":         {Edits: []edit{keep, trigger}, Want: succeeded},

@@ -193,7 +193,7 @@ func TestReinstallWithAPendingDetach(t *testing.T) {
 		{
 			Before: []act{{Do: "detach", On: "proxmox_container.c", Slot: "mp0"}},
 			Edits:  []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}},
-			Want:   refused + "Cannot reinstall the container: it has unmanaged volumes",
+			Want:   refused + "mp0 was removed from the container outside Terraform",
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded}, // It takes back the removal of mp0.
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})

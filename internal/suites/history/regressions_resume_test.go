@@ -21,7 +21,7 @@ func TestResumedReinstallKeepsNoRemovedMountPoint(t *testing.T) {
 			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
 			Want:     failed + "Cannot update container: timed out",
 		},
-	}})
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
 
 func TestResumedReinstallThatTimesOutFails(t *testing.T) {

@@ -8,7 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"terraform-provider-proxmox/internal/engine/guestcheck"
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -83,7 +87,7 @@ func (d *containerDraft) showRestore() {
 		return
 	}
 	d.PlanReplacedSettings()
-	d.Plan.SetUnknown("addresses")
+	d.planRestoredAddresses()
 	d.setVolumesUnknown(func(string) bool { return true })
 	effects := effectsOf(d.Change)
 	if d.IsLost() { // The state has the volumes of the destroyed container.
@@ -112,6 +116,20 @@ func (d *containerDraft) showRestore() {
 		d.Reinstall.How = "It does not exist at the moment. The apply restores it from " + d.Decided.Backup + ", and gives it the volumes that are listed as kept."
 	}
 	d.Reinstall.How += "\n\n" + describeEffects(d.Change, effects)
+}
+
+// planRestoredAddresses lists the interfaces that the container has after its restore.
+func (d *containerDraft) planRestoredAddresses() {
+	if d.HasUnknown("network") {
+		return
+	}
+	addresses := map[string]attr.Value{}
+	for _, slot := range slices.AppendSeq(slices.Collect(maps.Keys(d.Config.Network())), maps.Keys(d.Backup.Current)) {
+		if guestconfig.NetworkSlots.Has(slot) && !slices.Contains(d.Removed("network"), slot) {
+			addresses[slot] = guestnet.UnknownElement
+		}
+	}
+	d.Plan.Values["addresses"] = types.MapValueMust(guestnet.ElementType, addresses)
 }
 
 // isRestored reports whether a slot gets its data from the backup.
@@ -169,9 +187,14 @@ func writeBackup(c *guestplan.Change, values *predict.Values) {
 		keys = append(keys, key)
 	}
 	for _, key := range keys {
-		if key != ctmodel.RootSlot && !ctmodel.OtherVolumes.Has(key) && key != proxmox.RawLinesKey {
+		switch {
+		case isRestored(c, key) && c.Held[key] != "": // The held volume becomes an unused one.
+			values.Open(guestconfig.UnusedSlots)
+			fallthrough
+		case isRestored(c, key) && values.Get(key).Exists() == predict.No:
+			values.Set(key, predict.NewVolume(codec.ParseMount(restored[key]).Storage()))
+		case key != ctmodel.RootSlot && !ctmodel.OtherVolumes.Has(key) && key != proxmox.RawLinesKey:
 			values.Set(key, predict.Value{Text: restored[key]})
 		}
 	}
-	values.Open(ctmodel.OtherVolumes)
 }
