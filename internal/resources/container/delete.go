@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/resources/container/ctplan"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -36,7 +37,7 @@ func (r *Resource) planDelete(ctx context.Context, req resource.ModifyPlanReques
 	}
 	holders, err := ctreinstall.Holders(ctx, r.Data.Client, guest)
 	explain.AddWarningAs(diags, "Cannot list everything that is deleted with the guest", "list the volumes that an unfinished reinstall has kept of "+ctmodel.Kind.Describe(state), err)
-	warnOfHeld(state, holders, diags)
+	ctplan.WarnOfHeld(r.Data.Client, state, holders, diags)
 }
 
 // Delete destroys the container, and then the holders left by an unfinished reinstall. It succeeds

@@ -2,10 +2,8 @@ package container
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -14,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
+	"terraform-provider-proxmox/internal/resources/container/ctplan"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -59,25 +58,8 @@ func awaitsVolumes(ctx context.Context, f *guests.Refresh) bool {
 		return false
 	}
 	holders, _ := ctreinstall.Holders(ctx, f.Client, guest) // Another node being down must not fail the refresh.
-	warnOfHeld(f.State, holders, f.Diags)
+	ctplan.WarnOfHeld(f.Client, f.State, holders, f.Diags)
 	return len(holders) > 0
-}
-
-// warnOfHeld names the volumes that go with the container although it does not have them. The refresh
-// does that, because the plan is not told of -replace or of a tainted container. The plan of a destroy does
-// too, because `terraform destroy` drops the warnings of its refresh.
-func warnOfHeld(state settings.Document, holders []ctreinstall.Holder, diags *diag.Diagnostics) {
-	for _, holder := range holders {
-		var held []string
-		for _, slot := range holder.Slots {
-			held = append(held, slot+" ("+holder.Volumes[slot]+")")
-		}
-		if len(held) > 0 {
-			diags.AddWarning("A temporary container holds volumes of "+ctmodel.Kind.Describe(state),
-				fmt.Sprintf("An earlier apply has moved volumes to %s, and an update moves them back. A destroy or replacement deletes these with their data: %s.",
-					holder.Guest, strings.Join(held, ", ")))
-		}
-	}
 }
 
 // readGone removes a deleted container from the state, unless a holder has its volumes, which means
@@ -94,7 +76,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 		f.Diags.AddWarning("A container"+being,
 			ctmodel.Kind.Describe(f.State)+being+", and does not exist at the moment. An earlier run did not finish the "+operation+". "+
 				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the "+operation+".")
-		warnOfHeld(f.State, holders, f.Diags)
+		ctplan.WarnOfHeld(f.Client, f.State, holders, f.Diags)
 		f.State.Values["provisioned"] = types.BoolValue(false)
 		f.State.Values["status"] = types.StringNull() // The status "gone" would force a replacement, which deletes the kept volumes.
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)

@@ -95,7 +95,7 @@ func (a *containerApply) readBackup(ctx context.Context, spec *ctreinstall.Reins
 // that it removes with on_removal = "destroy". PVE cannot leave their files out of a restore.
 func (a *containerApply) deleteUnwantedCopies(ctx context.Context, restored []string) error {
 	named := ctmodel.VolumeValues(a.Managed, "volume")
-	restored = slices.DeleteFunc(restored, func(slot string) bool { 
+	restored = slices.DeleteFunc(restored, func(slot string) bool {
 		isDestroyed := a.Decided.Removed.Has(ctmodel.VolumeAt(slot)) && guestschema.DestroysOnRemoval(a.State.MountPoints()[slot])
 		return settings.IsNull(named[slot]) && !isDestroyed
 	})

@@ -132,7 +132,7 @@ func TestRestoreOfALargerVolumeIsRefusedInThePlan(t *testing.T) {
 				{Of: ct, Path: "restore_from", Value: lastBackup},
 			},
 			Replace: ct,
-			Want: refused + "rootfs cannot shrink: it is larger than configured",
+			Want:    refused + "rootfs cannot shrink: it is larger than configured",
 		},
 	}})
 }

@@ -114,7 +114,7 @@ func TestReinstallDropsNoMountThatThePlanLacks(t *testing.T) {
 			Between: []act{{Do: "lend a disk", On: "proxmox_container.c", Slot: "mp1"}},
 			Want:    failed + "Cannot update container: it has changed since the plan",
 		},
-	}})
+	}, Obstacles: []outcome{failed + "Cannot update container"}}) // The next reinstall keeps the VM's disk, which cannot be mounted.
 }
 
 // A backup lacks the EFI disk of a VM without UEFI, and a restored disk may get its name.

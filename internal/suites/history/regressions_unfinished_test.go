@@ -214,10 +214,6 @@ func TestDiskThatAnOperatorAddsDuringAnUnfinishedReinstallIsKept(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			isKept := refused + "Cannot destroy " + test.noun + ": it has disks that are not configured"
-			obstacle := isKept
-			if name == "old container" { // It has yet to be destroyed by its reinstall.
-				obstacle = refused + "Cannot reinstall the container: it has unmanaged volumes"
-			}
 			replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 				{Edits: []edit{{Of: test.address, Value: test.block}, set(test.address, "reinstall.trigger", "first")}, Want: succeeded},
 				{
@@ -229,7 +225,7 @@ func TestDiskThatAnOperatorAddsDuringAnUnfinishedReinstallIsKept(t *testing.T) {
 					Want:     failed + "Cannot update " + test.noun + ": the storage is full",
 				},
 				{Before: []act{{Do: "add a disk", On: test.address, Slot: test.slot}}, Edits: []edit{{Of: test.address}}, Want: isKept},
-			}, Obstacles: []outcome{obstacle}})
+			}, Obstacles: []outcome{isKept}})
 		})
 	}
 }

@@ -73,7 +73,9 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		d.planRestore(ctx, d.Plan.Text(guestschema.RestoreFromName))
 	}
 	d.planFailedSetup()
-	d.PlanTakenBack(ctx, hasPathOf)
+	if !d.Decided.ReplacesVolumes { // A reinstall renames the volume that the slot would get back.
+		d.PlanTakenBack(ctx, hasPathOf)
+	}
 	d.readVersion(ctx)
 	d.planTemplateVolumes()
 	d.PlanReverts(ctx, predict.No)

@@ -40,6 +40,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.planReturn(ctx)
 	}
 	d.holders = holders
+	d.warnOfHeldWithoutRefresh(ctx)
 	d.checkStillKept(holders)
 	if d.HasHolder && d.IsVMIDTaken() {
 		d.Diags.AddWarning("Another guest has the VMID of an unfinished reinstall",

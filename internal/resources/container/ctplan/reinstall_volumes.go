@@ -141,6 +141,9 @@ func (d *containerDraft) planKeeps() {
 	if !d.RunsReinstall && !d.Unfinished() {
 		return
 	}
+	if resumes := d.HasHolder && !d.Decided.UndoesReinstall; resumes || d.Decided.ReplacesVolumes {
+		d.Decided.TakenBack = nil
+	}
 	keeps := slices.DeleteFunc(ctmodel.KeptSlots(d.Plan), func(slot string) bool {
 		return slot == "" || isNamedByID(d.Change, slot) || restores(d.Change)
 	})
