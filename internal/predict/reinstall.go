@@ -70,6 +70,9 @@ func (r *run) recreate() {
 
 // releaseReplaced records what becomes of the volumes in whose slots a reinstall puts others.
 func (r *run) releaseReplaced() {
+	for _, volid := range r.steps.Recreate.Held {
+		r.Unused[volid] = Maybe
+	}
 	fate := r.Deleted
 	if r.scenario.keepsOld {
 		fate = r.Unused

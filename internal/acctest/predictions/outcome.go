@@ -193,6 +193,9 @@ func (o *Outcome) readVolumes(s *Start, doomed []string, hasRestored bool) {
 			exists = false // The new volume has the contents of the old one's backup.
 		}
 		o.deleted[was.ID], o.unused[was.ID] = !exists, exists && isUnused[is] && !isAttached[is]
+		if hasRestored && exists && o.current["rootfs"] != "" {
+			delete(o.deleted, was.ID) // A container's restored volume may have the name and the contents of the old one.
+		}
 		if (was.VMID == o.vmid || o.unused[was.ID]) && !strings.Contains(was.ID, "cloudinit") { // A cloud-init drive has no data.
 			o.had = append(o.had, was.ID)
 		}

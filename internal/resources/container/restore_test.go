@@ -147,7 +147,7 @@ func TestRestoreInPlace(t *testing.T) {
 			saved.Planning.Single(t, isRestoredBy, "mp0: restored", "mp1: kept", "rootfs: restored", "mp0: local-lvm:vm-20000-disk-1")
 			r.wantRestored(t)
 			r.guest.WantSettled(t, r.step(t))
-			r.guest.State.Want(t, object{"uid": uid, "restore_from": r.backup, "reinstallation": nil})
+			r.guest.State.Want(t, object{"uid": uid, "restore_from": r.backup, "reinstallation": object{"rootfs": "restored", "mp0": "restored", "mp1": "kept"}})
 			if values := configOf(t, lab, 20000); values["cores"] != "2" || values["tags"] != "main" || values["swap"] != "512" || values["net5"] != "" {
 				t.Errorf("got %v, want the configured settings on top of the backup's", values)
 			}

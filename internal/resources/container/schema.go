@@ -91,8 +91,8 @@ func reportedAttributes() map[string]schema.Attribute {
 		"name":    computed.String("The same as `hostname`. The CLI shows it in each diff."),
 		"status":  computed.String("The actual power state: `running` or `stopped`. It is `gone` if the container no longer exists and a volume is not deleted yet, and null while an unfinished reinstall has yet to create it again."),
 		"devices": computed.StringMap("All volumes and network interfaces by slot, in Proxmox VE's own format, including unmanaged ones. Detached volumes are `unused0` and so on. A volume whose removal is pending has a key such as `mp0_until_reboot`."),
-		"reinstallation": computed.StringMap("What the last reinstall did to each volume, by slot: `kept`, `rebuilt`, `destroyed`, or `detached` for a removed mount point that keeps its data. " +
-			"The plan for a reinstall shows these values in advance."),
+		"reinstallation": computed.StringMap("What the last reinstall or restore did to each volume, by slot: `kept`, `rebuilt`, `restored`, `destroyed`, or `detached` for a removed mount point that keeps its data. " +
+			"The plan for either shows these values in advance."),
 	}
 }
 

@@ -61,7 +61,7 @@ func TestForeignVolumeIsNeitherResizedNorMovedNorLost(t *testing.T) {
 			if plan == nil {
 				t.Fatal(diagnostics)
 			}
-			plan.After.At(t, "reinstallation").Want(t, object{"mp0": "kept", "mp1": "kept", "mp2": "detached"})
+			plan.After.At(t, "reinstallation").Want(t, object{"mp0": "kept", "mp1": "kept", "mp2": "kept"})
 			lab.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: guestPath + "/config", Status: http.StatusInternalServerError, Text: "not now"})
 			plan.Apply(t).Errors().WantContains(t, "not now")
 			refresh(t, lab, guest)

@@ -256,20 +256,19 @@ var excuses = map[excuse]limit{
 			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
 		}, Want: succeeded},
 		{
-			Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}},
-			Edits:  []edit{{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`}},
-			Want:   succeeded,
+			Before: []act{{Do: "stop", On: "proxmox_container.c"}, {Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}, {Do: "detach", On: "proxmox_container.c", Slot: "mp1"}},
+			Edits: []edit{
+				{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
+				{Of: "proxmox_container.c", Path: "on_destroy.unknown_disks", Value: `"destroy"`},
+			},
+			Want: succeeded,
 		},
 		{
-			Edits: []edit{
-				{Of: "proxmox_container.c", Path: "reinstall.erase", Value: `["mp1"]`},
-				{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`},
-				{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
-			},
-			Troubles: []trouble{{Is: "a call is denied", After: 2}},
-			Want:     failed + "Cannot update container: the API token lacks Sys.Modify on /",
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v2"`}},
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+			Want:     failed + "Cannot update container: timed out",
 		},
-		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","mount_points":{"mp0":{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}},"on_destroy":{"unknown_disks":"destroy"},"power":"stopped","reinstall":{"trigger":"first"},"root_volume":{"size_gib":1,"storage":"local-dir"},"tags":["one","v1"],"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
+		{Want: succeeded},
 	}}},
 	slotsOfRevert: {failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"trigger":"first"}}`}}, Want: succeeded},

@@ -2,6 +2,8 @@ package ctplan
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -64,7 +66,7 @@ func (predictor) WriteBaseline(_ *guestplan.Change, _ *guestplan.Origin, _ *pred
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && (!settings.IsNull(c.Config.Values["reinstall"]) || restores(c))
 	mayReinstall := c.RunsReinstall && !c.Decided.ReplacesVolumes
-	steps.Recreate = predict.Recreate{Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume)}
+	steps.Recreate = predict.Recreate{Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume), Held: slices.Collect(maps.Values(c.Held))}
 	addSetupSteps(c, steps)
 	steps.Gateways = ctmodel.GatewaysIn(c.Config)
 	isUnpacked := createsFromOSTemplate(c) || steps.Recreate.Happens != predict.No

@@ -31,15 +31,20 @@ import (
 // reinstalled.
 func (d *containerDraft) planReinstall(happens predict.Fact) {
 	effects := effectsOf(d.Change)
+	d.planEffects(effects)
+	d.setVolumesUnknown(func(string) bool { return true })
+	d.planReinstallDeletions()
+	d.Reinstall = guestplan.Reinstall{Happens: happens, How: "It is stopped, destroyed and created again under the same VMID. " +
+		"The apply keeps its firewall, its ACL entries, and the volumes that are listed as kept.\n\n" + describeEffects(d.Change, effects)}
+}
+
+// planEffects plans the attribute reinstallation.
+func (d *containerDraft) planEffects(effects map[string]string) {
 	values := make(map[string]attr.Value, len(effects))
 	for slot, effect := range effects {
 		values[slot] = types.StringValue(effect)
 	}
 	d.Plan.Values["reinstallation"] = types.MapValueMust(types.StringType, values)
-	d.setVolumesUnknown(func(string) bool { return true })
-	d.planReinstallDeletions()
-	d.Reinstall = guestplan.Reinstall{Happens: happens, How: "It is stopped, destroyed and created again under the same VMID. " +
-		"The apply keeps its firewall, its ACL entries, and the volumes that are listed as kept.\n\n" + describeEffects(d.Change, effects)}
 }
 
 // describeEffects returns one line for each volume of a reinstall or restore.

@@ -96,14 +96,17 @@ func (d *containerDraft) showRestore() {
 	for slot := range d.Held {
 		effects[slot] = volumeKept
 	}
-	for slot := range d.Elements("mount_points") {
-		if effects[slot] == "" && !isNamedByID(d.Change, slot) {
-			effects[slot] = "created empty"
-		}
-	}
 	for slot := range d.Backup.Mounts() {
 		if isRestored(d.Change, slot) {
 			effects[slot] = volumeRestored
+		}
+	}
+	if d.planEffects(effects); !settings.IsFullyKnown(d.Config.Values["mount_points"]) {
+		d.Plan.SetUnknown("reinstallation")
+	}
+	for slot := range d.Elements("mount_points") {
+		if effects[slot] == "" && !isNamedByID(d.Change, slot) {
+			effects[slot] = "created empty"
 		}
 	}
 	if !d.IsLost() {
