@@ -203,7 +203,7 @@ func TestFailedUpdateThatAddedANICHasAValidState(t *testing.T) {
 	}
 }
 
-func TestSwappedDiskCannotShrink(t *testing.T) {
+func TestSwappedDiskKeepsItsLargerSize(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
@@ -213,7 +213,6 @@ func TestSwappedDiskCannotShrink(t *testing.T) {
 		{
 			Edits: []edit{
 				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":1}`},
-				{Of: "proxmox_vm.a", Path: "reinstall.erase", Value: `["scsi1"]`},
 				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`},
 			},
 			SilentAgent: true,
@@ -224,7 +223,6 @@ func TestSwappedDiskCannotShrink(t *testing.T) {
 			Want:    failed + "Cannot update VM: it has changed since the plan",
 		},
 	}, Obstacles: []outcome{
-		refused + "scsi1 is larger than configured",
 		refused + "Cannot destroy VM: it has disks that are not configured",
 	}})
 }

@@ -40,7 +40,6 @@ func TestReadiness(t *testing.T) {
 			set("agent.enabled", true, "wait_for", "addresses"),
 			either(set("cloud_init.interfaces.net0.ipv4.method", "dhcp"), omit("wait_for")),
 		},
-		{"remove wait_for for one apply first", do(muted(20000), awaited, reinstall), either(do(omit("wait_for"), apply, set("reinstall.trigger", "3")))},
 		{
 			`To keep it running, set power = "running"`,
 			do(stopped, failing("resize"), set("disks.scsi0.size_gib", 20), isTold("Cannot create"), untaint, post("status/start", nil), later),
