@@ -83,6 +83,9 @@ func (r *run) releaseReplaced() {
 		hasName := !IsUnnamed(volid) && !codec.RequestsVolume(volid)
 		if volume.Replaced != No && r.Owns(slot, old) && hasName {
 			fate[volid] = max(fate[volid], volume.Replaced)
+			if r.scenario.recreates && volume.Replaced == Yes { // A write can only detach its successor.
+				delete(r.Unused, volid)
+			}
 		}
 	}
 }

@@ -95,6 +95,8 @@ type Outcome struct {
 	// had are the IDs that the guest's volumes with data had before the apply. deleted and unused have volumes by those IDs.
 	had             []string
 	deleted, unused map[string]bool
+	// isUnclear has the volumes whose contents are still there, but may be those of a restored copy.
+	isUnclear map[string]bool
 
 	wentDown, cameBack, wasRebooted, wasDisconnected bool
 }
@@ -180,7 +182,7 @@ func (o *Outcome) readVolumes(s *Start, doomed []string, hasRestored bool) {
 			moved[was], others = is, slices.DeleteFunc(others, func(v pvelab.Volume) bool { return v == is })
 		}
 	}
-	o.deleted, o.unused = map[string]bool{}, map[string]bool{}
+	o.deleted, o.unused, o.isUnclear = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, was := range s.volumes {
 		if was.Content != "images" || was.Node != "" && was.Node != s.nodes[o.vmid] {
 			continue
@@ -189,13 +191,14 @@ func (o *Outcome) readVolumes(s *Start, doomed []string, hasRestored bool) {
 		if !exists {
 			is, exists = s.follow(was, others)
 		}
-		if hasRestored && was.VMID == o.vmid && !isSameVolume(is, was) {
+		if isRestoredContainer := hasRestored && o.current["rootfs"] != ""; isRestoredContainer {
+			// Its restore renames the volumes that it keeps, and a restored copy may have the name and contents of any of them.
+			exists = slices.ContainsFunc(now, func(v pvelab.Volume) bool { return v.Contents == was.Contents })
+			o.isUnclear[was.ID] = exists
+		} else if hasRestored && was.VMID == o.vmid && !isSameVolume(is, was) {
 			exists = false // The new volume has the contents of the old one's backup.
 		}
 		o.deleted[was.ID], o.unused[was.ID] = !exists, exists && isUnused[is] && !isAttached[is]
-		if hasRestored && exists && o.current["rootfs"] != "" {
-			delete(o.deleted, was.ID) // A container's restored volume may have the name and the contents of the old one.
-		}
 		if (was.VMID == o.vmid || o.unused[was.ID]) && !strings.Contains(was.ID, "cloudinit") { // A cloud-init drive has no data.
 			o.had = append(o.had, was.ID)
 		}

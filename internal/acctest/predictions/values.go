@@ -132,6 +132,9 @@ func (c *comparison) compareVolumes() {
 	volids := slices.Concat(lab.had, slices.Collect(maps.Keys(result.Deleted)), slices.Collect(maps.Keys(result.Unused)))
 	slices.Sort(volids)
 	for _, volid := range slices.Compact(volids) {
+		if lab.isUnclear[volid] {
+			continue
+		}
 		before := len(c.faults)
 		isDeleted, isFound := lab.deleted[volid]
 		if isFound { // The lab cannot show the deletion of a volume that was missing.

@@ -203,7 +203,8 @@ func (r *run) deletionOf(s said, before *guest) effect {
 		hasTwin := slices.ContainsFunc(r.before.volumes, func(other pvelab.Volume) bool { return other != v && other.Contents.Disk == v.Contents.Disk })
 		isCopied := s.touchesReinstall() && s.Planning.Contains("restore") || slices.ContainsFunc(lines, func(line string) bool { return names(line, v) && strings.Contains(line, "is copied") })
 		isGone := !r.now.has(v.Contents.Disk) || (hasTwin || isCopied) && find(r.now.volumes, v.Node, v.ID) != v
-		e.happened = e.happened && (!isClaimed || isGone || hasTwin)
+		mayBeOwnCopy := s.restores() && typeOf(s.address) == containerType // A restored volume can get the old one's name.
+		e.happened = e.happened && (!isClaimed || isGone || hasTwin || mayBeOwnCopy)
 		e.isNews = e.isNews || !r.now.has(v.Contents.Disk) && !slices.ContainsFunc(ofReinstall, func(line string) bool { return names(line, v) })
 	}
 	return e

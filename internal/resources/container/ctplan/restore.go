@@ -191,11 +191,16 @@ func writeBackup(c *guestplan.Change, values *predict.Values) {
 	}
 	for _, key := range keys {
 		switch {
-		case isRestored(c, key) && c.Held[key] != "": // The held volume becomes an unused one.
-			values.Open(guestconfig.UnusedSlots)
-			fallthrough
-		case isRestored(c, key) && values.Get(key).Exists() == predict.No:
-			values.Set(key, predict.NewVolume(codec.ParseMount(restored[key]).Storage()))
+		case isRestored(c, key):
+			mount := values.Get(key)
+			if mount.Exists() == predict.No {
+				mount = predict.NewVolume(codec.ParseMount(restored[key]).Storage())
+			}
+			mount.Text, _ = settings.Prop{Name: "volume", Bare: true}.Put(c.Backup.Get(key), mount.Volume()) // Both were parsed.
+			values.Set(key, mount)
+			if c.Held[key] != "" { // The held volume becomes an unused one.
+				values.Open(guestconfig.UnusedSlots)
+			}
 		case key != ctmodel.RootSlot && !ctmodel.OtherVolumes.Has(key) && key != proxmox.RawLinesKey:
 			values.Set(key, predict.Value{Text: restored[key]})
 		}
