@@ -77,8 +77,8 @@ func (s said) givesUp(slot string, isOperators bool) bool {
 		return typeOf(s.address) == volumeType || s.knows(slot) || s.had(unknownDisks, "destroy") || isUnfinished && !isOperators
 	case !isConfigured && s.had(attribute+".on_removal", "destroy") && s.knows(slot):
 		return true
-	case s.asksForRestore():
-		return true // The plan's word tells which volumes the backup has.
+	case s.asksForRestore() && slices.Contains(s.inBackup, slot):
+		return true
 	case !s.asksForReinstall(), slices.Contains(list(s.block, "reinstall.keep"), any(slot)):
 		return false
 	case isContainer:

@@ -32,6 +32,8 @@ type circumstances struct {
 	isForced, wasTainted, isMidReinstall bool
 	// source is the history's.
 	source source
+	// inBackup lists the slots for which the configured backup has data.
+	inBackup []string
 }
 
 func (p *plan) said(address string) said {

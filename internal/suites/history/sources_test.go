@@ -1,6 +1,7 @@
 package history
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,6 +84,21 @@ func copyOfSource(e *editor) object {
 
 func kindOf(resourceType string) string {
 	return map[string]string{vmType: "qemu", containerType: "lxc"}[resourceType]
+}
+
+var savedSlot = regexp.MustCompile(`(?m)^#qmdump#map:(\w+):|^(rootfs): |^(mp\d+): .*backup=1`)
+
+// slotsInBackup returns the slots for which a backup has data, or nil if there is no such backup.
+func (w *world) slotsInBackup(volid string) (slots []string) {
+	if volid == "" {
+		return nil
+	}
+	config, _ := w.lab.Do("GET", "/nodes/pve1/vzdump/extractconfig", params{"volume": volid})
+	lines, _ := config.(string)
+	for _, m := range savedSlot.FindAllStringSubmatch(lines, -1) {
+		slots = append(slots, m[1]+m[2]+m[3])
+	}
+	return slots
 }
 
 // addSource creates the history's template and its backup.
