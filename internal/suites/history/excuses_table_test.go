@@ -68,7 +68,7 @@ var excuses = map[excuse]limit{
 			Troubles: []trouble{{Is: "killed before a call", After: 1}},
 			Want:     killed,
 		},
-		{Edits: []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20001-2000_01_01-00_02_14.vma"`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20001-2000_01_01-00_02_14.vma"`}}, Replace: "proxmox_vm.a", Want: succeeded},
 	}}},
 	abandonedJob: {failure: "the destroy fails: refused: Cannot destroy container: it is under HA or replicated", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{

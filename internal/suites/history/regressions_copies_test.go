@@ -23,7 +23,7 @@ func TestMoveBackAfterACreationThatLeftItsSource(t *testing.T) {
 		{
 			Edits: []edit{
 				{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-				{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"shared-nfs"`},
+				{Of: "proxmox_vm.a", Path: "disks.scsi0.storage", Value: `"local-zfs"`},
 			},
 			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
 			Want:     succeeded,
@@ -97,6 +97,7 @@ func TestGuestIsNotReplacedByAnImpossibleLinkedCloneOfANewTemplate(t *testing.T)
 					{Of: test.guest, Path: "template"},
 					set(test.guest, test.source, "${"+test.template+".vmid}"),
 					set(test.guest, "linked_clone", true),
+					set(test.guest, "replace", "auto"),
 				}, Want: want},
 			}
 		}

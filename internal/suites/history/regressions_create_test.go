@@ -342,5 +342,5 @@ func TestASettingIsRemovedBeforeTheGuestIsConfigured(t *testing.T) {
 		},
 		{Troubles: []trouble{{Is: "a task outlasts the timeout"}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "on_boot"}}, Want: succeeded},
-	}})
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}}) // The source of the unproven move.
 }

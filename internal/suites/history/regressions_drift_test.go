@@ -390,7 +390,7 @@ func TestRollbackInHAsErrorState(t *testing.T) {
 func TestNewDiskTakesTheNameOfAnUnusedOne(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","replace":"auto","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "on_destroy.unknown_disks", Value: `"destroy"`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`},
 			{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`},

@@ -247,7 +247,7 @@ func TestLeftoverIsNamedOnceItsVMIDIsTaken(t *testing.T) {
 func TestLeftoverOfLinkedCloneDoesNotBlockThePlan(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","replace":"auto","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`},
 			{Of: "proxmox_vm.a", Path: "template", Value: `"${proxmox_template.t.vmid}"`},
 			{Of: "proxmox_template.t", Value: `{"agent":{"enabled":true},"disks":{"scsi0":{"import_from":"local:import/debian-13-genericcloud-amd64.qcow2"}},"name":"t","network":{"net0":{"bridge":"vmbr0"}}}`},

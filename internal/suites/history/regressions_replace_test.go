@@ -242,7 +242,7 @@ func TestReplacementWithoutRefreshAfterADriftedOne(t *testing.T) {
 			Want:    succeeded,
 		},
 		{
-			Edits:     []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}},
+			Edits:     []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}, set("proxmox_container.c", "replace", "auto")},
 			NoRefresh: true,
 			Want:      succeeded,
 		},

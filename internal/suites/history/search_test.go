@@ -63,7 +63,7 @@ func TestSeverityOfFailures(t *testing.T) {
 		_, err := w.lab.Faults().AddTask(pvelab.TaskFault{Type: "qmstart", Exit: "no reason"})
 		protocol.Must(t, err)
 	}
-	grow, replace := []edit{set(vm, "disks.scsi0.size_gib", 40)}, []edit{set(vm, "vmid", 20050)}
+	grow, replace := []edit{set(vm, "disks.scsi0.size_gib", 40)}, []edit{set(vm, "vmid", 20050), set(vm, "replace", "auto")}
 	for name, test := range map[string]struct {
 		edits []edit
 		// before precedes the step with the edits, and after follows it.
