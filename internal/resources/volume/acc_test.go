@@ -157,6 +157,29 @@ func TestAccVolume_moved(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
+// TestAccVolume_shifted removes the first name of a list, with which count would rename its volume and destroy the last one.
+func TestAccVolume_shifted(t *testing.T) {
+	t.Parallel()
+	target := acctest.New(t, pvelab.Options{Speed: fast})
+	workspace := target.Workspace(t)
+	write := func(instances, blocks string) {
+		acctest.Must(t, workspace.Write(target.Provider()+strings.Replace(volumeBlock(1), `name     = "acc-data"`, instances, 1)+blocks))
+	}
+	write("name = [\"logs\", \"database\"][count.index]\n  count = 2", "")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	database := acctest.Resource(t, workspace, "proxmox_volume.data[1]").Values["uid"]
+
+	write("name = [\"database\"][count.index]\n  count = 1", "")
+	wantFailure(t, workspace, "without a moved block", "plan")
+	write("name = each.key\n  for_each = toset([\"database\"])", "moved {\n  from = proxmox_volume.data[1]\n  to = proxmox_volume.data[\"database\"]\n}\n")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
+	if kept := acctest.Resource(t, workspace, `proxmox_volume.data["database"]`).Values["uid"]; kept != database {
+		t.Errorf("the volume has the uid %v, want %v", kept, database)
+	}
+	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
+}
+
 // TestAccVolume_killed kills the provider after each mutating call in a volume's lifecycle. The
 // next apply finishes the step, and there is never a second volume.
 func TestAccVolume_killed(t *testing.T) {

@@ -71,7 +71,7 @@ func setPlan(ctx context.Context, resp *resource.ModifyPlanResponse, plan model)
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 }
 
-// The names of the volumes that the run has yet to destroy, and to create at a new address.
+// The names of the volumes that the run has yet to destroy, and to create or rename at another address.
 var destroyedNames, createdNames runfacts.Set[string]
 
 // rejectNewAddress adds a volume's name to one of these sets, and fails if the other has it. The CLI plans the two
@@ -82,9 +82,10 @@ func (r *Resource) rejectNewAddress(m *model, own, other *runfacts.Set[string], 
 	}
 	if own.Add(r.Data.Facts, m.String()); other.Has(r.Data.Facts, m.String()) {
 		diags.AddError(fmt.Sprintf("Cannot give %s a new address without a moved block", m),
-			"This plan destroys the volume with its data, and creates an empty one with the same name at another address. To keep the data, or before a destroy, add:\n\n"+
+			"This plan destroys the volume with its data, and gives its name to a new or another volume. To keep the data, or before a destroy, add:\n\n"+
 				"  moved {\n    from = <the old address>\n    to   = <the new address>\n  }\n\n"+
-				"To start with an empty volume, give the new one another name, or remove the old one in a separate apply first.")
+				"If a shorter list has shifted the indexes of count, move the volumes to keys of for_each. "+
+				"To give up the data, choose another name, or remove the old volume in a separate apply first.")
 	}
 }
 
@@ -251,6 +252,9 @@ func (r *Resource) planUpdate(ctx context.Context, config model, state *model, r
 		return plan
 	}
 	r.claimName(&plan, run.VolumeClaim{By: state.VolumeID.ValueString(), Held: plan.Name.Equal(state.Name)}, diags)
+	if !plan.Name.Equal(state.Name) {
+		r.rejectNewAddress(&plan, &createdNames, &destroyedNames, diags)
+	}
 	run.Managed.Add(r.Data.Facts, state.VolumeID.ValueString())
 	r.keepImmovableHolder(ctx, &plan, state, diags)
 	if updates := changesVolume(&plan, state) || !state.Protected.ValueBool(); updates && r.Data.RequireQuorum(ctx, diags) {

@@ -184,6 +184,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if client == nil {
 		return
 	}
+	createdNames.Delete(r.Data.Facts, plan.String())
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
