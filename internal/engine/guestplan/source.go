@@ -95,6 +95,9 @@ func (d *Draft) warnOfNewSource(source newSource) {
 		value = source.value.String()
 	}
 	inPlace := "To give it the new system in place, set reinstall = {}, which erases its system disk and keeps the other disks."
+	if slot := d.dataDiskOf(source); slot != "" {
+		inPlace = "To copy the new image in place, set reinstall = {}, which erases both " + slot + " and the system disk."
+	}
 	switch source.at.String() {
 	case guestschema.RestoreFromName:
 		inPlace = "To restore that backup in place, remove restore_from, apply, and set it again."
@@ -107,10 +110,26 @@ func (d *Draft) warnOfNewSource(source newSource) {
 			source.at, value, d.Kind.Describe(d.State), inPlace))
 }
 
+// dataDiskOf returns the slot of the disk that a source is the image of, or "" if the guest's system may come from it.
+func (c *Change) dataDiskOf(source newSource) string {
+	if slot, boot := c.Kind.SlotAt(source.at), c.bootDisk(); boot != "" && slot != boot {
+		return slot
+	}
+	return ""
+}
+
+// bootDisk returns the slot that a VM boots from, or "" if that is not known.
+func (c *Change) bootDisk() string {
+	slot, _ := (&guestconfig.Config{Current: c.bootValues()}).BootDisk()
+	return slot
+}
+
 // rejectBootHardware rejects the edits that were probably meant for the new image, and with which the old system may not
 // boot.
 func (d *Draft) rejectBootHardware() {
-	i := slices.IndexFunc(d.newSources, func(s newSource) bool { return s.at.String() != guestschema.RestoreFromName })
+	i := slices.IndexFunc(d.newSources, func(s newSource) bool {
+		return s.at.String() != guestschema.RestoreFromName && (d.dataDiskOf(s) == "" || d.Differs("boot_order"))
+	})
 	if i < 0 || !d.Changes() {
 		return
 	}
@@ -135,7 +154,7 @@ func (c *Change) bootEdits() (edits []string) {
 			edits = append(edits, r.String())
 		}
 	}
-	if boot, _ := (&guestconfig.Config{Current: c.bootValues()}).BootDisk(); boot != "" && c.movesEntryOf(boot) {
+	if boot := c.bootDisk(); boot != "" && c.movesEntryOf(boot) {
 		edits = append(edits, settings.At("disks").AtMapKey(boot).String())
 	}
 	return edits

@@ -122,6 +122,10 @@ func TestAKeptVMGetsNoBootHardwareOfTheNewImage(t *testing.T) {
 		{refusal, do(first, set("disks", object{"virtio0": object{"size_gib": 2}})), either(set("disks", object{"scsi0": object{"size_gib": 2}}))},
 	})
 	story(t, vm, first, set("memory.mib", 2048, `disks["scsi1"].size_gib`, 1), announces(keepsSource), apply, stores("memory", "2048"))
+
+	const data = `disks["scsi1"].import_from`
+	newData := do(bothTemplates, stopped, applied(data, cloudImage), set(data, "shared-nfs:9011/base-9011-disk-0.raw"))
+	story(t, vm, newData, set("cpu.type", "host"), planSays("erases both scsi1 and the system disk"), apply, stores("cpu", "host"))
 }
 
 func TestAReplacedTemplateKeepsNoLinkedClones(t *testing.T) {
