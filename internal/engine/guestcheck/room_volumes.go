@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -69,12 +70,12 @@ func RoomForVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 		case isRepeated:
 		case isThick && d.growth > free+freedOn(ctx, c, storage):
 			f.AddAttributeWarning(at, "A storage has too little free space for a guest's volumes",
-				fmt.Sprintf("Free space on storage %s, lower size_gib, or choose another storage. The %s %q needs %s more for %s, and %s are free on node %s.%s",
-					name, c.Kind, c.Plan.Text(c.Kind.NameAttribute), proxmox.InGiB(d.growth), slots, proxmox.InGiB(free), c.Node, riskOfDestroy(c)))
+				fmt.Sprintf("Free space on storage %s, lower size_gib, or choose another storage. %s needs %s more for %s, and %s are free on node %s.%s",
+					name, consequences.Capitalized(plannedName(c)), proxmox.InGiB(d.growth), slots, proxmox.InGiB(free), c.Node, riskOfDestroy(c)))
 		case !isThick && free < proxmox.LeastRoom:
 			f.AddAttributeWarning(at, "A guest's storage is full",
-				fmt.Sprintf("Free space on storage %s, or choose another storage. It is full on node %s, so the apply may fail to write %s of the %s %q.%s",
-					name, c.Node, slots, c.Kind, c.Plan.Text(c.Kind.NameAttribute), riskOfDestroy(c)))
+				fmt.Sprintf("Free space on storage %s, or choose another storage. It is full on node %s, so the apply may fail to write %s of %s.%s",
+					name, c.Node, slots, plannedName(c), riskOfDestroy(c)))
 		case !isThick && len(d.moved) > 0 && d.peak() > free:
 			warnOfMovedData(ctx, c, f, storage, d)
 		case !isThick && d.growth > free:
@@ -88,8 +89,8 @@ func warnOfMovedData(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	slots := slices.Sorted(maps.Keys(d.moved))
 	if shortage := c.Client.View.DataShortage(ctx, c.Node, slices.Collect(maps.Values(d.moved)), storage); shortage != "" {
 		f.AddAttributeWarning(pathOfVolume(c, slots[0]), "A storage has too little free space for a guest's volumes",
-			fmt.Sprintf("Free space on storage %s, or choose another storage. The apply copies %s of the %s %q there, but %s.",
-				storage.Storage, strings.Join(slots, ", "), c.Kind, c.Plan.Text(c.Kind.NameAttribute), shortage))
+			fmt.Sprintf("Free space on storage %s, or choose another storage. The apply copies %s of %s there, but %s.",
+				storage.Storage, strings.Join(slots, ", "), plannedName(c), shortage))
 	}
 }
 
@@ -104,8 +105,8 @@ func warnOfClonedData(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	storage.Avail += codec.Int(freedOn(ctx, c, storage))
 	if shortage := storage.Shortage(c.Node, copied, c.Client.View.Written(ctx)); shortage.IsCertain {
 		f.AddAttributeWarning(pathOfVolume(c, d.slots[0]), "A storage has too little free space for a guest's volumes",
-			fmt.Sprintf("Free space on storage %s, or choose another storage for the %s %q. The %s.%s",
-				storage.Storage, c.Kind, c.Plan.Text(c.Kind.NameAttribute), shortage.Text, riskOfDestroy(c)))
+			fmt.Sprintf("Free space on storage %s, or choose another storage for %s. The %s.%s",
+				storage.Storage, plannedName(c), shortage.Text, riskOfDestroy(c)))
 	}
 }
 
