@@ -1,6 +1,7 @@
 package guestapply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -46,7 +47,7 @@ func (v *Volumes) proveDetached(ctx context.Context, detached map[string]guests.
 		isProven := codec.VolumeIn(devices[slot+guests.UntilReboot]) == former.Volume() // It has never left its slot.
 		isNeeded := isTakenBack && devices[slot+guests.UntilReboot] == ""
 		var err error
-		if !isProven && (isNeeded || v.Location.Moves()) {
+		if !isProven && (isNeeded || v.renamesVolumes()) {
 			isProven, err = former.IsProven(ctx, v.Client, guest)
 		}
 		switch {
@@ -61,22 +62,57 @@ func (v *Volumes) proveDetached(ctx context.Context, detached map[string]guests.
 	return proven, nil
 }
 
-// recordDetached records the volumes that the update has detached. If it has stopped or migrated the guest, which
-// changes fingerprints, it also renews those of the volumes from the slots in proven.
-func (v *Volumes) recordDetached(ctx context.Context, detached map[string]guests.Detached, proven []string) {
-	var due []string
-	for slot, former := range detached {
-		former.Device = v.withCurrentID(former.Device)
-		detached[slot] = former
+// recreates reports whether the update destroys a container and creates it again. Its volumes return from a holder
+// container with other names.
+func (v *Volumes) recreates() bool {
+	return v.Kind.Kind == guestconfig.KindContainer && v.Decided.ReplacesVolumes
+}
+
+func (v *Volumes) renamesVolumes() bool { return v.Location.Moves() || v.recreates() }
+
+// FollowReinstall finds the new IDs of a reinstalled container's volumes by their slots, if some of them are or will be
+// detached. The argument before is the old container's configuration. After an error, these volumes are unproven.
+func (v *Volumes) FollowReinstall(ctx context.Context, before map[string]string) {
+	detaches := slices.ContainsFunc(slices.Collect(maps.Keys(before)), v.givesUp)
+	if !detaches && len(guests.PrivateDetached.Get(ctx, v.Private, v.Diags)) == 0 {
+		return
 	}
-	if v.writes().Has(proxmox.OpStop) || v.Guest.Node != v.State.Node() {
+	after, err := v.Client.Containers.Pending(ctx, v.Guest.Node, v.Guest.VMID)
+	if err != nil {
+		return
+	}
+	v.reinstalled = map[string]string{}
+	for slot, device := range before {
+		if v.Kind.IsOwnVolume(v.Guest.VMID, slot, device) {
+			v.reinstalled[codec.VolumeIn(device)] = codec.VolumeIn(after.Get(slot))
+		}
+	}
+}
+
+// recordDetached records the volumes that the update has detached. If it has stopped, reinstalled or migrated the guest,
+// which changes fingerprints, it also renews those of the volumes from the slots in proven.
+func (v *Volumes) recordDetached(ctx context.Context, detached map[string]guests.Detached, proven []string) {
+	if v.recreates() && v.reinstalled == nil {
+		return // A former ID may be another volume's now, whose fingerprint must not be recorded.
+	}
+	var due []string
+	if v.writes().Has(proxmox.OpStop) || v.Guest.Node != v.State.Node() || v.recreates() {
 		due = proven
 	}
 	for slot, device := range guests.DevicesIn(v.State) {
 		if v.hasDetached(slot, device) {
 			image := settings.TextOf(settings.Field(v.Kind.DeviceIn(v.State, slot), "import_from"))
-			detached[slot], due = guests.Detached{Device: v.withCurrentID(device), Image: image}, append(due, slot)
+			detached[slot], due = guests.Detached{Device: device, Image: image}, append(due, slot)
 		}
+	}
+	for slot, former := range detached {
+		if v.recreates() && v.reinstalled[former.Volume()] == "" {
+			delete(detached, slot)
+			due = slices.DeleteFunc(due, func(other string) bool { return other == slot })
+			continue
+		}
+		former.Device = v.withCurrentID(former.Device)
+		detached[slot] = former
 	}
 	if len(due) > 0 {
 		v.readFingerprints(ctx, detached, due)
@@ -110,5 +146,5 @@ func (v *Volumes) readFingerprints(ctx context.Context, detached map[string]gues
 // withCurrentID returns a device of the plan with the ID that its volume has now.
 func (v *Volumes) withCurrentID(device string) string {
 	volid := codec.VolumeIn(device)
-	return strings.Replace(device, volid, v.CurrentID(volid), 1)
+	return strings.Replace(device, volid, v.CurrentID(cmp.Or(v.reinstalled[volid], volid)), 1)
 }

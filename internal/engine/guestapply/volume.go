@@ -32,6 +32,8 @@ type Volumes struct {
 	sourceSlots guests.CreationSlots
 	// renamed maps the ID that each volume had before the guest's migration to its ID afterwards.
 	renamed map[string]string
+	// reinstalled is the same for a container's reinstall, which precedes the migration: see [Volumes.FollowReinstall].
+	reinstalled map[string]string
 }
 
 // Grow grows volumes to their configured sizes, in order of their slots, and checks the result. It skips a null size,

@@ -50,6 +50,15 @@ func (d *Draft) PlanTakenBack(ctx context.Context, fits func(entry attr.Value, d
 	}
 }
 
+// DescribesUnusedVolume reports whether the entry of a slot asks for the unused volume that was detached from it, without
+// naming it. The function fits is as in [Draft.PlanTakenBack], but not nil.
+func (c *Change) DescribesUnusedVolume(slot string, fits func(entry attr.Value, device string) bool) bool {
+	entry := c.Kind.DeviceIn(c.Config, slot)
+	former, isUnused := c.unusedVolume(slot)
+	isUnnamed := settings.IsKnown(entry) && namedVolume(entry) == nil
+	return isUnused && isUnnamed && c.describesVolume(slot, entry, former) && fits(entry, former.Device)
+}
+
 // leavingVolume returns the volume whose removal from a slot is pending, if the update can cancel that. A reinstall or
 // a migration would rename the volume first.
 func (c *Change) leavingVolume(slot string) (guests.Detached, bool) {

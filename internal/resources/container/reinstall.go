@@ -57,6 +57,9 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if !a.Unprovisioned { // An earlier run may have renamed the volumes already.
+		a.Volumes.FollowReinstall(ctx, had)
+	}
 	a.resetImageSettings()
 	return a.finish(ctx)
 }

@@ -170,6 +170,31 @@ func TestDiskIsTakenBackInAReinstall(t *testing.T) {
 	story(t, vm, set("reinstall.trigger", "1"), g.detachedFrom("local-lvm"), applied("reinstall.trigger", "2"), wasWritten(g.slot, true, 0))
 }
 
+func TestMountPointIsTakenBackAroundAReinstall(t *testing.T) {
+	t.Parallel()
+	g := guest{container, "mp0", "mount_points.mp0", object{"size_gib": 2, "path": "/data", "backup": true, "storage": "local-lvm"}}
+	first, second := set("reinstall.trigger", "1"), set("reinstall.trigger", "2")
+	together := do(first, g.detachedFrom("local-lvm"), second)
+	story(t, container, together, planSays("Cannot put mp0 back together with a reinstall"), first, apply, second, apply, wasWritten(g.slot, true, 0))
+	story(t, container, together, set("reinstall.erase", []any{"mp0"}), apply, wasWritten(g.slot, false, 1))
+
+	// The volumes return from the holder in another order, and so take each other's names.
+	other := set("mount_points.mp1", object{"size_gib": 2, "path": "/other", "backup": true, "storage": "local-lvm"})
+	both := do(first, other, g.detachedFrom("local-lvm"), apply, omit(g.disk))
+	for name, reinstall := range map[string]action{
+		"after its removal":  do(apply, second, apply),
+		"with its removal":   do(second, apply),
+		"and then migrated":  do(apply, second, applied("node", "pve2")),
+		"with both removed":  do(apply, omit("mount_points.mp1"), second, apply, other),
+		"removed in reverse": do(set(g.disk, g.data), omit("mount_points.mp1"), apply, omit(g.disk), apply, second, apply, other),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			story(t, container, both, reinstall, applied(g.disk, g.data), wasWritten("mp0", true, 0), wasWritten("mp1", false, 0))
+		})
+	}
+}
+
 func TestRenamedSlotFails(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {

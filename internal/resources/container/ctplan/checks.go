@@ -53,6 +53,7 @@ var checks = guestplan.Checks{
 		checkHolderMigration,
 		guestcheck.Pool,
 		checkMovedVolumes,
+		checkPutBack,
 		checkRestore,
 		checkReinstall,
 		checkReinstallVMIDs,
