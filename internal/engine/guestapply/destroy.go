@@ -175,7 +175,7 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		d.last = journal.LastRead(guest.VMID)
 		guests.RecordDestroyed(d.Client, d.State)
 		if needs, isReplaced := guests.PlannedNeeds.Lookup(ctx, d.private, d.Diags); isReplaced {
-			needs.Identity.RecordPredecessorDestroyed(d.Client.Facts)
+			needs.Identity.RecordPredecessorDestroyed(d.Client.Facts, guest.VMID)
 			d.recordWorkingPorts()
 		}
 		d.Diags.Append(d.hidden...)

@@ -113,7 +113,7 @@ func (a *Apply) recovers(volid string, backup *guestconfig.Config) bool {
 	if original != 0 && original == a.Plan.VMID() {
 		return true
 	}
-	return a.Decided.FollowsDestroy && guests.WasDestroyed(a.Client, original, backup.Description())
+	return a.Kind.NewGuestOf(a.Managed).Replaces(a.Client.Facts, original) && guests.WasDestroyed(a.Client, original, backup.Description())
 }
 
 // Restore creates the guest from its backup. The argument storage is the target for the volumes; "" means their

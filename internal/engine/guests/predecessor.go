@@ -32,18 +32,33 @@ func (k *Kind) NewGuestOf(config settings.Document) NewGuest {
 // newGuestsAfterDestroy has the planned replacement guests whose old guests this apply has already destroyed.
 var newGuestsAfterDestroy runfacts.Set[NewGuest]
 
-// RecordPredecessorDestroyed records that the guest which g replaces is gone.
-func (g NewGuest) RecordPredecessorDestroyed(facts *runfacts.Store) {
+// replacements has the same guests, by the VMIDs of their old guests.
+var replacements runfacts.Map[int, NewGuest]
+
+// RecordPredecessorDestroyed records that the guest which g replaces, and which had vmid, is gone.
+func (g NewGuest) RecordPredecessorDestroyed(facts *runfacts.Store, vmid int) {
 	newGuestsAfterDestroy.Add(facts, g)
+	replacements.Put(facts, vmid, g)
+}
+
+// Replaces reports whether g is the replacement of the guest that had vmid until this apply destroyed it.
+func (g NewGuest) Replaces(facts *runfacts.Store, vmid int) bool {
+	planned, isReplaced := replacements.Get(facts, vmid)
+	return isReplaced && slices.Contains(g.asPlanned(), planned)
 }
 
 // FollowsDestroy reports whether this apply has destroyed the guest that g replaces.
 func (g NewGuest) FollowsDestroy(facts *runfacts.Store) bool {
+	return slices.ContainsFunc(g.asPlanned(), func(planned NewGuest) bool { return newGuestsAfterDestroy.Has(facts, planned) })
+}
+
+// asPlanned returns the identities that g may have had in the first plan.
+func (g NewGuest) asPlanned() []NewGuest {
 	anyName, anyVMID := g, g
 	anyName.Name, anyName.AnyName = "", true
 	anyVMID.VMID, anyVMID.AnyVMID = 0, true
 	anyGuest := NewGuest{Kind: g.Kind, IsTemplate: g.IsTemplate, AnyName: true, AnyVMID: true}
-	return slices.ContainsFunc([]NewGuest{g, anyName, anyVMID, anyGuest}, func(planned NewGuest) bool { return newGuestsAfterDestroy.Has(facts, planned) })
+	return []NewGuest{g, anyName, anyVMID, anyGuest}
 }
 
 // AfterDestroy returns the context for planning or creating a guest whose old guest is already destroyed. With this

@@ -197,5 +197,15 @@ func TestOnlyACopyGetsNewMACAddresses(t *testing.T) {
 				}
 			})
 		}
+		story(t, g.subject, stopped, apply, backsUp, func(u *user) {
+			copied := u.another(u.subject, g.named("copy"), set("vmid", 20050))
+			replace(u)
+			replace(copied)
+			ofOriginal, ofCopy := u.plan(), copied.plan()
+			u.must(u.finish(ofOriginal))
+			if u.must(ofCopy.Apply(u.t)); mac(copied) == mac(u) {
+				u.t.Errorf("the copy has the MAC address of the original, which the same run has replaced")
+			}
+		})
 	})
 }
