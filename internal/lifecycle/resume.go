@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 )
@@ -77,6 +79,24 @@ func AwaitSettled(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, n
 		idle = !running
 		if err := c.Clock.Sleep(ctx, pollInterval); err != nil {
 			return proxmox.Observation{}, err
+		}
+	}
+}
+
+// AwaitUnlistedCreations waits for the tasks of other processes that create a guest on a node which the token cannot see
+// yet. PVE adds a guest to its pool last.
+func AwaitUnlistedCreations(ctx context.Context, c *proxmox.Client, node string, kind guestconfig.Kind) error {
+	for {
+		scan, err := c.IDs.Scan(ctx, node, kind)
+		isUnlisted := func(vmid int) bool {
+			_, isListed := scan.Guest(vmid)
+			return !isListed
+		}
+		if err != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(scan.Cloning)), isUnlisted) {
+			return err
+		}
+		if err := c.Clock.Sleep(ctx, pollInterval); err != nil {
+			return err
 		}
 	}
 }

@@ -121,6 +121,9 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	switch refused := judged.Refusal(); {
 	case refused != nil:
 		verb := map[gueststate.Operation]string{gueststate.Migrate: "migrate", gueststate.Reinstall: "reinstall"}[judged.Operation]
+		if c.Restores && judged.Operation == gueststate.Reinstall {
+			verb = "restore"
+		}
 		f.AddError(fmt.Sprintf("Cannot %s %s: %s", cmp.Or(verb, "update"), c.who(), refused.Cause), refused.Remedy+" Then plan again.")
 	case judged.Verdict == gueststate.Undone && guests.ChangesPower(c.Plan, c.State) && !c.HAChangesPower():
 		f.AddAttributeWarning(settings.At("power"), "HA undoes a change of power once it is armed",

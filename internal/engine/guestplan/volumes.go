@@ -98,8 +98,8 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	}
 	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, storages)
 	// A missing volume is harmless if the reinstall deletes it. But an old disk that is kept would share its name with
-	// the new disk.
-	if d.RunsReinstall {
+	// the new disk, and a VM's restore keeps them all as its way back.
+	if restoresVM := d.Restores && !d.Recreates(); d.RunsReinstall && !restoresVM {
 		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, func(volid string) bool {
 			return d.Decided.Deletes.Has(volid) && !slices.Contains(d.KeptVolumes, volid)
 		})

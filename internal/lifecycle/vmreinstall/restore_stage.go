@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -24,7 +25,41 @@ func RestoreCopy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, sp
 	spec.Kind, spec.Node, spec.IsTemporary = guestconfig.KindVM, guest.Node, true
 	spec.Name, spec.UID = records.TemplateCopyName(guest.VMID), records.TemplateCopyUID(guest.UID)
 	spec.Description = fmt.Sprintf("A temporary copy of a backup from which VM %d is restored. The next apply or destroy of that VM deletes it.", guest.VMID)
-	return lifecycle.Restore(ctx, c, spec)
+	created, err := lifecycle.Restore(ctx, c, spec)
+	if err != nil {
+		return created, err
+	}
+	_, err = lifecycle.Configure(ctx, c, created.Guest, created.Own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return withoutOlderVolumes(config), nil
+	})
+	return created, err
+}
+
+// errOlderVolumes keeps a temporary VM from being destroyed. PVE ends a restore by adding each volume that has the new
+// VM's VMID as an unused disk, also one that an earlier guest with that VMID has left.
+var errOlderVolumes = errors.New("it has unused disks that an earlier guest with its VMID has left. " +
+	"Destroy it in Proxmox VE, after reassigning those that you need to another VM")
+
+func mustLackOlderVolumes(config *guestconfig.Config) error {
+	if len(config.Unused()) > 0 {
+		return errOlderVolumes
+	}
+	return nil
+}
+
+// withoutOlderVolumes returns the update that takes a temporary VM's unused disks out of its configuration. Deleting
+// their keys would delete the volumes, but PVE drops a key that names an attached disk.
+func withoutOlderVolumes(config *guestconfig.Config) proxmox.ConfigUpdate {
+	update := proxmox.ConfigUpdate{Set: map[string]string{}}
+	for _, slot := range slices.Sorted(maps.Keys(config.Disks())) {
+		if disk := config.Disks()[slot]; disk.Storage() != "" && codec.MayBelongTo(disk.Volume, config.VMID) {
+			for unused := range config.Unused() {
+				update.Set[unused] = disk.Volume
+			}
+			break
+		}
+	}
+	return update
 }
 
 // StageByReassigning moves the disk in a slot of the temporary VM to a spare slot of the guest, without copying it. It

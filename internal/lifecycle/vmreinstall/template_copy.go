@@ -54,14 +54,17 @@ func withoutOnbootAndProtection(config *guestconfig.Config) proxmox.ConfigUpdate
 	return update
 }
 
-// DestroyCopy destroys a temporary clone.
+// DestroyCopy destroys a temporary clone, but no older volume that a restore has given it.
 func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) error {
-	_, err := lifecycle.Destroy(ctx, c, clone, lifecycle.DestroyOptions{})
-	if errors.Is(err, lifecycle.ErrProtected) {
+	options := lifecycle.DestroyOptions{Check: mustLackOlderVolumes}
+	_, err := lifecycle.Destroy(ctx, c, clone, options)
+	if errors.Is(err, lifecycle.ErrProtected) || errors.Is(err, errOlderVolumes) {
 		if _, err = lifecycle.Configure(ctx, c, clone, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-			return withoutOnbootAndProtection(config), nil
+			update := withoutOnbootAndProtection(config)
+			update.Set = withoutOlderVolumes(config).Set
+			return update, nil
 		}); err == nil {
-			_, err = lifecycle.Destroy(ctx, c, clone, lifecycle.DestroyOptions{})
+			_, err = lifecycle.Destroy(ctx, c, clone, options)
 		}
 	}
 	if err != nil {
@@ -74,6 +77,10 @@ func DestroyCopy(ctx context.Context, c *proxmox.Client, clone proxmox.Guest) er
 // VMs on unreachable nodes that may be such a clone. These cause no error, because nothing distinguishes them from
 // the other VMs on those nodes.
 func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (unknown []proxmox.Resource, _ error) {
+	// The guest's node may be down, which the caller finds out by itself.
+	if err := lifecycle.AwaitUnlistedCreations(ctx, c, guest.Node, guestconfig.KindVM); err != nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("wait for the task that may be creating a temporary VM: %w", err)
+	}
 	resources, err := c.Cluster.AllGuests(ctx)
 	if err != nil {
 		return nil, err

@@ -226,7 +226,11 @@ func (r *restoreWork) undo(expired context.Context, cause error) error {
 	}
 	explain.AddWarningAs(r.Diags, "A failed restore is not cleaned up yet", "delete what the restore has created, which the next apply tries again", err)
 	r.rejoinGroup(ctx)
-	r.Diags.AddWarning("The VM is as it was before the restore", fmt.Sprintf("The restore has failed, so VM %d has its former disks and settings.", r.Guest.VMID))
+	detail := fmt.Sprintf("The restore has failed, so VM %d has its former disks and settings.", r.Guest.VMID)
+	if errors.Is(expired.Err(), context.DeadlineExceeded) {
+		detail += " The next apply restores the backup from the start, so timeouts.update has to cover the whole restore."
+	}
+	r.Diags.AddWarning("The VM is as it was before the restore", detail)
 	return cause
 }
 
