@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // ResumeClone continues a clone after [CreateClone] was interrupted. It waits for the task, if known, and for PVE to

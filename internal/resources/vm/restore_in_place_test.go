@@ -160,7 +160,7 @@ func TestRestoreInPlaceOfOtherVMs(t *testing.T) {
 			t.Parallel()
 			b := newRecoverable(t, newDevice(t, "9.2"), database(test.more), test.changes)
 			_, said := b.Plan(t, b.restoring)
-			said.WantContains(t, "is restored from a backup", test.says)
+			said.WantContains(t, "is restored from a backup", "Unless the plan shows its replacement", test.says)
 			b.runAsPredicted(t, protocol.Step{Config: b.restoring})
 			b.wantRestored(t, fmt.Sprint(b.State["status"]))
 			b.State.Want(t, block{"status": map[bool]string{true: "stopped", false: "running"}[name == "stopped"]})

@@ -112,7 +112,7 @@ func (d *containerDraft) showRestore() {
 	if !d.IsLost() {
 		d.planReinstallDeletions()
 	}
-	d.Reinstall.How = "The backup is first restored to a temporary container, and a failure there changes nothing. " +
+	d.Reinstall.How = "Unless the plan shows its replacement, the backup is first restored to a temporary container, and a failure there changes nothing. " +
 		"The container is then stopped, destroyed and restored under the same VMID. " +
 		"The apply keeps its MAC addresses, its firewall, its ACL entries, and the volumes that are listed as kept."
 	if d.IsLost() {

@@ -136,7 +136,7 @@ func (d *vmDraft) planRestoredDrives() {
 	if d.Config.IsFullyKnown() {
 		d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	}
-	d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "The backup is first restored to a temporary VM; a running VM is then shut down, and started with those disks. " +
+	d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "Unless the plan shows its replacement, the backup is first restored to a temporary VM; a running VM is then shut down, and started with those disks. " +
 		"If that fails, or the VM does not become ready, it stays as it was.\n\n" + strings.Join(lines, "\n") + d.describeRestoredSettings()}
 }
 
