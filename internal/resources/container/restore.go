@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
@@ -27,6 +28,9 @@ func (a *containerApply) restore(ctx context.Context) error {
 	}
 	if err := a.replaceFromBackup(ctx, wasRunning); err != nil {
 		a.Guest = guest
+		if isStillShuttingDown(err) { // An undo would take it for running, and delete the holder that has it started again.
+			return err
+		}
 		ctx, cancel := a.Afterwards(ctx)
 		defer cancel()
 		isUndone, undoErr := a.undoAttempts(ctx, func(ctreinstall.Holder) bool { return true })
@@ -38,6 +42,12 @@ func (a *containerApply) restore(ctx context.Context) error {
 	a.Unprovisioned = wasUnprovisioned
 	a.DiskSwap.RewriteSettings()
 	return a.finish(ctx)
+}
+
+// isStillShuttingDown reports whether the apply has stopped waiting for a shutdown.
+func isStillShuttingDown(err error) bool {
+	interrupted, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
+	return isInterrupted && slices.Contains([]string{"vzshutdown", "vzstop"}, interrupted.UPID.Type)
 }
 
 // replaceFromBackup gives the container the backup's volumes and settings, and its kept volumes.

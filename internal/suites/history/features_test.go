@@ -41,7 +41,6 @@ var (
 		{edit: power, acts: []string{"stop", "start"}},
 		{edit: protection, acts: []string{"protect"}},
 		{edit: ownTemplate},
-		{edit: newSource},
 		{edit: restoreFrom, acts: []string{"back up", "restore"}, later: true},
 		{edit: existence, acts: []string{"delete"}, later: true},
 	}

@@ -54,7 +54,7 @@ func (r *run) checkUnusedSlots(s said, after *guest) {
 // excuseForUnknownDevices returns why the plan of an update cannot list the slots, or "".
 func excuseForUnknownDevices(s said) excuse {
 	isUnfinished := s.Before["provisioned"] != true
-	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && s.After["reinstall"] != nil
+	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && (s.After["reinstall"] != nil || s.restores())
 	hasPendingRemoval := slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") })
 	switch {
 	case mayResumeReinstall:

@@ -15,3 +15,16 @@ func TestLinesThatAreDeletedAfterARecovery(t *testing.T) {
 		})
 	}
 }
+
+func TestContainerRunsAgainAfterARestoreWhoseShutdownTimedOut(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}}, Want: succeeded},
+		{Before: []act{{Do: "back up", On: "proxmox_container.c"}}, Want: succeeded},
+		{
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "restore_from", Value: lastBackup}},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
+			Want:     failed + "Cannot update container: timed out",
+		},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from"}}, Want: succeeded},
+	}})
+}

@@ -179,6 +179,12 @@ var mutants = []mutant{
 	{name: "container-ignores-keep", edits: []edit{
 		{"resources/container/ctplan/reinstall_volumes.go", "erased := ctmodel.ErasedSlots(c.Plan)", "OLD; if isConfigured(c, slot) && PLANTED { return predict.Yes }"},
 	}},
+	{name: "new-source-replaces", edits: []edit{
+		{"engine/guestplan/source.go", "case !d.followsNewSource()", "OLD && !PLANTED"},
+	}},
+	{name: "any-edit-replaces", edits: []edit{
+		{"engine/guestplan/consent.go", "if len(d.Replaces) == 0", "OLD || PLANTED"},
+	}},
 	{name: "vm-ignores-keep", edits: []edit{
 		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
 	}},

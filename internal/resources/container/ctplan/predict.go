@@ -83,7 +83,7 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 		restoreGateways(c, values)
 		for slot, volid := range c.Held {
 			if values.Get(slot).Exists() == predict.No {
-				values.Set(slot, predict.NewVolume(codec.Mount{Volume: volid}.Storage()))
+				values.Set(slot, predict.Value{Text: predict.NewVolume(codec.Mount{Volume: volid}.Storage()).Text, Open: true})
 			}
 			if guests.IsDetached(slot) { // It gets another slot if its own is taken.
 				values.Open(guestconfig.UnusedSlots)
