@@ -219,7 +219,11 @@ func (b *guestBackup) keepArchive(held *backupContent, file string, v *volume) e
 		return err
 	}
 	if v == nil {
-		if v, err = s.addFile(b.c.node, "backup/"+file, held.size()/100+1); err != nil {
+		size := held.size()/100 + 1
+		if strings.HasSuffix(file, ".tar") { // tar fills its last record of 20 blocks.
+			size += 10240 - size%10240
+		}
+		if v, err = s.addFile(b.c.node, "backup/"+file, size); err != nil {
 			return err
 		}
 		t.logf("INFO: archive file size: %dMB", v.size>>20)

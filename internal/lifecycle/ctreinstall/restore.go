@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -71,6 +72,9 @@ func (r *reinstallation) create(ctx context.Context, s lifecycle.ContainerSpec) 
 
 // tryBackup restores the backup to a new holder container. The argument old is the container's ownership marker.
 func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) error {
+	if err := r.checkArchiveSize(ctx); err != nil {
+		return err
+	}
 	mounts := maps.Clone(r.spec.New.Settings)
 	maps.DeleteFunc(mounts, func(key, _ string) bool { return !guestconfig.IsMount(key) })
 	if shortage := TrialShortage(ctx, r.c, r.guest.Node, r.spec.Backup.VolID, mounts); shortage != "" {
@@ -96,6 +100,27 @@ func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) erro
 		return r.explainFailedTrial(ctx, created.Guest, err)
 	}
 	r.holder = created.Guest
+	return nil
+}
+
+// tarRecord is the size of the records that tar writes. It fills the last one.
+const tarRecord = 10240
+
+// checkArchiveSize rejects an uncompressed backup that is cut short. tar takes a cut between two files for the end of
+// the archive, so its trial would succeed.
+func (r *reinstallation) checkArchiveSize(ctx context.Context) error {
+	volid := r.spec.Backup.VolID
+	if !strings.HasSuffix(volid, ".tar") {
+		return nil
+	}
+	archive, _, err := r.c.Storage.Volume(ctx, r.guest.Node, volid)
+	if err != nil {
+		return fmt.Errorf("the container was not changed, because the size of its backup cannot be read: %w", err)
+	}
+	if archive.Size%tarRecord != 0 {
+		return fmt.Errorf("the container was not changed, because the backup %s is cut short: its %d bytes are no whole number of tar's records. "+
+			"Copy the file again, or set restore_from to another backup", volid, archive.Size)
+	}
 	return nil
 }
 

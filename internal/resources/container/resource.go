@@ -20,9 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-var (
-	_ tfbase.Importable = (*Resource)(nil)
-)
+var _ tfbase.Importable = (*Resource)(nil)
 
 // Resource is proxmox_container.
 type Resource struct{ guests.Resource }

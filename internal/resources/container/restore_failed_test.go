@@ -2,12 +2,32 @@ package container_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
+
+func TestArchiveThatIsCutShortIsNotRestored(t *testing.T) {
+	t.Parallel()
+	lab := labWithVersion(t, "9.2")
+	r := newRecovery(t, lab, recoverable(nil))
+	// The size of a compressed archive is no whole number of tar's records.
+	do(t, lab, "POST", "/nodes/pve1/vzdump", "vmid", "20000", "storage", "local", "mode", "snapshot", "compress", "zstd", "remove", "0")
+	const file = "vzdump-lxc-20000-2021_01_01-00_00_00.tar"
+	for _, volume := range lab.Volumes() {
+		if strings.HasSuffix(volume.ID, ".tar.zst") && volume.Content == "backup" {
+			protocol.Must(t, lab.RenameBackup("pve1", volume.ID, file))
+		}
+	}
+	r.write(t)
+	r.guest.Run(t, protocol.Step{Config: r.config.With(t, "restore_from", "local:backup/"+file)}).Applying.Errors().WantContains(t, "is cut short", "another backup")
+	r.wantUntouched(t)
+	run(t, r.guest, r.step(t))
+	r.wantRestored(t)
+}
 
 func TestFailedTrialChangesNothing(t *testing.T) {
 	t.Parallel()

@@ -14,9 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-var (
-	_ tfbase.Importable = (*Resource)(nil)
-)
+var _ tfbase.Importable = (*Resource)(nil)
 
 // Resource is proxmox_vm.
 type Resource struct{ guests.Resource }

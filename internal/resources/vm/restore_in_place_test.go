@@ -118,7 +118,10 @@ func (b *recoverable) wantRestored(t *testing.T, status string) {
 		t.Errorf("the VM has the data %v, want %v", got, want)
 	}
 	b.has(t, map[string]string{"memory": "2048", "keyboard": "", "cores": "3", "net0": b.before["net0"]})
-	marker := func(notes string) string { return notes[strings.Index(notes, "terraform-proxmox-uid="):] }
+	marker := func(notes string) string {
+		_, line, _ := strings.Cut(notes, "terraform-proxmox-uid=")
+		return line
+	}
 	if after := b.real(t); after["smbios1"] != b.before["smbios1"] || marker(after["description"]) != marker(b.before["description"]) {
 		t.Errorf("the VM has another identity: %v", after)
 	}

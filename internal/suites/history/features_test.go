@@ -235,7 +235,7 @@ func heldVolume(e *editor) []edit {
 		return append(attachment, set(volume, "", with(block, "format", get(e.block, "disks.scsi0.format"))))
 	case e.chance(0.2):
 		return []edit{set(volume, "size_gib", number(e.draft[volume], "size_gib")+1)}
-	case e.chance(0.2):
+	case e.chance(0.25):
 		return []edit{set(volume, "storage", pick(e.generator, e.history.Storage, e.second))}
 	case !attached && e.chance(0.3):
 		return []edit{set(volume, "", nil)}

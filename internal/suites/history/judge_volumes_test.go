@@ -30,7 +30,7 @@ func (r *run) checkContents() {
 		}
 	}
 	for _, v := range r.lab.LostSince(r.before.volumes) {
-		isSpareCopy := !r.before.isAttached(v) && r.now.has(v.Contents.Disk)
+		isSpareCopy := (!r.before.isAttached(v) || r.before.isTrialCopy(v)) && r.now.has(v.Contents.Disk)
 		// The lab lists an old replica as a volume only while a guest with its VMID is on its node.
 		isReplicaAgain := !r.before.isAttached(v) && find(r.lab.Replicas(), v.Node, v.ID).Contents == v.Contents
 		if v.Contents.Write == 0 || isSpareCopy || isReplicaAgain {
@@ -89,6 +89,14 @@ func (r *run) checkIdleSizes() {
 			r.fail("a volume grows that is in no slot", "%s", was.ID)
 		}
 	}
+}
+
+// isTrialCopy reports whether a holder has restored a volume from a backup, beside the disk that was backed up.
+func (t *truth) isTrialCopy(v pvelab.Volume) bool {
+	g := t.guests[v.VMID]
+	return g != nil && strings.Contains(g.config["description"], "terraform-proxmox-backup=") && slices.ContainsFunc(t.volumes, func(other pvelab.Volume) bool {
+		return other.VMID != v.VMID && other.Contents.Disk == v.Contents.Disk && t.isAttached(other)
+	})
 }
 
 // isUnused reports whether a volume is in an unused slot of its guest, as the original of a restored disk may be.

@@ -52,11 +52,11 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	}
 	d.planAsTemplate()
 	d.planPrivilege()
+	d.recallBackup(ctx)
 	d.PlanRestore(ctx)
 	d.planClone(ctx)
 	staysClone := ctmodel.IsClone(d.State) && ctmodel.IsClone(d.Config) && !guests.IsRestored(d.State)
 	d.PlanLinked(staysClone)
-	d.recallBackup(ctx)
 	if d.OnlyImported() && !d.LacksSource() {
 		return
 	}
