@@ -6,7 +6,7 @@
 // A new optional attribute needs nothing, and a released one is only deprecated
 // (engine/guests/deprecated.go). Raise the schema's Version for any other change, and if an older provider
 // would do harm with the new state, because the CLI then stops that provider. `terraform show` fails on
-// an old state until its next apply, which belongs in UPGRADING.md.
+// an old state until its next apply, which belongs in CHANGELOG.md.
 //
 // VMs and containers have the version 1 (engine/guests/resource.go). It has the form of version 0, so
 // server/packed reads both with the current schema. A version with another form has to be left out there,
