@@ -36,7 +36,7 @@ report=$(jq -rs --arg downtime "${ALLOW_DOWNTIME:-}" --arg loss "${ALLOW_DATA_LO
 
 	# These are the summaries of "What the plan announces".
 	def announced:
-		if ends(" is reinstalled by this apply", " may be reinstalled")
+		if ends(" is reinstalled by this apply", " may be reinstalled", " is restored from a backup by this apply", " may be restored from a backup")
 			or starts("The update deletes volumes with their data: ", "The update may delete volumes with their data: ",
 				"The update erases the encryption key of storage ", "The update may erase the encryption key of storage ",
 				"The backup prunes older backups", "Cannot tell which older backups the action prunes",

@@ -34,11 +34,14 @@ func TestOnlyTheEmptyVMOfOurFailedRestoreIsRemoved(t *testing.T) {
 	}{
 		"an empty VM":          {kind: vm, end: taskEnd{exit: "bad archive", then: empty}, writes: 3},
 		"nothing is left":      {kind: vm, end: taskEnd{exit: "bad archive"}, writes: 1},
-		"a locked stub":        {kind: vm, end: taskEnd{exit: "bad archive", then: func(n *fakeNode) { n.config = map[string]string{"lock": "create"} }}, isKept: true, writes: 1},
 		"a clone leaves none":  {end: taskEnd{exit: "no space", then: empty}, isKept: true, writes: 1},
 		"nor does a container": {kind: container, end: taskEnd{exit: "bad archive", then: hidden}, isKept: true, writes: 1},
 		"the task's end is unknown": {
 			kind: vm, end: taskEnd{then: func(n *fakeNode) { empty(n); n.reject(n.lastTask(), 403, "no") }}, isKept: true, writes: 1,
+		},
+		"a locked stub": {
+			kind: vm, end: taskEnd{exit: "bad archive", then: func(n *fakeNode) { n.config = map[string]string{"lock": "create"} }},
+			isKept: true, writes: 1, warning: "qm unlock 10000",
 		},
 		"it cannot be marked": {
 			kind: vm, end: taskEnd{exit: "bad archive", then: func(n *fakeNode) { empty(n); n.reject(pvetest.WriteGuest, 403, "no") }},

@@ -137,11 +137,7 @@ func TestPendingDetachThatWouldFailReplication(t *testing.T) {
 		protocol.Must(t, g.lab.Hand.Call(t.Context(), http.MethodPut, g.route, byhand.Params{"delete": g.slot}, nil))
 		g.converge(t, running)
 		g.refusal(t, running, protocol.Object{"replication": protocol.Object{"pve3": protocol.Object{}}}).Single(t, dataOnLVM, "pending")
-		if g.isVM() {
-			g.refusal(t, running, g.data(excluded)).Single(t, dataOnLVM, "pending")
-		} else {
-			g.converge(t, running, g.data(excluded)) // The entry takes back the removal.
-		}
+		g.converge(t, running, g.data(excluded)) // The entry takes back the removal.
 	})
 }
 

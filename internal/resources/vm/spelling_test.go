@@ -60,6 +60,7 @@ func oddSamples() spelling.Samples {
 		"shared_memory.name":                 "ring",
 		"pci.host":                           "0000:01:00.0",
 		"pci.rom_file":                       "vbios.bin",
+		"on_destroy.shutdown_timeout":        "90s",
 		"stop.shutdown_timeout":              "90s",
 		"cloud_init.dns.servers":             []string{"10.0.0.1", "2001:db8::1"},
 		"cloud_init.ssh_keys":                []string{vm.SSHKey('a') + " me@x", vm.SSHKey('b')},

@@ -352,7 +352,11 @@ func TestReinstallChecksBeforeItsFirstChange(t *testing.T) {
 			change(lab)
 			lab.Restart(t)
 			check := unchanged(t, lab)
-			saved.Apply(t).Errors().WantContains(t, "Cannot reinstall", words)
+			summary := "Cannot reinstall"
+			if words == "mp5" {
+				summary = "it has changed since the plan"
+			}
+			saved.Apply(t).Errors().WantContains(t, summary, words)
 			check()
 		}
 	}

@@ -183,6 +183,21 @@ func TestDestroyAcceptsTheVolumeThatItsOwnStopDetaches(t *testing.T) {
 	}
 }
 
+func TestReinstallKeepsAVolumeWhoseDetachIsPending(t *testing.T) {
+	t.Parallel()
+	lab, d := newLab(t, nil), withDrives["container"]
+	d.config = with(d.config, object{"power": "running", "reinstall": object{"trigger": "a"}})
+	r := applied(t, lab, d.resource, d.having(object{d.first: d.volume(d.first, 1, nil)}))
+	volid := d.volumeIn(t, lab, d.first)
+	protocol.Must(t, lab.WriteVolume("pve1", volid))
+	run(t, r, step{Config: d.config})
+	before := lab.Volumes()
+	run(t, r, step{Config: with(d.config, object{"reinstall": object{"trigger": "b"}})})
+	if lost := lab.LostSince(before); len(lost) != 1 || lost[0].ID == volid {
+		t.Errorf("the reinstall has lost %v, want only the root volume", lost)
+	}
+}
+
 func TestPendingDetachBlocksADestroyBeforeTheStop(t *testing.T) {
 	t.Parallel()
 	for kind, d := range map[string]drives{"VM": {vm, "disks", "sata1", ""}, "container": withDrives["container"]} {
@@ -193,11 +208,7 @@ func TestPendingDetachBlocksADestroyBeforeTheStop(t *testing.T) {
 			r := applied(t, lab, d.resource, d.having(object{d.first: d.volume(d.first, 1, nil)}))
 			volid := d.volumeIn(t, lab, d.first)
 			run(t, r, step{Config: d.config})
-			steps := []step{{}, {Config: d.config, Replace: true}}
-			if d.api == "lxc" {
-				steps = append(steps, step{Config: with(d.config, object{"reinstall": object{"trigger": "b"}})})
-			}
-			for _, s := range steps {
+			for _, s := range []step{{}, {Config: d.config, Replace: true}} {
 				r.Run(t, s).Planning.Errors().WantContains(t, d.first+"_until_reboot="+volid, "stopped or rebooted", "unknown_disks")
 			}
 			run(t, r, step{Config: with(d.config, object{"on_destroy": object{"unknown_disks": "destroy"}})})

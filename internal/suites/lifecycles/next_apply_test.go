@@ -125,7 +125,7 @@ func TestNextApplyFinishesFailedCreation(t *testing.T) {
 func TestNextApplyFinishesReinstall(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, setup{"9.2", zfs, "full"}, nil)
-	config := c.container("ct").With(t, "reinstall", object{"trigger": "1", "keep": []any{"mp0"}}).
+	config := c.container("ct").With(t, "reinstall", object{"trigger": "1", "erase": []any{"mp1"}}).
 		With(t, `mount_points["mp1"]`, object{"storage": c.storage, "size_gib": 1, "path": "/cache", "backup": true})
 	r := c.create(t, "proxmox_container", config)
 	data, step := c.Contents(vmid)["mp0"], protocol.Step{Config: config.With(t, "reinstall.trigger", "2")}
