@@ -175,6 +175,15 @@ func TestReleasedContainerHolders(t *testing.T) {
 			Number: 2, Target: "pve2", Settings: map[string]string{"schedule": "*/5", "rate": "10", "comment": "a b", "disable": "1"},
 		},
 	})
+	checkBothWays(t, TriedBackupIn, TriedBackup.String, map[string]TriedBackup{
+		"terraform-proxmox-backup=c.hostname=db&progress=changing&volid=pbs%3Abackup%2Fct%2F20001": {
+			VolID: "pbs:backup/ct/20001", OldProgress: "changing", Config: map[string]string{"hostname": "db"},
+		},
+	})
+	const restored = "restored:ba7816bf8f01cfea"
+	if got := ContainerRestore("abc"); got != restored || !(Marker{Creating: true, Progress: restored}).IsRestoredContainer() {
+		t.Errorf("the progress of a restored container is %q, want %q", got, restored)
+	}
 	checkBothWays(t, OldSourceIn, OldSourceLine, map[string]string{"terraform-proxmox-from=0123456789abcdef": source})
 	checkBothWays(t, OldConfigIn, func(had map[string]string) string { return OldConfigLine(had, 0) }, map[string]map[string]string{
 		"terraform-proxmox-had=description=a+b%0A%26c&hostname=db&mp0=local-lvm%3Avm-20001-disk-1%2Cmp%3D%2Fdata": {

@@ -53,7 +53,8 @@ func (a *containerApply) beginUndo(ctx context.Context, holders []ctreinstall.Ho
 	for _, holder := range holders {
 		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.DiscardOptions(ctx))
 		for _, warning := range warnings {
-			a.Diags.AddWarning("The "+holder.Operation()+" was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
+			operation := holder.Operation()
+			a.Diags.AddWarning("The "+operation+" was undone with warnings", ctmodel.Kind.Describe(a.State)+": "+warning+".")
 		}
 		if err != nil {
 			return err

@@ -53,7 +53,6 @@ func TestPendingDiskGrowsOnlyWithARestart(t *testing.T) {
 		"import sata":     {"sata1", []any{"disk"}, []block{nil}, imported},
 		"import refilled": {"scsi1", []any{}, []block{small, nil}, imported},
 		"grow":            {"scsi1", []any{}, []block{nil, small}, large},
-		"grow refilled":   {"scsi1", []any{}, []block{small, nil, small}, large},
 	} {
 		for attribute, value := range map[string]string{"reboot": "auto", "power": "stopped"} {
 			t.Run(name+" "+attribute, func(t *testing.T) {

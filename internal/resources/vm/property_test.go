@@ -3,6 +3,7 @@ package vm_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -105,6 +106,15 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 			block["power"] = "stopped"
 		}
 		plan, diagnostics := guest.Plan(t, block)
+		if diagnostics.Errors().Contains("First apply without both entries") {
+			had, _ := before["disks"].(map[string]any)
+			staying := maps.Clone(block.At(t, "disks"))
+			maps.DeleteFunc(staying, func(slot string, _ any) bool { return had[slot] == nil })
+			if failed := guest.Apply(t, block.With(t, "disks", staying)).Errors(); len(failed) != 0 {
+				t.Fatalf("%s: %s", what, failed)
+			}
+			plan, diagnostics = guest.Plan(t, block)
+		}
 		if plan == nil {
 			t.Fatalf("%s: the plan failed: %s\n%v", what, diagnostics, config)
 		}

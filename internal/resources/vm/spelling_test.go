@@ -34,6 +34,7 @@ func oddSamples() spelling.Samples {
 		"disks.lun":                          "san:0.0.1.scsi-36",
 		"disks.volume":                       "local-lvm:vm-20001-disk-0",
 		"reinstall.keep":                     []string{"scsi1", "scsi2"},
+		"reinstall.erase":                    []string{"scsi1", "scsi2"},
 		"reinstall.trigger":                  "v1",
 		"cloud_init.drive_slot":              "ide0",
 		"cloud_init.drive_storage":           "local-lvm",

@@ -16,7 +16,7 @@ import (
 
 // fixedWords matches the expressions that may be part of a warning's summary: they have only a few
 // values, such as the kind of a guest.
-var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|summary|hidden\.Summary|twoDrivesSummary|foreignSystemSummary|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|operation|being|summary|hidden\.Summary|twoDrivesSummary|foreignSystemSummary|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
 // aboutData matches the summaries of the warnings that a plan deletes data, takes guests down or resets settings.
 // Those of engine/consequences are judged by the histories.
