@@ -268,7 +268,7 @@ func TestAccTemplateIsLookedUpAfterItsBuild(t *testing.T) {
 	state := strings.Replace(stateWithClone, `{"attributes"`, `{"index_key": "a", "attributes"`, 1)
 	target, workspace := switched(t, root, module, clusterWithClone, state)
 	writeText(t, filepath.Join(workspace.Dir(), "edit.auto.tfvars"), `template = "third"`)
-	acctest.MustRun(t, workspace, "plan", "-out=saved")
+	acctest.MustRun(t, workspace, "plan", "-out=saved", `-replace=module.m.proxmox_vm.v["a"]`)
 	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 803, byhand.Params{"name": "third", "scsi0": "local-lvm:3", "template": 1}))
 	acctest.MustRun(t, workspace, "apply", "saved")
 	if disk := guestsOf(t, target.Hand, true)[325]["scsi0"]; !strings.Contains(disk, "size=3G") {

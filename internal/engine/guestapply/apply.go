@@ -327,6 +327,10 @@ func (a *Apply) RecordCreated(created lifecycle.Created, err error) error {
 	return err
 }
 
+// ForgetTask forgets the task at which a reinstall was interrupted. After its undo, a later apply must not take that task
+// for the guest's creation.
+func (a *Apply) ForgetTask() { a.task = codec.UPID{} }
+
 // Resume waits for a creation that an earlier run started, and for the task that writes a new VM's settings.
 func (a *Apply) Resume(ctx context.Context) error {
 	mayBeWriting := a.task.IsZero() && a.IsAsCopied() && a.Kind.Kind == guestconfig.KindVM

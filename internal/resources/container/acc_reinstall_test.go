@@ -22,7 +22,7 @@ const database = `
     mp1 = { storage = "local-lvm", size_gib = 2, path = "/cache", backup = false }
   }
   network   = { net0 = { bridge = "vmbr0", ipv4 = { method = "dhcp" } } }
-  reinstall = { keep = ["mp0"]%s }
+  reinstall = { erase = ["mp1"]%s }
 `
 
 func databaseConfig(target *acctest.Target, template, trigger string) string {

@@ -60,6 +60,7 @@ func (a *containerApply) beginUndo(ctx context.Context, holders []ctreinstall.Ho
 			return err
 		}
 	}
+	a.ForgetTask()
 	a.Permission.Take() // Its configuration lacks the volumes that have come back.
 	return nil
 }

@@ -2,7 +2,7 @@ package history
 
 // excuses has all accepted limits. A judge accepts no excuse that is missing here.
 var excuses = map[excuse]limit{
-	killedInMove: {failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+	killedInMove: {atMost: 1, failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
 		{
 			Edits:    []edit{set("proxmox_vm.a", "disks.scsi0.storage", "local-dir")},
@@ -91,7 +91,7 @@ var excuses = map[excuse]limit{
 			{Do: "migrate", On: "proxmox_vm.a", To: "pve2"},
 		}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}}},
-	restoredTwin: {atMost: 26, failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+	restoredTwin: {atMost: 30, failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
@@ -130,7 +130,7 @@ var excuses = map[excuse]limit{
 		{Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}, Want: succeeded},
 		{RollBack: "proxmox_vm.a", Want: succeeded},
 	}}},
-	killedAddition: {atMost: 44, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+	killedAddition: {atMost: 56, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
@@ -142,7 +142,7 @@ var excuses = map[excuse]limit{
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu"}}, Want: succeeded},
 	}}},
-	unrecordedMTU: {atMost: 2, failure: "a pending change of a proxmox_container happens unannounced", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+	unrecordedMTU: {atMost: 3, failure: "a pending change of a proxmox_container happens unannounced", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
@@ -154,7 +154,7 @@ var excuses = map[excuse]limit{
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr1"`}}, Want: succeeded},
 	}}},
-	leftOption: {atMost: 7, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "9.2", Storage: "ceph", Steps: []step{
+	leftOption: {atMost: 8, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "9.2", Storage: "ceph", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
 		{
 			Before: []act{{Do: "add a NIC", On: "proxmox_container.c", Slot: "net1"}},

@@ -76,7 +76,9 @@ var causes = []cause{
 		})
 	}),
 	because(`VMID is already in use|^vmid \d+ is taken|not managed by this provider`, complaint.hasOtherGuests),
-	because(`in use by linked clone`, func(c complaint) bool { return c.hasOtherGuests() || len(c.reinstalledClonesOf(c.said)) > 0 }),
+	because(`in use by linked clone`, func(c complaint) bool {
+		return c.hasOtherGuests() || len(c.reinstalledClonesOf(c.said)) > 0 || c.hasUnorderedClone()
+	}),
 	because(`Cannot delete volume.*is in use`, func(c complaint) bool {
 		return slices.ContainsFunc(c.before.volumes, func(v pvelab.Volume) bool {
 			return names(c.text, v) && c.anyGuest(func(g *guest) bool { return g.vmid != v.VMID && g.refersTo(v) })
@@ -130,6 +132,19 @@ func (c complaint) anyGuest(is func(*guest) bool) bool {
 }
 
 func (c complaint) hasOtherGuests() bool { return len(c.unmanaged) > 1 || len(c.strays()) > 0 }
+
+// hasUnorderedClone reports whether a linked clone of the template no longer refers to it, so that the CLI does not
+// destroy that clone first.
+func (c complaint) hasUnorderedClone() bool {
+	return slices.ContainsFunc(keys(c.plan.changes), func(address string) bool {
+		clone := c.plan.said(address)
+		isClone := get(clone.Before, "linked_clone") == true &&
+			number(clone.Before, "template")+number(clone.Before, "clone_from") == number(c.Before, "vmid")
+		return isClone && !slices.ContainsFunc(clone.inForce, func(block object) bool {
+			return slices.Contains(configuration{address: block}.dependencies(address), c.address)
+		})
+	})
+}
 
 // reinstalledClonesOf returns the addresses of a destroyed template's linked clones that set reinstall.
 // They need create_before_destroy, which no provider can see.

@@ -28,3 +28,24 @@ func TestContainerRunsAgainAfterARestoreWhoseShutdownTimedOut(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from"}}, Want: succeeded},
 	}})
 }
+
+func TestFailedDestroyOfAnUndoneReinstallIsForgotten(t *testing.T) {
+	const c = "proxmox_container.c"
+	replay(t, history{Version: "9.3", Storage: "local-zfs", Steps: []step{
+		{Edits: []edit{
+			{Of: c, Value: container("c")},
+			set(c, "reinstall.trigger", "first"),
+			set(c, "rolling_update", object{"group": "web", "ready_url": readyURL}),
+		}, Want: succeeded},
+		{
+			Edits:    []edit{set(c, "reinstall.trigger", "second")},
+			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
+			Want:     failed + "Cannot update container: timed out",
+		},
+		{
+			Edits:    []edit{set(c, "reinstall.trigger", "first"), set(c, "node", "pve2")},
+			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 2}},
+			Want:     failed + "Cannot update container: timed out",
+		},
+	}})
+}
