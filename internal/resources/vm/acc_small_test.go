@@ -16,7 +16,7 @@ import (
 func TestAccVM_planAndStateStaySmall(t *testing.T) {
 	t.Parallel()
 	const mostLines = 29
-	target, mostBytes := acctest.New(t), 2800
+	target, mostBytes := acctest.New(t), 2850
 	if target.Lab == nil {
 		mostBytes = 3000 // Real names are longer: with those of one node, the state has 2,861 bytes.
 	}

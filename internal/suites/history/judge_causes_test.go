@@ -77,7 +77,7 @@ var causes = []cause{
 	}),
 	because(`VMID is already in use|^vmid \d+ is taken|not managed by this provider`, complaint.hasOtherGuests),
 	because(`in use by linked clone`, func(c complaint) bool {
-		return c.hasOtherGuests() || len(c.reinstalledClonesOf(c.said)) > 0 || c.hasUnorderedClone()
+		return c.hasOtherGuests() || len(c.stayingClonesOf(c.said)) > 0 || c.hasUnorderedClone()
 	}),
 	because(`Cannot delete volume.*is in use`, func(c complaint) bool {
 		return slices.ContainsFunc(c.before.volumes, func(v pvelab.Volume) bool {
@@ -146,16 +146,17 @@ func (c complaint) hasUnorderedClone() bool {
 	})
 }
 
-// reinstalledClonesOf returns the addresses of a destroyed template's linked clones that set reinstall.
-// They need create_before_destroy, which no provider can see.
-func (w *world) reinstalledClonesOf(template said) (addresses []string) {
+// stayingClonesOf returns the addresses of a destroyed template's linked clones that set reinstall, or no longer refer to
+// it. The former need create_before_destroy, which no provider can see. The latter may be planned before the template.
+func (w *world) stayingClonesOf(template said) (addresses []string) {
 	if template.Verb != protocol.Replace && template.Verb != protocol.Delete {
 		return nil
 	}
-	base := fmt.Sprintf("base-%d-disk-", number(template.Before, "vmid"))
+	base := fmt.Sprintf("-%d-disk-", number(template.Before, "vmid"))
 	for _, address := range keys(w.config) {
 		g := w.now.guestOf(w.state.values(address))
-		if g == nil || w.config[address]["reinstall"] == nil {
+		follows := w.config[address]["reinstall"] == nil && slices.Contains(w.config.dependencies(address), template.address)
+		if g == nil || follows || address == template.address {
 			continue
 		}
 		isLinked := slices.ContainsFunc(g.disks(), func(slot string) bool { return strings.Contains(g.config[slot], base) })

@@ -91,10 +91,14 @@ func (r *run) checkIdleSizes() {
 	}
 }
 
-// isTrialCopy reports whether a holder has restored a volume from a backup, beside the disk that was backed up.
+// isTrialCopy reports whether a holder has restored a volume from a backup: its root volume, or a mount point beside
+// the one that was backed up.
 func (t *truth) isTrialCopy(v pvelab.Volume) bool {
 	g := t.guests[v.VMID]
-	return g != nil && strings.Contains(g.config["description"], "terraform-proxmox-backup=") && slices.ContainsFunc(t.volumes, func(other pvelab.Volume) bool {
+	if g == nil || !strings.Contains(g.config["description"], "terraform-proxmox-backup=") {
+		return false
+	}
+	return volumeIn(g.config["rootfs"]) == v.ID || slices.ContainsFunc(t.volumes, func(other pvelab.Volume) bool {
 		return other.VMID != v.VMID && other.Contents.Disk == v.Contents.Disk && t.isAttached(other)
 	})
 }

@@ -173,7 +173,7 @@ var remedies = []struct {
 		r.inPVE("PUT", "/config", params{"delete": borrowedSlot})
 	}},
 	{regexp.MustCompile(`Destroy or replace all of its linked clones`), func(r refusal) {
-		for _, clone := range r.reinstalledClonesOf(r.said) {
+		for _, clone := range r.stayingClonesOf(r.said) {
 			r.address = clone
 			r.edit("reinstall", nil)
 			r.edit("replace", "auto")

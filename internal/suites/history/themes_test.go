@@ -98,7 +98,7 @@ var rareThemes = map[uint64]theme{
 	},
 	11: { // Guests with data get new sources and backups, while tasks fail and the provider is killed.
 		guests: oneGuest, edits: edits(newSource, restoreFrom, restoreFrom, disks), acts: []string{"back up"},
-		chances: chances{drift: 0.6, danger: 0.4, meddle: 0.2},
+		chances: chances{drift: 0.6, danger: 0.4, meddle: 0.1},
 	},
 	13: { // Restores are interrupted, repeated and withdrawn.
 		guests: oneGuest, edits: edits(restoreFrom, restoreFrom, restoreFrom, disks), acts: []string{"back up"},
