@@ -135,7 +135,7 @@ func TestAccVM_power(t *testing.T) {
 	apply(t, workspace, config(`power = "running"`))
 	status("running")
 	apply(t, workspace, config(`power = "paused"`))
-	apply(t, workspace, config(`power = "stopped"`))
+	apply(t, workspace, config("power = \"stopped\"\nstop = { force = true }")) // A paused system cannot shut down.
 	status("stopped")
 	apply(t, workspace, config(`power = "running"`))
 	target.PowerByHand(t, "acc-power", "stop")

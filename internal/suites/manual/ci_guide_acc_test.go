@@ -94,7 +94,7 @@ resource "proxmox_vm" "removed" {
 resource "proxmox_vm" "moved" {
   name     = "moved"
   template = 9000
-  disks    = { (var.edit ? "virtio1" : "scsi1") = { size_gib = 5, storage = proxmox_storage.files.name } }
+  disks    = { (var.edit ? "virtio1" : "scsi1") = { size_gib = var.edit ? 6 : 5, storage = proxmox_storage.files.name } }
 }
 resource "proxmox_volume" "data" {
   name     = "data"

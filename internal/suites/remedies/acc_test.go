@@ -69,6 +69,7 @@ func TestAccMessagesFitTheCommand(t *testing.T) {
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`resource "proxmox_vm" "a" {
   name     = "acc-web"
   template = %d
+  replace  = "auto"
   power    = "stopped"
 }
 `, template)))
