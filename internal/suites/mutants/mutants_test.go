@@ -185,8 +185,8 @@ var mutants = []mutant{
 	{name: "any-edit-replaces", edits: []edit{
 		{"engine/guestplan/consent.go", "if len(d.Replaces) == 0", "OLD || PLANTED"},
 	}},
-	{name: "vm-ignores-keep", edits: []edit{
-		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["keep"])`, `if settings.IsKnown(d.Reinstall()["keep"]) && PLANTED { return nil }; OLD`},
+	{name: "vm-erases-a-data-disk", edits: []edit{
+		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["erase"])`, `if d.Reinstall() != nil && d.Disks()["scsi1"] != nil && PLANTED { return []string{"scsi1"} }; OLD`},
 	}},
 
 	// Proof that a volume is the recorded one.
