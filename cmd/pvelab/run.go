@@ -26,6 +26,9 @@ var (
 	tuningVariable = regexp.MustCompile(`^PROXMOX_(TIMEOUT_|LIMIT_|CHECK_KEYS$|REPORT_INHERITED_VALUES$)`)
 )
 
+// allowedVariable lists the only endpoints that the provider may use, whatever its configuration sets.
+const allowedVariable = "PVELAB_ALLOWED_ENDPOINTS"
+
 var errCannotStart = errors.New("cannot start the command")
 
 // run starts a lab, runs the command after the flags or else a shell, and stops the lab. If the command
@@ -35,6 +38,7 @@ func run(ctx context.Context, args, environment []string, out, messages io.Write
 	if err != nil {
 		return err
 	}
+	outerLabs := allowedIn(environment)
 	environment, removed := withoutClusters(environment)
 	if len(removed) > 0 {
 		_, _ = fmt.Fprintln(messages, "pvelab: ignoring these variables, which may point at a real cluster:", strings.Join(removed, ", "))
@@ -43,6 +47,11 @@ func run(ctx context.Context, args, environment []string, out, messages io.Write
 		for _, v := range variables {
 			environment = append(environment, v.name+"="+v.value)
 		}
+		var allowed []string
+		for _, node := range lab.Nodes() {
+			allowed = append(allowed, lab.NodeURL(node))
+		}
+		environment = append(environment, allowedVariable+"="+strings.Join(append(allowed, outerLabs...), ","))
 		stop := syscall.SIGTERM
 		if len(words) == 0 {
 			stop = syscall.SIGHUP // An interactive shell ignores SIGTERM.
@@ -60,6 +69,16 @@ func run(ctx context.Context, args, environment []string, out, messages io.Write
 		child.Env, child.Stdin, child.Stdout, child.Stderr = environment, os.Stdin, out, messages
 		return runToEnd(child, stop)
 	})
+}
+
+// allowedIn returns the endpoints of the labs in whose shell this one starts, as for a test of two clusters.
+func allowedIn(environment []string) []string {
+	for _, entry := range environment {
+		if endpoints, found := strings.CutPrefix(entry, allowedVariable+"="); found && endpoints != "" {
+			return strings.Split(endpoints, ",")
+		}
+	}
+	return nil
 }
 
 // withoutClusters returns the environment without the variables that may point at a cluster, and their names.

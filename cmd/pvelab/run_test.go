@@ -131,3 +131,17 @@ func TestShellSkipsItsStartupFiles(t *testing.T) {
 		t.Errorf("the shell's endpoint is %q: %v", &out, err)
 	}
 }
+
+func TestRunAllowsOnlyItsLabAndTheEnclosingOnes(t *testing.T) {
+	t.Parallel()
+	for outer, rest := range map[string]string{"": "", "https://127.0.0.1:1": ",https://127.0.0.1:1"} {
+		var out strings.Builder
+		script := `echo "$PVELAB_ALLOWED_ENDPOINTS"; printf %s "$PROXMOX_ENDPOINT,$PVELAB_OTHER_ENDPOINTS"`
+		if err := run(t.Context(), []string{"--", "sh", "-c", script}, []string{allowedVariable + "=" + outer}, &out, io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		if allowed, own, _ := strings.Cut(out.String(), "\n"); allowed != own+rest {
+			t.Errorf("the allowed endpoints are %q, want %q", allowed, own+rest)
+		}
+	}
+}

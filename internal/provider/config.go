@@ -26,6 +26,7 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 		Connection: proxmox.Connection{
 			Endpoint:          s.endpoint.value,
 			FallbackEndpoints: commaSeparated(s.fallbackEndpoints.value),
+			LabEndpoints:      commaSeparated(s.labEndpoints),
 			TokenID:           textfile.Token(s.tokenID.value),
 			TokenSecret:       s.tokenSecret.value,
 			TokenSecretFile:   s.tokenSecretFile.value,

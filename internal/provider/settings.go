@@ -43,6 +43,8 @@ type settings struct {
 	create, read, update, remove            *setting
 
 	config model
+	// labEndpoints is the value of [labVariable].
+	labEndpoints string
 	// renames is a hint about environment variables of other providers. It may be empty.
 	renames string
 }
@@ -124,7 +126,11 @@ func (s *settings) credentials() []*setting {
 	return []*setting{s.token, s.tokenID, s.tokenSecret, s.tokenSecretFile, s.username, s.password, s.passwordFile}
 }
 
+// labVariable is set by `pvelab run` to the only endpoints that the provider may use. No attribute overrides it.
+const labVariable = "PVELAB_ALLOWED_ENDPOINTS"
+
 func (s *settings) readEndpoints(env lookup) {
+	s.labEndpoints, _ = env(labVariable)
 	if !s.endpoint.isSet() {
 		fill(env, s.fallbackEndpoints)
 	}

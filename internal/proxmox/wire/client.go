@@ -60,6 +60,9 @@ func New(o Connection, requests int, probe MembershipProbe, shared notes.Store, 
 	// credentials, error conversion, stalled endpoints, failover, retries.
 	innermost := newTransports(config, requests)
 	innermost.proxy = proxy
+	if len(o.LabEndpoints) > 0 {
+		innermost.connectDirectly()
+	}
 	if o.Transport != nil {
 		innermost.divert(o.Transport)
 	}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -24,6 +25,9 @@ type Connection struct {
 	// FallbackEndpoints are other nodes of the same cluster, tried in order if the earlier ones are
 	// unreachable.
 	FallbackEndpoints []string
+	// LabEndpoints are those of the simulators that `pvelab run` has started. If there are any, every other
+	// endpoint is rejected, and no proxy is used.
+	LabEndpoints []string
 
 	// TokenID is the API token's ID, "user@realm!tokenid".
 	TokenID string
@@ -133,13 +137,26 @@ func (p *Problems) Err() error { return errors.Join(p.list...) }
 
 // endpoints returns the "host:port" of each endpoint, starting with the primary one.
 func (o *Connection) endpoints(p *Problems) []string {
-	host, _ := parseEndpoint("Endpoint", o.Endpoint, p)
-	hosts := []string{host}
+	hosts := []string{o.allowedHost("Endpoint", o.Endpoint, p)}
 	for _, fallback := range o.FallbackEndpoints {
-		host, _ = parseEndpoint("FallbackEndpoints", fallback, p)
-		hosts = append(hosts, host)
+		hosts = append(hosts, o.allowedHost("FallbackEndpoints", fallback, p))
 	}
 	return hosts
+}
+
+// allowedHost returns the "host:port" of an endpoint, and adds a problem if it is outside [Connection.LabEndpoints].
+func (o *Connection) allowedHost(field, endpoint string, p *Problems) string {
+	host, _ := parseEndpoint(field, endpoint, p)
+	isOfLab := slices.ContainsFunc(o.LabEndpoints, func(lab string) bool {
+		labHost, _ := parseEndpoint("", lab, new(Problems))
+		return labHost == host
+	})
+	if len(o.LabEndpoints) > 0 && host != "" && !isOfLab {
+		p.Add(field, fmt.Sprintf("%s is not the simulator, and under `pvelab run` the provider connects to nothing else. Nothing was sent. "+
+			"To use the simulator at %s, omit the endpoints, credentials and CA from the provider block, or set them to null. "+
+			"To use a real cluster, run the command outside `pvelab run`", host, o.LabEndpoints[0]))
+	}
+	return host
 }
 
 // prefixes returns the path before /api2/json of each endpoint, by "host:port".

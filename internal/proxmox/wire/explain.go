@@ -88,18 +88,19 @@ func readError(req *http.Request, resp *http.Response) *apierrors.Error {
 		Errors  map[string]codec.Text `json:"errors"`
 	}
 	sent := paramsOf(req)
+	quote := func(text string) string { return hideHeaders(scrub(text, sent), resp) }
 	if content := contentOf(resp); isServerRefusal(resp) {
-		e.Message = scrub(strings.TrimSpace(string(content)), sent)
+		e.Message = quote(strings.TrimSpace(string(content)))
 	} else if isAPIError(content) && json.Unmarshal(content, &body) == nil {
-		e.Message = scrub(strings.TrimSpace(body.Message), sent)
+		e.Message = quote(strings.TrimSpace(body.Message))
 		for name, text := range body.Errors {
 			if e.Params == nil {
 				e.Params = map[string]string{}
 			}
-			e.Params[name] = scrub(string(text), sent)
+			e.Params[name] = quote(string(text))
 		}
 	}
-	e.Reason = scrub(e.Reason, sent)
+	e.Reason = quote(e.Reason)
 	e.Message = cmp.Or(e.Message, strings.TrimSpace(e.Reason), http.StatusText(e.Status), fmt.Sprintf("status %d", e.Status))
 	return e
 }

@@ -113,5 +113,5 @@ func proxyError(req *http.Request, resp *http.Response) *apierrors.ProxyError {
 	if found := pageTitle.FindSubmatch(contentOf(resp)); found != nil {
 		title = html.UnescapeString(string(found[1]))
 	}
-	return &apierrors.ProxyError{Status: resp.StatusCode, Title: strings.TrimSpace(scrub(title, paramsOf(req)))}
+	return &apierrors.ProxyError{Status: resp.StatusCode, Title: strings.TrimSpace(hideHeaders(scrub(title, paramsOf(req)), resp))}
 }

@@ -58,7 +58,7 @@ func (t *logTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		fields["error"] = scrub(err.Error(), params)
 	} else {
-		fields["status"] = scrub(resp.Status, params)
+		fields["status"] = hideHeaders(scrub(resp.Status, params), resp)
 	}
 	t.log(req.Context(), "Proxmox VE API request", fields)
 	return resp, err
@@ -97,7 +97,7 @@ func hide(params url.Values) map[string]string {
 	return shown
 }
 
-// scrub removes the values of secret parameters from a PVE message that echoes them.
+// scrub removes the values of secret parameters from a message that echoes them, also as the form has encoded them.
 func scrub(text string, params url.Values) string {
 	for name, values := range params {
 		if !isSecret(name, values) {
@@ -105,7 +105,7 @@ func scrub(text string, params url.Values) string {
 		}
 		for _, value := range values {
 			if value != "" {
-				text = strings.ReplaceAll(text, value, redacted)
+				text = strings.NewReplacer(value, redacted, url.QueryEscape(value), redacted).Replace(text)
 			}
 		}
 	}

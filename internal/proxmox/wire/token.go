@@ -60,11 +60,14 @@ func (c *tokenAuth) authorize(req *http.Request, _ http.RoundTripper) (string, e
 	return header, nil
 }
 
+// tokenScheme starts the Authorization header of an API token.
+const tokenScheme = "PVEAPIToken="
+
 // header returns the value of the Authorization header.
 func (c *tokenAuth) header() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return fmt.Sprintf("PVEAPIToken=%s=%s", headerEscaper.Replace(c.id.String()), c.secret)
+	return tokenScheme + headerEscaper.Replace(c.id.String()) + "=" + c.secret
 }
 
 // headerEscaper escapes a token ID, because PVE ends the header at a semicolon and unescapes it.

@@ -78,6 +78,11 @@ func (w *transports) divert(to http.RoundTripper) {
 	}
 }
 
+// connectDirectly makes the transports ignore the environment's proxy, which may lead to any host.
+func (w *transports) connectDirectly() {
+	w.pool.Proxy, w.read.Proxy, w.write.Proxy = nil, nil, nil
+}
+
 // forRequest returns the transport for a request.
 func (w *transports) forRequest(req *http.Request) *http.Transport {
 	switch {
@@ -105,8 +110,9 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	w.proxy.rewrite(sent)
 	resp, err := w.forRequest(req).RoundTrip(sent)
 	if err != nil {
-		return nil, err
+		return nil, withoutEchoes(err, sent)
 	}
+	resp.Request = sent // The outer layers hide its headers in what they quote.
 	defer func() { _ = resp.Body.Close() }()
 	inTime := time.AfterFunc(w.timeout, cancel).Stop
 	limit := responseLimit(req)
@@ -115,7 +121,7 @@ func (w *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	case err != nil && late && req.Context().Err() == nil:
 		return nil, errTooSlow
 	case err != nil:
-		return nil, fmt.Errorf("reading the response: %w", err)
+		return nil, fmt.Errorf("reading the response: %w", withoutEchoes(err, sent))
 	case len(body) > limit:
 		return nil, fmt.Errorf("%w: it is larger than %d MiB", errTooLarge, limit>>20)
 	}
