@@ -26,6 +26,8 @@ type cephCluster struct {
 	managerStopped time.Time
 	// noAutoscaler is set while the manager reports usage, but not the autoscaler's status.
 	noAutoscaler bool
+	// replicationNetwork is cluster_network, or "" if the OSDs replicate over the nodes' own network.
+	replicationNetwork string
 }
 
 // cephPool is a pool of the Ceph cluster. A target or minimum of 0 is not set.
@@ -69,7 +71,7 @@ func (l *Lab) routeCeph() {
 		"DELETE pool/{name}": cephPoolDestroy, "GET pool/{name}/status": cephPoolStatus,
 		"GET mds": cephMDSList, "POST mds/{name}": cephMDSCreate, "DELETE mds/{name}": cephMDSDestroy,
 		"POST start": cephService("srvstart", false), "POST stop": cephService("srvstop", true),
-		"GET fs": cephFSList, "POST fs/{name}": cephFSCreate, "DELETE fs/{name}": cephFSDestroy,
+		"GET cfg/raw": cephConfigFile, "GET fs": cephFSList, "POST fs/{name}": cephFSCreate, "DELETE fs/{name}": cephFSDestroy,
 	} {
 		method, path, _ := strings.Cut(endpoint, " ")
 		l.handle(method, "/nodes/{node}/ceph/"+path, func(c *call) (any, error) {
@@ -80,6 +82,30 @@ func (l *Lab) routeCeph() {
 		})
 	}
 	l.handle("GET", "/nodes/{node}/ceph/pool/{name}", func(*call) (any, error) { return subdirs("name", "status"), nil })
+}
+
+// cephConfigFile returns ceph.conf as `pveceph init` and `pveceph mon create` write it, with a monitor on each node.
+// A network is written as the address of the node that was set up first.
+func cephConfigFile(c *call) (any, error) {
+	var addresses []string
+	var monitors strings.Builder
+	for _, name := range c.lab.members() {
+		if !c.lab.ceph.lacking[name] {
+			addresses = append(addresses, c.lab.nodes[name].ip)
+			monitors.WriteString("[mon." + name + "]\n\tpublic_addr = " + c.lab.nodes[name].ip + "\n\n")
+		}
+	}
+	public := addresses[0] + "/24"
+	return "[global]\n\tauth_client_required = cephx\n\tcluster_network = " + orDefault(c.lab.ceph.replicationNetwork, public) +
+		"\n\tmon_host = " + strings.Join(addresses, " ") + "\n\tpublic_network = " + public + "\n\n" + monitors.String(), nil
+}
+
+// SetCephClusterNetwork gives Ceph's OSDs a network of their own for replication, such as "10.98.0.0/24".
+func (f *Faults) SetCephClusterNetwork(cidr string) error {
+	return f.withNode(f.lab.opts.Nodes[0], func(l *Lab, _ *node) error {
+		l.ceph.replicationNetwork = cidr
+		return nil
+	})
 }
 
 // RemoveCeph simulates a node on which Ceph is not installed.

@@ -38,7 +38,7 @@ func (j *job) recordAdded(had, has ruleset) {
 
 // addedRules warns of the rules that were added outside Terraform, and that an update removes.
 func (c *check) addedRules() {
-	if len(c.added) == 0 || !c.managesAllRules() || c.planned.Rules.IsUnknown() {
+	if len(c.added) == 0 || !c.planned.managesAllRules() || c.planned.Rules.IsUnknown() {
 		return
 	}
 	var removed []string
@@ -47,14 +47,9 @@ func (c *check) addedRules() {
 			removed = append(removed, summary)
 		}
 	}
-	c.warnOfRemovedRules(removed)
-}
-
-// warnOfRemovedRules warns of rules that the configuration never had.
-func (c *check) warnOfRemovedRules(rules []string) {
-	if len(rules) > 0 {
+	if len(removed) > 0 {
 		c.diags.AddAttributeWarning(path.Root("rules"), "Firewall rules that are not in the configuration are removed by this apply",
-			fmt.Sprintf("%d %s of %s will be removed: %s. ", len(rules), explain.Plural(len(rules), "rule", "rules"), c.scope, strings.Join(rules, "; "))+
+			fmt.Sprintf("%d %s of %s will be removed: %s. ", len(removed), explain.Plural(len(removed), "rule", "rules"), c.scope, strings.Join(removed, "; "))+
 				"To keep what was added outside Terraform, add it to rules, or set ownership = \"tagged\". Without that setting, this resource manages the whole list.")
 	}
 }

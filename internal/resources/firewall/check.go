@@ -53,12 +53,14 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.inUse(ctx)
 	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
 	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
-	if !c.state.ruleset().managed {
-		c.takeover(ctx)
-	} else if c.planned.Scope.Equal(c.state.Scope) {
+	if c.state.ruleset().managed && c.planned.Scope.Equal(c.state.Scope) {
 		c.addedRules()
 	}
-	c.takeoverOfNames(ctx)
+	if data.Command.Destroys { // The CLI discards this plan, and an error would block the destroy.
+		return
+	}
+	c.betweenNodes(ctx, creates)
+	c.takeover(ctx)
 	if creates {
 		c.secondOwner(ctx)
 	}
@@ -163,32 +165,8 @@ func (c *check) privileges(ctx context.Context) {
 	use.Check(ctx, c.client, c.diags)
 }
 
-// managesAllRules reports whether the resource manages the whole list of rules, and not only those with its marker.
-func (c *check) managesAllRules() bool { return c.want.managed && c.planned.marker() == "" }
-
 // isOfUnlocatedGuest reports whether the firewall belongs to a guest whose node is not known.
 func (c *check) isOfUnlocatedGuest() bool { return c.scope.IsGuest() && c.scope.Node == "" }
-
-// takeover names the existing rules that a resource will remove when it begins to manage the list. The
-// apply repeats the plan, and so also names those that were added since.
-func (c *check) takeover(ctx context.Context) {
-	if !c.managesAllRules() || c.isOfUnlocatedGuest() {
-		return
-	}
-	has, err := readNormalizedRules(ctx, c.client, c.scope)
-	if err != nil {
-		return
-	}
-	var foreign []string
-	wanted := positions(c.want.rules)
-	for _, rule := range has.Rules {
-		if _, stays := wanted[rule]; !stays {
-			foreign = append(foreign, summaryOf(rule))
-		}
-	}
-	c.sharesRules = len(foreign) == 0 && len(has.Rules) > 0
-	c.warnOfRemovedRules(foreign)
-}
 
 // nodeLockout warns about node rules that may block the provider, since they are evaluated before
 // the cluster's rules. Whether the node's firewall is active depends on the cluster's.
@@ -267,7 +245,7 @@ func (c *check) lockoutReason(ctx context.Context, planned definitions) (why str
 		"something else keeps the nodes reachable, set accept_lockout_risk = true.", why), nil
 }
 
-// checkLockout reports whether the provider keeps its access, and adds an error if not. It runs before
+// checkLockout reports whether the provider and the nodes keep their access, and adds an error if not. It runs before
 // anything is changed.
 func (j *job) checkLockout(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
@@ -276,7 +254,11 @@ func (j *job) checkLockout(ctx context.Context, planned, state model) bool {
 	if why != "" {
 		j.diags.AddAttributeError(path.Root("options").AtName("enabled"), lockoutSummary, "Nothing was changed. "+why)
 	}
-	return err == nil && why == ""
+	enablesCluster := j.scope.Kind == proxmox.FirewallCluster && j.want.options[keyEnable] == "1"
+	if enablesCluster && !j.diags.HasError() {
+		explain.AddError(j.diags, cutOffAction, c.rejectCutOff(ctx, c.defined(), []check{c}))
+	}
+	return !j.diags.HasError()
 }
 
 // fullyKnown reports whether all values that affect access to the nodes are known.

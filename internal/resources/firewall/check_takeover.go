@@ -3,7 +3,6 @@ package firewall
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -33,67 +32,30 @@ func (c *check) secondOwner(ctx context.Context) {
 	}
 }
 
-// takeoverOfNames names what existing IP sets and aliases lose when the resource begins to manage them.
-// The state has nothing of them, so the plan shows no removal. What cannot be read is left to the apply.
-func (c *check) takeoverOfNames(ctx context.Context) {
-	isUndecided := hasUnknown(c.planned.IPSets) || hasUnknown(c.planned.Spoofing) || hasUnknown(c.planned.Aliases)
-	if isUndecided || c.isOfUnlocatedGuest() {
+// takeover rejects a plan that deletes existing entries without showing them, or warns if that is allowed. What cannot be
+// read is left to the apply. The second plan of a replacement lacks the state, whose entries are not lost.
+func (c *check) takeover(ctx context.Context) {
+	isUndecided := c.planned.Ownership.IsUnknown() || c.planned.Tag.IsUnknown()
+	if isUndecided || c.isOfUnlocatedGuest() || handover.PlanOf(ctx).IsSecond {
 		return
 	}
-	was := c.state.ruleset()
-	aliases := slices.DeleteFunc(addedNames(c.want.aliases, was.aliases), func(name string) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(was.aliases)), func(own string) bool { return strings.EqualFold(own, name) })
-	})
-	lost := slices.Concat(c.lostMembers(ctx, addedNames(c.want.sets, was.sets)), c.lostAddresses(ctx, aliases))
-	if len(lost) > 0 {
-		c.diags.AddWarning("Existing IP sets or aliases are overwritten by this apply",
-			fmt.Sprintf("The apply takes over IP sets or aliases of %s, and removes what the configuration lacks: %s. ", c.scope, strings.Join(lost, ", "))+
-				"Add to the configuration what should stay, or choose another name.")
+	t := takeover{client: c.client, scope: c.scope, planned: c.planned}
+	if before, _ := c.state.scope(ctx, c.diags); !c.state.ID.IsNull() && before.String() == c.scope.String() {
+		t.state = c.state
 	}
-}
-
-// addedNames returns the sorted keys that only want has.
-func addedNames[T any](want, was map[string]T) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(name string) bool {
-		_, had := was[name]
-		return had
-	})
-}
-
-func (c *check) lostMembers(ctx context.Context, added []string) (lost []string) {
-	if len(added) == 0 {
-		return nil
+	parts := t.parts()
+	has, err := readParts(ctx, c.client, c.scope, parts)
+	if err != nil {
+		return
 	}
-	existing, _, _ := c.client.Firewall.Sets(ctx, c.scope)
-	for _, name := range added {
-		if _, exists := existing[name]; !exists {
-			continue
-		}
-		has, _, _ := c.client.Firewall.Members(ctx, c.scope, name)
-		for _, member := range has {
-			if except, stays := c.want.sets[name][normalizeNetwork(member.CIDR)]; !stays || except != bool(member.NoMatch) {
-				lost = append(lost, member.CIDR+" in IP set "+name)
-			}
-		}
+	lost := t.lost(parts, has)
+	c.sharesRules = len(has.rules) > 0 && !slices.ContainsFunc(lost, entry.isRule)
+	switch {
+	case !t.isAllowed(ctx, parts, lost):
+		c.diags.AddError(takeoverSummary, t.refusal(lost))
+	case len(lost) > 0:
+		c.diags.AddWarning("Existing firewall entries are deleted by this apply", t.describe(lost)+" To keep one, add it to the configuration.")
 	}
-	return lost
-}
-
-func (c *check) lostAddresses(ctx context.Context, added []string) (lost []string) {
-	if len(added) == 0 {
-		return nil
-	}
-	existing, _, _ := c.client.Firewall.Aliases(ctx, c.scope)
-	addresses := map[string]string{}
-	for _, alias := range existing {
-		addresses[strings.ToLower(alias.Name)] = alias.CIDR // PVE ignores the case of the name.
-	}
-	for _, name := range added {
-		if address, exists := addresses[strings.ToLower(name)]; exists && normalizeNetwork(address) != c.want.aliases[name] {
-			lost = append(lost, address+" of alias "+name)
-		}
-	}
-	return lost
 }
 
 // takesOverUnchanged reports whether a new resource is known to find its options, rules, IP sets and

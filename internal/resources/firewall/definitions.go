@@ -97,8 +97,12 @@ func (d definitions) fill(ctx context.Context, client *proxmox.Client, lists ...
 	for _, group := range d.groups {
 		rules = append(rules, group...)
 	}
-	for _, rule := range append(rules, proxmox.FirewallRule{Source: "+" + managementSet}) {
-		name, isSet := strings.CutPrefix(referenceOf(rule.Source), "+")
+	ends := []string{"+" + managementSet}
+	for _, rule := range rules {
+		ends = append(ends, rule.Source, rule.Destination)
+	}
+	for _, end := range ends {
+		name, isSet := strings.CutPrefix(referenceOf(end), "+")
 		if _, known := d.sets[name]; known || !isSet || strings.Contains(name, "/") {
 			continue
 		}

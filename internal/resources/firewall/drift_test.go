@@ -83,7 +83,7 @@ func TestEmptyListTakesOverTheRules(t *testing.T) {
 	lab := newLab(t)
 	wall := applied(t, lab, ofCluster(nil))
 	byHand(t, lab.Hand, http.MethodPost, clusterFirewall+"/rules", byhand.Params{"type": "in", "action": "DROP"})
-	wall.Apply(t, ofCluster(object{"rules": []any{}})).Single(t, "1 rule of cluster will be removed")
+	wall.Apply(t, ofCluster(object{"rules": []any{}, "ownership": "exclusive"})).Single(t, deletesAnyway, "in DROP")
 	wantRules(t, lab.Hand, clusterFirewall)
 }
 

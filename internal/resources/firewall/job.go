@@ -29,6 +29,8 @@ type job struct {
 	diags     *diag.Diagnostics
 	// update is set if only the differences between a state and a plan are applied.
 	update *update
+	// takeover is set for a create or an update.
+	takeover *takeover
 
 	cur current
 	// before is what the first attempt found, and changed is set once a call may have changed that.
@@ -143,7 +145,7 @@ func (j *job) attempt(ctx context.Context) error {
 	if j.before == nil {
 		j.before = j.snapshot()
 	}
-	if err := sequence(ctx, j.keepUnplanned, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {
+	if err := sequence(ctx, j.keepUnplanned, j.checkTakeover, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {
 		return err
 	}
 	j.unwritten = j.commentChanges()

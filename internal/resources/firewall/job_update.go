@@ -12,8 +12,8 @@ import (
 // update is a planned update, without the imported values that the resource does not manage.
 type update struct{ planned, state model }
 
-// errLockout means that [job.checkLockout] has reported an error.
-var errLockout = errors.New("the firewall would lock the provider out")
+// errReported means that a check has added its error to the diagnostics.
+var errReported = errors.New("a check has rejected the change")
 
 // keepUnplanned makes the job leave the parts that the plan does not change as they were just read.
 // Someone may have changed them since the plan, which did not show that this is reverted.
@@ -46,7 +46,7 @@ func (j *job) keepUnplanned(ctx context.Context) error {
 		j.want.rules, drifted = has.rules, true
 	}
 	if drifted && !j.checkLockout(ctx, j.update.planned, j.update.state) {
-		return errLockout
+		return errReported
 	}
 	return nil
 }

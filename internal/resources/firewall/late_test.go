@@ -114,7 +114,7 @@ func TestTakingOverTheRulesNamesThoseAddedAfterThePlan(t *testing.T) {
 			saved := wall.Save(t, protocol.Step{Config: of(20000, object{"rules": []any{port("443", nil)}})})
 			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
 			lab.NextRun(t)
-			saved.Apply(t).Warnings().WantContains(t, "1 rule of vm/20000 will be removed: in DROP from 10.0.0.8")
+			saved.Apply(t).Errors().Single(t, wouldDelete, "in DROP from 10.0.0.8")
 		})
 	}
 }
@@ -123,6 +123,7 @@ func TestTakingOverASetOrAliasNamesWhatItLoses(t *testing.T) {
 	t.Parallel()
 	after := protocol.Step{Config: of(20000, object{
 		"ip_sets": object{"blocked": []any{"10.0.0.1"}, "fresh": []any{"10.0.0.2"}}, "aliases": object{"lan": "10.0.0.0/8", "same": "10.0.0.3"},
+		"ownership": "exclusive",
 	})}
 	for name, before := range map[string]object{"create": nil, "update": of(20000, object{"rules": []any{}})} {
 		t.Run(name, func(t *testing.T) {
@@ -138,7 +139,7 @@ func TestTakingOverASetOrAliasNamesWhatItLoses(t *testing.T) {
 			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/ipset/blocked", byhand.Params{"cidr": "10.0.0.9"})
 			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/aliases", byhand.Params{"name": "same", "cidr": "10.0.0.3/32"})
 			saved := wall.Save(t, after)
-			saved.Planning.Warnings().Single(t, "the configuration lacks: 10.0.0.9 in IP set blocked. ")
+			saved.Planning.Warnings().Single(t, "does not show: 10.0.0.9 in IP set blocked. ")
 
 			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/aliases", byhand.Params{"name": "LAN", "cidr": "10.1.0.0/16"})
 			lab.NextRun(t)

@@ -12,13 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
-// managementPorts are the TCP ports that must stay open to the provider, PVE's API and SSH, with their
-// macro and service names.
-var managementPorts = []struct {
-	port           int
-	macro, service string
-}{{8006, "PMG", ""}, {22, "SSH", "ssh"}}
-
 // managementSet is the set whose members PVE allows to reach the nodes if no rule matches:
 // pve-firewall evaluates it after the rules and before the policy.
 const managementSet = "management"
@@ -139,8 +132,8 @@ func (d definitions) rulesBlockReason(from netip.Addr, rules []proxmox.FirewallR
 // blockedPort returns the first management port that rules and a policy may block for an address, or 0.
 func (d definitions) blockedPort(from netip.Addr, rules []proxmox.FirewallRule, policy string) int {
 	a, rules := connection{from: from, sets: d.sets, aliases: d.aliases}, d.expand(rules)
-	for _, entrance := range managementPorts {
-		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.service
+	for _, entrance := range managementServices {
+		a.port, a.macro, a.service = entrance.port, entrance.macro, entrance.portName
 		if !a.allowedBy(rules, policy) {
 			return a.port
 		}
@@ -244,13 +237,27 @@ func (a connection) source(end string) likelihood {
 		}
 		return a.in(cidr)
 	case strings.Contains(end, "-"):
-		return perhaps
+		return a.inRange(end)
 	}
 	best := never
 	for _, item := range strings.Split(end, ",") {
 		best = max(best, a.in(item))
 	}
 	return best
+}
+
+// inRange returns whether a range such as 10.0.0.1-10.0.0.9 contains the address.
+func (a connection) inRange(text string) likelihood {
+	from, to, _ := strings.Cut(text, "-")
+	first, _ := netip.ParseAddr(from)
+	last, _ := netip.ParseAddr(to)
+	switch {
+	case !first.IsValid() || !last.IsValid():
+		return perhaps
+	case first.Compare(a.from) <= 0 && a.from.Compare(last) <= 0:
+		return surely
+	}
+	return never
 }
 
 // inSet returns whether the set contains the address and none of its exceptions do.

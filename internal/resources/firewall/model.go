@@ -143,6 +143,9 @@ func (m model) marker() marker {
 	return marker(m.Tag.ValueString())
 }
 
+// managesAllRules reports whether the resource manages the whole list of rules, and not only those with its marker.
+func (m model) managesAllRules() bool { return !m.Rules.IsNull() && m.marker() == "" }
+
 // identifier returns the resource's ID, which is also its import ID.
 func (m model) identifier(scope proxmox.FirewallScope) string {
 	if tag := m.marker(); tag != "" {

@@ -277,18 +277,18 @@ func TestPlanDiagnostics(t *testing.T) {
 	createManagedVM(t, lab, 20000, "virtio,bridge=vmbr0")
 	byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "ACCEPT"})
 	enabled := object{"enabled": true}
-	plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"options": enabled, "rules": []any{}}))
+	plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"options": enabled, "ownership": "exclusive", "rules": []any{}}))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	diagnostics.Warnings().WantContains(t, "does not filter net0", "1 rule of vm/20000 will be removed")
+	diagnostics.Warnings().WantContains(t, "does not filter net0", deletesAnyway)
 	for _, owned := range []object{
 		{"options": enabled, "ownership": "tagged", "tag": "mine", "rules": []any{}},
 		{"options": enabled, "rules": []any{allow(object{"enabled": false}), allow(nil)}},
 		{"options": enabled},
 	} {
 		plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, owned))
-		if plan == nil || strings.Contains(diagnostics.String(), "will be removed") {
+		if plan == nil || strings.Contains(diagnostics.String(), deletesAnyway) {
 			t.Errorf("with %v: got %s, want a plan without a warning about removed rules", owned, diagnostics)
 		}
 	}
@@ -304,7 +304,7 @@ func TestPlanDiagnostics(t *testing.T) {
 	}
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: "/cluster/firewall/macros", Status: http.StatusInternalServerError, Text: "no answer", Times: -1})
 	lab.NextRun(t)
-	plan, diagnostics = lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"rules": []any{allow(object{"macro": "Nope"})}}))
+	plan, diagnostics = lab.Manage(t, "proxmox_firewall").Plan(t, of(20000, object{"ownership": "exclusive", "rules": []any{allow(object{"macro": "Nope"})}}))
 	if plan == nil {
 		t.Error("the plan failed because the macros cannot be read, want only a warning")
 	}

@@ -60,7 +60,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Create)
 	defer cancel()
 
-	j.want = planned.ruleset()
+	j.want, j.takeover = planned.ruleset(), &takeover{client: j.client, planned: planned}
 	if !j.checkLockout(ctx, planned, model{}) {
 		return
 	}
@@ -73,7 +73,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		err = j.run(ctx)
 	}
 	if err != nil {
-		explain.AddError(&resp.Diagnostics, "create the firewall of "+j.scope.String(), err)
+		if !errors.Is(err, errReported) {
+			explain.AddError(&resp.Diagnostics, "create the firewall of "+j.scope.String(), err)
+		}
 		j.rollBack(ctx)
 	}
 	if resp.Diagnostics.HasError() {
@@ -101,6 +103,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	j.inherited, j.added = decided.Inherited, nil
 	j.update = &update{planned: planned.without(j.inherited), state: state.without(j.inherited)}
 	j.want, j.was = j.update.planned.ruleset(), j.update.state.ruleset()
+	j.takeover = &takeover{client: j.client, planned: j.update.planned, state: j.update.state}
 	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, j.update.planned, j.update.state) {
 		return
 	}
@@ -109,7 +112,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
 	}
 	if err := sequence(ctx, findGuest, j.run); err != nil {
-		if !errors.Is(err, errLockout) {
+		if !errors.Is(err, errReported) {
 			explain.AddError(&resp.Diagnostics, "update the firewall of "+j.scope.String(), err)
 		}
 		j.rollBack(ctx)
@@ -138,6 +141,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	err := j.verifyGuest(ctx)
 	if err == nil {
 		err = j.clear(ctx)
+		j.recordKept()
 	}
 	if gone, unmanaged := classifyGone(err); gone || j.isGoneWithNode(ctx, err) {
 		if unmanaged {

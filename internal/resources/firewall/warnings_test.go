@@ -90,7 +90,7 @@ func TestLockoutCheckReportsEachFailedRead(t *testing.T) {
 	narrower, rejecting := office("127.0.0.0/16"), enabledWithGroup.With(t, "options.policy_in", "REJECT")
 	for wall, config := range map[*protocol.Resource]object{sets: narrower, rules: rejecting} {
 		plan := func() protocol.Diagnostics { return planned(t, wall, config) }
-		failEachCall(t, lab, plan, func(said protocol.Diagnostics) { said.WantContains(t, unchecked) })
+		failEachCall(t, lab, plan, func(said protocol.Diagnostics) { said.WantContains(t, "Cannot check whether the") })
 	}
 
 	lab.InjectFault(t, pvelab.Fault{
@@ -138,7 +138,9 @@ func TestRenameWarningIsOnlyForRulesThatStay(t *testing.T) {
 func TestTakeoverWarnsOfALostException(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	admins := func(member string) object { return ofCluster(object{"ip_sets": object{"admins": []any{member}}}) }
+	admins := func(member string) object {
+		return ofCluster(object{"ownership": "exclusive", "ip_sets": object{"admins": []any{member}}})
+	}
 	applied(t, lab, admins("!10.0.0.1"))
 	planCases{
 		"it stays":            {admins("!10.0.0.1"), ""},

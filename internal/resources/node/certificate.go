@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -74,6 +75,10 @@ var certificate = objects.Kind{
 					{
 						Name: "domains", Key: "domains", Place: settings.Whole{}, Source: settings.Required, Form: settings.Items{Of: &certificateDomain, Validators: rows.AtLeastOne},
 						Doc: "The certificate's domains, six at most.",
+					},
+					{
+						Name: "ownership", Source: settings.Local, Form: settings.Text{Validators: []validator.String{stringvalidator.OneOf(ownsAllDomains)}},
+						Doc: "Set it to `exclusive` to delete or overwrite ACME domains that the node had before this resource managed them. If omitted, such a plan fails.",
 					},
 				},
 			},
@@ -142,7 +147,7 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("acme").AtName("domains"), "Too many domains for an ACME certificate", fmt.Sprintf("Proxmox VE accepts at most %d.", maxDomains))
 	}
 	warnOfOrder(ctx, c)
-	warnOfUnshownDomains(ctx, c)
+	checkUnshownDomains(ctx, c)
 	uploaded := settings.Fields(c.Plan.Values["uploaded"])
 	if uploaded == nil || settings.IsUnknown(uploaded["certificate"]) {
 		return

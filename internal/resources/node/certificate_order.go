@@ -55,16 +55,22 @@ func (o order) accountName() string { return cmp.Or(o.account, "default") }
 func (o order) String() string {
 	words := make([]string, len(o.domains))
 	for i, line := range o.domains {
-		words[i] = domainOf(line)
-		if plugin := pluginOf(line); plugin != standalone {
-			words[i] += ",plugin=" + plugin
-		}
-		if alias, _ := (settings.Prop{Name: "alias"}).Get(line); alias != "" {
-			words[i] += ",alias=" + strings.ToLower(alias)
-		}
+		words[i] = canonicalDomain(line)
 	}
 	slices.Sort(words)
 	return strings.Join(slices.Insert(words, 0, "account="+o.accountName()), " ")
+}
+
+// canonicalDomain returns the same text for all spellings of a domain with its plugin and alias.
+func canonicalDomain(line string) string {
+	text := domainOf(line)
+	if plugin := pluginOf(line); plugin != standalone {
+		text += ",plugin=" + plugin
+	}
+	if alias, _ := (settings.Prop{Name: "alias"}).Get(line); alias != "" {
+		text += ",alias=" + strings.ToLower(alias)
+	}
+	return text
 }
 
 // only returns the order without the domains that are not in names.

@@ -307,17 +307,20 @@ func TestOverdueRenewalIsAWarning(t *testing.T) {
 	})
 }
 
-func TestDomainThatTheDiffDoesNotShowIsNamed(t *testing.T) {
+func TestDomainThatTheDiffDoesNotShowIsKept(t *testing.T) {
 	t.Parallel()
 	withAuthority(t, "all", func(t *testing.T, a authority) {
 		certificate := a.Manage(t, certificateKind)
 		kill(a, certificate, edits(t)["added domain"])
-		certificate.Run(t, protocol.Step{Config: ordered}).Planning.Single(t, "does not show: bad.example.com. ")
-		a.wantRenewable(certificate, ordered)
+		_, diagnostics := certificate.Plan(t, o{"node": "pve2", "acme": o{"domains": []any{o{"domain": "pve2.example.com"}, byHTTP}}})
+		diagnostics.Errors().Single(t, "would be deleted", "bad.example.com", "pve2.example.com,plugin=dns1", `ownership = "exclusive"`)
+		exclusive := o{"node": "pve2", "acme": o{"domains": []any{byDNS, byHTTP}, "ownership": "exclusive"}}
+		certificate.Run(t, protocol.Step{Config: exclusive}).Planning.Single(t, "does not show: bad.example.com. ")
+		a.wantRenewable(certificate, exclusive)
 
 		saved := certificate.Save(t, protocol.Step{Config: edits(t)["removed domain"]})
 		a.do("PUT " + configOfNode + " acmedomain5=late.example.com")
 		a.Restart(t)
-		saved.Apply(t).Errors().Single(t, "changed since the plan", "late.example.com")
+		saved.Apply(t).Errors().Single(t, "would be deleted", "late.example.com")
 	})
 }
