@@ -77,6 +77,8 @@ type Lab struct {
 	secrets map[string]tokenSecret
 	// ticketKey signs tickets.
 	ticketKey ticketKey
+	// ipam has the addresses in the IPAM of the SDN.
+	ipam []ipamEntry
 
 	qemuState
 	firewallState

@@ -361,6 +361,7 @@ func (cr *ctCreation) finish(conf guestConfig) {
 	g := l.guests[cr.vmid]
 	l.writeConfig(g, conf)
 	g.roundTripTexts()
+	l.assignAddresses(g)
 	if root, err := l.volume(g.node, guestconf.ParseMount(conf["rootfs"]).Volume()); err == nil {
 		root.unpacked = cr.template
 	}

@@ -99,6 +99,7 @@ func (d *ctDestruction) free(log logger) error {
 	if d.unreferenced {
 		l.freeUnreferenced(g, log)
 	}
+	l.releaseAddresses(g)
 	l.writeConfig(g, guestConfig{"lock": "destroyed"})
 	g.pending, g.pendingDelete, g.snapshots = guestConfig{}, map[string]bool{}, map[string]guestConfig{}
 	return nil

@@ -69,6 +69,7 @@ func (l *Lab) prepareCTStart(node string, vmid int) error {
 		}
 	}
 	l.applyCTPending(g)
+	l.assignAddresses(g)
 	return cmp.Or(l.checkArch(g), l.checkCTHardware(g), l.checkLaunch(g), l.checkCTArchitecture(g))
 }
 

@@ -143,6 +143,7 @@ func (l *Lab) routeObjects() {
 	l.routeMappings()
 	l.routeCPUModels()
 	l.routeSDN()
+	l.routeIPAM()
 	l.routeNotifications()
 	l.routeACME()
 	l.routeCertificates()

@@ -20,11 +20,14 @@ func keepsLine(guest proxmox.Guest, running bool) string {
 	return records.Keeps{UID: guest.UID, VMID: guest.VMID, Running: running}.String()
 }
 
+// anyUID stands for the uid of a container whose notes may not be written yet.
+const anyUID = "*"
+
 // keepsVolumesOf parses a container's description. The result ok reports whether that container is the holder container
 // of the guest's volumes. The result running reports whether the guest was running before the reinstall stopped it.
 func keepsVolumesOf(guest proxmox.Guest, description string) (running, ok bool) {
 	for _, keeps := range records.KeepsIn(description) {
-		if keeps.UID == guest.UID && keeps.VMID == guest.VMID {
+		if (keeps.UID == guest.UID || guest.UID == anyUID) && keeps.VMID == guest.VMID {
 			return keeps.Running, true
 		}
 	}
@@ -51,7 +54,8 @@ type Holder struct {
 	// Backup is what the holder container was restored from. Its VolID is "" if that was a template.
 	Backup records.TriedBackup
 
-	replicas []records.Replica
+	replicas  []records.Replica
+	addresses []records.Address
 }
 
 // AmbiguousHolderError reports a container that is named like the holder container of a reinstall, but lacks the notes
@@ -112,6 +116,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 				Guest: held, Slots: heldSlots(config), Volumes: config.Volumes(), WasRunning: running && !isTrialOfBackup(config),
 				HasAccess: !marker.Creating, Backup: records.TriedBackupIn(config.Description()),
 				OldConfig: records.OldConfigIn(config.Description()), OldSource: records.OldSourceIn(config.Description()), replicas: records.ReplicasIn(config.Description()),
+				addresses: records.AddressesIn(config.Description()),
 			})
 		}
 	}
@@ -174,7 +179,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 		r.wasRunning = r.wasRunning || holder.WasRunning
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
 			r.holder, r.holdsAccess, r.savedConfig, r.replicas = holder.Guest, holder.HasAccess, holder.OldConfig, holder.replicas
-			r.recordsStopped = !holder.WasRunning
+			r.recordsStopped, r.addresses = !holder.WasRunning, holder.addresses
 			r.spec.Keep = slices.Compact(slices.Sorted(slices.Values(append(mountSlots(holder.Slots), r.spec.Keep...))))
 			continue
 		}
@@ -221,8 +226,11 @@ func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.
 		if err := r.findReplicas(ctx); err != nil {
 			return err
 		}
+		if r.addresses, _, err = Addresses(ctx, r.c, config); err != nil {
+			return err
+		}
 		keepsVolumes := len(r.spec.Keep)+len(r.foreign) > 0 || hasUnusedVolumes(config)
-		keepsSettings := len(r.replicas) > 0 || !access.isEmpty()
+		keepsSettings := len(r.replicas)+len(r.addresses) > 0 || !access.isEmpty()
 		switch {
 		case r.restores():
 			if err = r.tryBackup(ctx, marker); err == nil { // The firewall may have changed meanwhile.
@@ -317,6 +325,9 @@ func (r *reinstallation) holderSpec(lines ...string) lifecycle.ContainerSpec {
 		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
 	for _, job := range r.replicas {
 		spec.Description += job.String() + "\n"
+	}
+	for _, address := range r.addresses {
+		spec.Description += address.String() + "\n"
 	}
 	if r.spec.OldSource != "" {
 		spec.Description += records.OldSourceLine(r.spec.OldSource) + "\n"

@@ -114,6 +114,8 @@ type reinstallation struct {
 	savedConfig map[string]string
 	// replicas are the old container's replication jobs, as saved in the holder container's notes.
 	replicas []records.Replica
+	// addresses are the old container's addresses in the IPAM, as saved in the holder container's notes.
+	addresses []records.Address
 	// foreign has the property strings of the kept mount points whose volumes another guest owns, by slot.
 	foreign map[string]string
 }
@@ -325,7 +327,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 	return r.moveBack(ctx)
 }
 
-// moveBack restores the firewall, the ACL and the kept volumes from the holder container to the new container, and
+// moveBack restores the addresses, the firewall, the ACL and the kept volumes from the holder container to the new container, and
 // destroys the holder.
 func (r *reinstallation) moveBack(ctx context.Context) error {
 	if err := r.restoreTags(ctx); err != nil {
@@ -338,6 +340,9 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 	if r.holder.VMID != 0 {
 		r.created.Own = nil // The moves below make this proof of ownership stale.
 		if err := r.migrateHolderToGuest(ctx); err != nil {
+			return err
+		}
+		if err := r.restoreAddresses(ctx); err != nil {
 			return err
 		}
 		if err := r.restoreAccess(ctx); err != nil {

@@ -2,6 +2,7 @@ package records
 
 import (
 	"iter"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
@@ -124,4 +125,30 @@ func ReplicasIn(description string) (jobs []Replica) {
 		jobs = append(jobs, job)
 	}
 	return jobs
+}
+
+// Address is the line for an address that a container has in the SDN's IPAM before its reinstall:
+//
+//	terraform-proxmox-address=<slot> <zone> <vnet> <ip>
+type Address struct {
+	Slot, Zone, VNet string
+	IP               netip.Addr
+}
+
+func (a Address) String() string {
+	return addressKey + strings.Join([]string{a.Slot, a.Zone, a.VNet, a.IP.String()}, " ")
+}
+
+// AddressesIn returns the valid Address lines of a holder's notes.
+func AddressesIn(description string) (all []Address) {
+	for text := range valuesOf(description, addressKey) {
+		fields := strings.Fields(text)
+		if len(fields) != 4 {
+			continue
+		}
+		if ip, err := netip.ParseAddr(fields[3]); err == nil {
+			all = append(all, Address{Slot: fields[0], Zone: fields[1], VNet: fields[2], IP: ip})
+		}
+	}
+	return all
 }

@@ -17,6 +17,8 @@ const (
 	oldSourceKey = "terraform-proxmox-from="
 	// replicaKey has one of that container's replication jobs.
 	replicaKey = "terraform-proxmox-replica="
+	// addressKey has one of that container's addresses in the SDN's IPAM.
+	addressKey = "terraform-proxmox-address="
 	// triedBackupKey has the backup that such a holder was restored from.
 	triedBackupKey = "terraform-proxmox-backup="
 	// volumeKey lists the volumes of a proxmox_volume's holder, for lifecycle/volumes.

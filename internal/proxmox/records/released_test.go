@@ -2,6 +2,7 @@ package records
 
 import (
 	"fmt"
+	"net/netip"
 	"reflect"
 	"strings"
 	"testing"
@@ -324,4 +325,12 @@ func TestReleasedSetupCommands(t *testing.T) {
 			t.Errorf("%q is the command of %q, want %q", entrypoint, got, want)
 		}
 	}
+}
+
+func TestAddressLines(t *testing.T) {
+	t.Parallel()
+	checkBothWays(t, single(AddressesIn), Address.String, map[string]Address{
+		"terraform-proxmox-address=net0 lan guests 10.0.0.12": {Slot: "net0", Zone: "lan", VNet: "guests", IP: netip.MustParseAddr("10.0.0.12")},
+		"terraform-proxmox-address=net1 lan guests fd00::12":  {Slot: "net1", Zone: "lan", VNet: "guests", IP: netip.MustParseAddr("fd00::12")},
+	})
 }

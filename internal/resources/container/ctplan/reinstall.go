@@ -169,6 +169,7 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	checkUnmanagedHA(ctx, c, f)
 	checkReplicationTargets(ctx, c, f)
 	checkACL(ctx, c, f)
+	warnOfLostAddresses(ctx, c, f, config)
 }
 
 // checkReinstallVMIDs rejects a reinstall for which the cluster forbids the container's VMID, or has none for the holder.
