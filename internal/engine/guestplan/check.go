@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -87,6 +88,18 @@ func (f *Findings) HasError() bool { return f.hasFailed || f.Diagnostics.HasErro
 // Forecast reports what Proxmox VE will probably reject, and returns whether that fails the plan.
 func (f *Findings) Forecast(finding forecast.Finding) (fails bool) {
 	return f.policy.Report(&f.Diagnostics, finding)
+}
+
+// RejectLoss fails the plan because of a loss that the configuration has not asked for. It only warns once the apply has
+// destroyed the guest's predecessor, and is silent in a destroy, which creates and updates no guest.
+func (f *Findings) RejectLoss(c *Change, at path.Path, summary, detail string) {
+	switch {
+	case c.isInDestroy():
+	case c.FollowsDestroy:
+		f.AddAttributeWarning(at, summary, detail)
+	default:
+		f.AddAttributeError(at, summary, detail)
+	}
 }
 
 // WillNotRun reports that PVE will not create a new guest, or will fail to start it during the apply. This is only a

@@ -32,16 +32,20 @@ func TestPasswordIsKeptNowhere(t *testing.T) {
 	}
 }
 
-func TestNewerPasswordHashWarnsOnlyWhenItIsSet(t *testing.T) {
+func TestNewerPasswordHashIsRejectedOnlyWhenItIsSet(t *testing.T) {
 	t.Parallel()
 	const rehashed = "would take the hash for the password"
 	config := placed(object{"node": "pve1", "password_wo": "$y$j9T$salt$hash", "reinstall": object{"trigger": "1"}})
-	lab, guest := labWithContainer(t, config)
+	lab, guest := labWithContainer(t, config.With(t, "password_wo", "$6$salt$hash"))
 	wantPlans(t, lab, guest, planCases{
-		"reinstall":    {config: config.With(t, "reinstall.trigger", "2"), verb: protocol.Update, says: rehashed},
+		"reinstall":    {config: config.With(t, "reinstall.trigger", "2"), verb: protocol.Refused, says: rehashed},
 		"another edit": {config: config.With(t, "description", "new"), verb: protocol.Update, omits: rehashed},
 	})
 	wantPlans(t, lab, lab.Manage(t, "proxmox_container"), planCases{
-		"new container": {config: config.With(t, "hostname", "web"), verb: protocol.Create, says: rehashed},
+		"new container": {config: config.With(t, "hostname", "web"), verb: protocol.Refused, says: rehashed},
+	})
+	lab.Destroys = true
+	wantPlans(t, lab, lab.Manage(t, "proxmox_container"), planCases{
+		"destroy": {config: config.With(t, "hostname", "web"), verb: protocol.Create, omits: rehashed},
 	})
 }

@@ -8,23 +8,25 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-func TestMisreadLoginWarnsOnlyWhenItIsWritten(t *testing.T) {
+func TestMisreadLoginIsReportedOnlyWhenItIsWritten(t *testing.T) {
 	t.Parallel()
 	const keys, hash = "would install none of the SSH keys", "would take the hash for the password"
 	base := config(block{"cloud_init": block{
-		"ssh_keys": []any{vmKey(1) + ": laptop"}, "password_wo": "$y$j9T$salt$hash", "password_wo_version": 1,
+		"ssh_keys": []any{vmKey(1) + ": laptop"}, "password_wo": "$6$salt$hash", "password_wo_version": 1,
 	}})
+	const yescrypt = "$y$j9T$salt$hash"
 	d := newDevice(t, "9.2")
 	d.checkEdits(t, base, []checkedEdit{
 		{name: "Windows", edit: block{"os_type": "win11"}, omits: keys},
 		{name: "a snippet has the user data", edit: block{"cloud_init.custom.user": "local:snippets/user.yaml"}, omits: keys},
+		{name: "a newer hash", edit: block{"cloud_init.password_wo": yescrypt}, rejects: hash},
 		{name: "a plain password", edit: block{"cloud_init.password_wo": "example"}, warns: keys, omits: hash},
 	})
-	mustRun(t, d.Resource, base).Planning.WantContains(t, keys, hash)
-	d.checkEdits(t, base, []checkedEdit{
+	mustRun(t, d.Resource, base).Planning.WantContains(t, keys)
+	d.checkEdits(t, base.With(t, "cloud_init.password_wo", yescrypt), []checkedEdit{
 		{name: "another key", edit: block{"cloud_init.ssh_keys": []any{vmKey(2) + ": laptop"}}, warns: keys, omits: hash},
 		{name: "a key without a colon", edit: block{"cloud_init.ssh_keys": []any{vmKey(2)}}, omits: keys},
-		{name: "another password", edit: block{"cloud_init.password_wo_version": 2}, warns: hash, omits: keys},
+		{name: "another password", edit: block{"cloud_init.password_wo_version": 2}, rejects: hash, omits: keys},
 	})
 }
 

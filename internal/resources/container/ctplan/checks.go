@@ -26,7 +26,7 @@ var checks = guestplan.Checks{
 		checkCloned,
 		checkAsTemplate,
 		checkSystemSource,
-		warnOfRehashedPassword,
+		rejectRehashedPassword,
 		checkMounts,
 		guestcheck.IfUnconnected(checkStart),
 		checkSizes,

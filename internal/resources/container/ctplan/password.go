@@ -9,10 +9,10 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// warnOfRehashedPassword warns if the apply sets a password whose hash Proxmox VE would hash again.
-func warnOfRehashedPassword(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+// rejectRehashedPassword fails a plan that sets a password whose hash Proxmox VE would hash again.
+func rejectRehashedPassword(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if (c.Creates() || reinstalls(c)) && seed.IsNewerHash(textfile.Decode(settings.TextOf(c.Config.Values["password_wo"]))) {
-		f.AddAttributeWarning(settings.At("password_wo"), "Proxmox VE would take the hash for the password itself",
-			"The intended password would not log in. Give a hash from `openssl passwd -6`.")
+		f.RejectLoss(c, settings.At("password_wo"), "Proxmox VE would take the hash for the password itself",
+			"The intended password would not log in, and anybody who knows the hash could. Give a hash from `openssl passwd -6`, or the password itself.")
 	}
 }

@@ -107,7 +107,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			warnOfInheritedSnippets,
 			checkInheritedHookScript,
 			v.checkWindowsPassword,
-			v.warnOfMisreadLogin,
+			v.checkMisreadLogin,
 			warnOfLostLogin,
 			checkCertificates,
 			warnOfChainsOnOldMachine,

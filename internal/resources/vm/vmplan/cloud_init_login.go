@@ -22,8 +22,8 @@ func isYAMLMapping(line string) bool {
 	return mappingKey.MatchString(line)
 }
 
-// warnOfMisreadLogin warns of the keys and the password that the plan writes, if Proxmox VE's cloud-init drive would garble them.
-func (v *vmFacts) warnOfMisreadLogin(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+// checkMisreadLogin reports the keys and the password that the plan writes, if Proxmox VE's cloud-init drive would garble them.
+func (v *vmFacts) checkMisreadLogin(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	name := vmsettings.CloudInitGroup.Name
 	given, prior := settings.Fields(c.Config.Values[name]), settings.Fields(c.State.Values[name])
 	if given == nil || plansWindows(c) || !settings.IsNull(settings.Fields(given["custom"])["user"]) {
@@ -36,7 +36,7 @@ func (v *vmFacts) warnOfMisreadLogin(_ context.Context, c *guestplan.Change, f *
 				"Proxmox VE writes the keys into YAML without quotes.", i+1))
 	}
 	if seed.IsNewerHash(textfile.Decode(settings.TextOf(given["password_wo"]))) && (c.Creates() || v.changesPassword(c)) {
-		f.AddAttributeWarning(settings.At(name).AtName("password_wo"), "Proxmox VE would take the hash for the password itself",
-			"The intended password would not log in. Give a hash from `openssl passwd -6`, or use seed instead of cloud_init.")
+		f.RejectLoss(c, settings.At(name).AtName("password_wo"), "Proxmox VE would take the hash for the password itself",
+			"The intended password would not log in, and anybody who knows the hash could. Give a hash from `openssl passwd -6` or the password itself, or use seed instead of cloud_init.")
 	}
 }
