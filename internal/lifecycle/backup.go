@@ -14,6 +14,7 @@ import (
 // token. PVE runs the backups of a node one at a time. The function progress receives the task log, and a line for each
 // older backup that was pruned.
 func BackUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.BackupRequest, progress func(string)) (string, error) {
+	c.IDs.MarkBackedUp(guest.VMID)
 	var node string
 	var older []proxmox.Volume
 	if !r.SkipsPruning && progress != nil {

@@ -172,7 +172,7 @@ func TestVMIDWithVolumesIsNotReused(t *testing.T) {
 	n.others = []clienttest.Entry{pvetest.VMResource(10001, "pve1", "other")}
 	n.respond("GET /nodes/pve1/qemu", []clienttest.Entry{{"vmid": 10001, "name": "other"}})
 	n.addVolumes(tankDisk0)
-	n.storage("vg")["active"], n.storage("thin")["content"] = 0, "backup"
+	n.storage("vg")["active"], n.storage("thin")["content"] = 0, "iso"
 	c := n.client()
 	spec := RestoreSpec{Kind: guestconfig.KindVM, Node: "pve1", Archive: restoredArchive, Name: "web", UID: pvetest.UIDA}
 	_, err := Restore(n.ctx, c, spec)

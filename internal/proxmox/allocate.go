@@ -75,6 +75,10 @@ func (a allocationCalls) InUse(ctx context.Context) (vmids.InUse, error) {
 	return found.inUse, err
 }
 
+func (a allocationCalls) Backups(ctx context.Context) map[int][]string {
+	return a.c.View.BackupsByVMID(ctx)
+}
+
 func (a allocationCalls) IsFree(ctx context.Context, vmid int) (bool, error) {
 	return a.c.Cluster.VMIDAvailable(a.c.withQuorum(ctx), vmid)
 }

@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"errors"
+	"net/http"
 	"testing"
 
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -15,12 +16,12 @@ func TestAllocatorDetectsExhaustedRange(t *testing.T) {
 	for vmid := 10000; vmid <= 10009; vmid++ {
 		all = append(all, pvetest.VMResource(vmid, "pve1", "x"))
 	}
-	full := script(t, pvetest.On(pvetest.ListGuests).Data(all))
+	full := clientWithoutStorages(t, pvetest.Play(t, pvetest.On(pvetest.ListGuests).Data(all)))
 	var exhausted *ExhaustedError
 	if err := full.IDs.CheckAvailable(t.Context()); !errors.As(err, &exhausted) {
 		t.Errorf("full range: got %v, want an ExhaustedError", err)
 	}
-	roomy := script(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10009, "pve1", "x"), pvetest.VMResource(20000, "pve1", "y")}))
+	roomy := clientWithoutStorages(t, pvetest.Play(t, pvetest.On(pvetest.ListGuests).Data([]any{pvetest.VMResource(10009, "pve1", "x"), pvetest.VMResource(20000, "pve1", "y")})))
 	if err := roomy.IDs.CheckAvailable(t.Context()); err != nil {
 		t.Errorf("lower VMIDs left: got %v, want no error", err)
 	}
@@ -35,7 +36,7 @@ func TestReservationThatAnotherProcessPruned(t *testing.T) {
 	pve := pvetest.Play(t,
 		pvetest.On("POST /pools").Data(nil), pvetest.On("GET /pools").Data(listing("terraform/id-10005")),
 		pvetest.On("POST /pools").Data(nil), pvetest.On("GET /pools").Data(listing("terraform/id-10006")))
-	c := fakeClient(t, pve, func(o *Options) { o.ReservationPool = "terraform" })
+	c := clientWithoutStorages(t, pve, func(o *Options) { o.ReservationPool = "terraform" })
 	if got, err := c.IDs.Take(t.Context(), 0, &Inventory{}, false); err != nil || got != 10006 {
 		t.Errorf("got VMID %d (%v), want 10006", got, err)
 	}
@@ -46,7 +47,7 @@ func TestReservationThatAnotherProcessPruned(t *testing.T) {
 func TestTemplateVMIDsUseOwnRange(t *testing.T) {
 	t.Parallel()
 
-	c := fakeClient(t, pvetest.Play(t), func(o *Options) { o.TemplateRange, o.ReservationPool = VMIDRange{First: 9000, Last: 9003}, "terraform" }).Templates()
+	c := clientWithoutStorages(t, pvetest.Play(t), func(o *Options) { o.TemplateRange, o.ReservationPool = VMIDRange{First: 9000, Last: 9003}, "terraform" }).Templates()
 	found := Inventory{inUse: vmids.InUse{Guests: []int{9000, 9002, 10005}, Reserved: []int{10005}}}
 	for _, want := range []int{9003, 9001} {
 		if got, err := c.IDs.Take(t.Context(), 0, &found, false); err != nil || got != want {
@@ -63,7 +64,7 @@ func TestTemplateVMIDsUseOwnRange(t *testing.T) {
 func TestVMIDOfADestroyedGuestIsTheLastResort(t *testing.T) {
 	t.Parallel()
 
-	ids := fakeClient(t, pvetest.Play(t), func(o *Options) { o.VMIDRange = VMIDRange{First: 10000, Last: 10003} }).IDs
+	ids := clientWithoutStorages(t, pvetest.Play(t), func(o *Options) { o.VMIDRange = VMIDRange{First: 10000, Last: 10003} }).IDs
 	found := Inventory{inUse: vmids.InUse{Guests: []int{10000, 10001, 10002}}}
 	want := func(vmid int) {
 		t.Helper()
@@ -85,11 +86,11 @@ func TestVMIDOfADestroyedGuestIsTheLastResort(t *testing.T) {
 	want(10001)
 }
 
-// TestFullRangeOfAThousandIsReusedWithoutARequest has a client that fails the test for any request.
+// TestFullRangeOfAThousandIsReusedWithoutARequest has a client that fails the test for any request but the list of storages.
 func TestFullRangeOfAThousandIsReusedWithoutARequest(t *testing.T) {
 	t.Parallel()
 
-	ids := fakeClient(t, pvetest.Play(t), func(o *Options) { o.VMIDRange = VMIDRange{First: 10000, Last: 10999} }).IDs
+	ids := clientWithoutStorages(t, pvetest.Play(t), func(o *Options) { o.VMIDRange = VMIDRange{First: 10000, Last: 10999} }).IDs
 	var found Inventory
 	for vmid := 10000; vmid <= 10999; vmid++ {
 		found.inUse.Guests = append(found.inUse.Guests, vmid)
@@ -109,7 +110,7 @@ func TestVMIDIsNotReusedUntilItsDestroyHasSucceeded(t *testing.T) {
 	t.Parallel()
 
 	for _, listed := range [][]int{nil, {10009}} {
-		ids := fakeClient(t, pvetest.Play(t)).IDs
+		ids := clientWithoutStorages(t, pvetest.Play(t)).IDs
 		ids.BeginDestroy(10000)
 		ids.BeginDestroy(10001)
 		ids.EndDestroy(10001, false)
@@ -128,7 +129,7 @@ func TestHiddenTemplateVMIDIsCheckedOnce(t *testing.T) {
 	taken := pvetest.On(next+"9000").Fail(400, "Parameter verification failed.")
 	taken.Params = map[string]string{"vmid": "VM 9000 already exists"}
 	pve := pvetest.Play(t, taken, pvetest.On(next+"9001").Data("9001"))
-	c := fakeClient(t, pve, func(o *Options) { o.TemplateRange = VMIDRange{First: 9000, Last: 9002} }).Templates()
+	c := clientWithoutStorages(t, pve, func(o *Options) { o.TemplateRange = VMIDRange{First: 9000, Last: 9002} }).Templates()
 	found := Inventory{inUse: vmids.InUse{Guests: []int{9002}}}
 	if got, err := c.IDs.Take(t.Context(), 0, &found, true); err != nil || got != 9001 {
 		t.Errorf("%d (%v), want 9001", got, err)
@@ -159,4 +160,16 @@ func TestCloneTarget(t *testing.T) {
 			t.Errorf("%s: %d, want %d", name, got, test.want)
 		}
 	}
+}
+
+// clientWithoutStorages is [fakeClient] for a cluster that can have no backups. Those are tested against the lab.
+func clientWithoutStorages(t *testing.T, handler http.Handler, change ...func(*Options)) *Client {
+	t.Helper()
+	return fakeClient(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if pvetest.CallOf(r) == "GET /storage" {
+			pvetest.Respond(w, pvetest.On("").Data([]any{}))
+			return
+		}
+		handler.ServeHTTP(w, r)
+	}), change...)
 }

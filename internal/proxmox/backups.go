@@ -1,7 +1,6 @@
 package proxmox
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/url"
@@ -26,9 +25,7 @@ func (s *StorageService) Backups(ctx context.Context, node, storage string, vmid
 		// The server lists a backup as soon as it starts, without a size. PVE reports that size as
 		// 1.
 		unfinished := strings.HasPrefix(v.Format, "pbs-") && v.Size <= 1
-		// PVE lists a renamed file under each VMID that occurs in its name.
-		owner := cmp.Or(BackupVMID(v.VolID), strconv.Itoa(int(v.VMID)))
-		isOfOtherGuest := vmid != 0 && owner != strconv.Itoa(vmid)
+		isOfOtherGuest := vmid != 0 && v.BackupOwner() != vmid
 		return unfinished || isOfOtherGuest
 	}), err
 }

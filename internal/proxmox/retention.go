@@ -52,13 +52,18 @@ func (r Retention) KeepsLess(other Retention) bool {
 // standardBackupName matches the names of the backups that can be pruned. A renamed file is kept.
 var standardBackupName = lazyregexp.New(`:backup/(vm/|ct/|vzdump-\w+-\d+-\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d\.(tgz|tar|vma)(\.\w+)?$)`)
 
+// IsPrunable reports whether a retention applies to a backup.
+func (v Volume) IsPrunable() bool {
+	return !bool(v.Protected) && standardBackupName.MatchString(v.VolID)
+}
+
 // Pruned returns the sorted IDs of a guest's backups that go when next, a new one, is complete. zone is the
 // time zone of the node.
 func (r Retention) Pruned(backups []Volume, next Volume, zone *time.Location) (volids []string) {
 	if r.Limit() == 0 {
 		return nil
 	}
-	undecided := slices.DeleteFunc(slices.Clone(backups), func(v Volume) bool { return bool(v.Protected) || !standardBackupName.MatchString(v.VolID) })
+	undecided := slices.DeleteFunc(slices.Clone(backups), func(v Volume) bool { return !v.IsPrunable() })
 	slices.SortFunc(undecided, func(a, b Volume) int { return cmp.Compare(b.CTime, a.CTime) })
 	if !next.Protected {
 		undecided = slices.Insert(undecided, 0, next)

@@ -12,6 +12,5 @@ action "proxmox_backup" "db" {
     uid     = proxmox_vm.db.uid
     storage = "local"
     notes   = "{{guestname}}, before the upgrade"
-    prune   = false
   }
 }

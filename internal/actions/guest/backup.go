@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -55,17 +56,18 @@ var backup = &operation{
 			Optional: true, MarkdownDescription: "Whether to protect the backup from deletion and pruning.",
 		},
 		"prune": schema.BoolAttribute{
-			Optional: true, MarkdownDescription: "Whether to prune the guest's older backups on the storage, including those of backup jobs, according to `keep`. " +
-				"The plan names the backups that go. With `false`, none is deleted; exceeding the storage's retention then requires `Datastore.Allocate` on the storage, or `protected = true`. Defaults to `true`.",
+			Optional: true, MarkdownDescription: "Whether to prune the guest's older backups on the storage, including those of backup jobs, according to `keep` or else the storage's retention. " +
+				"The plan names the backups that go. Without pruning, exceeding the storage's retention requires `Datastore.Allocate` on the storage, or `protected = true`. " +
+				"Defaults to `true` if `keep` is set, and otherwise to `false`.",
 		},
 		"keep": schema.SingleNestedAttribute{
 			Optional: true, Attributes: keepAttributes(),
 			MarkdownDescription: "How many of the guest's backups to keep on the storage, counting the new backup. All others are pruned, except protected ones. Requires `Datastore.Allocate` " +
-				"on the storage. Defaults to the storage's backup retention settings.",
+				"on the storage.",
 		},
 	},
 	validate: func(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) {
-		if skipsPruning(ctx, config) && retention(ctx, config) != "" {
+		if pruneAttr(ctx, config).Equal(types.BoolValue(false)) && retention(ctx, config) != "" {
 			diags.AddAttributeError(path.Root("keep"), "keep conflicts with prune = false", "keep selects the backups that pruning leaves. Remove one of the two attributes.")
 		}
 	},
@@ -90,7 +92,11 @@ var backup = &operation{
 		}
 	},
 	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
-		made, err := lifecycle.BackUp(ctx, client, guest, backupRequest(ctx, client, config), say)
+		r := backupRequest(ctx, client, config)
+		made, err := lifecycle.BackUp(ctx, client, guest, r, say)
+		if isRetentionFull(err) {
+			return fmt.Errorf("the guest has as many backups as the retention allows. %s\n\n%w", fullRetentionRemedy(r), err)
+		}
 		if err == nil {
 			say(fmt.Sprintf("%s is backed up: %s", guest, cmp.Or(made, "the volume ID is unknown because the token cannot see the backup on the storage")))
 		}
@@ -124,17 +130,31 @@ func retention(ctx context.Context, config tfsdk.Config) proxmox.Retention {
 	return proxmox.Retention(strings.Join(kept, ","))
 }
 
-func skipsPruning(ctx context.Context, config tfsdk.Config) bool {
-	var prune types.Bool
+func pruneAttr(ctx context.Context, config tfsdk.Config) (prune types.Bool) {
 	config.GetAttribute(ctx, path.Root("prune"), &prune)
-	return prune.Equal(types.BoolValue(false))
+	return prune
+}
+
+// isKeepKnown reports whether keep is null or has only known counts.
+func isKeepKnown(ctx context.Context, config tfsdk.Config) bool {
+	var keep types.Object
+	config.GetAttribute(ctx, path.Root("keep"), &keep)
+	return settings.IsFullyKnown(keep) //nolint:contextcheck // It makes no call.
+}
+
+// mayPrune reports whether the configuration asks for pruning, or may do so once its values are known.
+func mayPrune(ctx context.Context, config tfsdk.Config) bool {
+	if prune := pruneAttr(ctx, config); !prune.IsNull() {
+		return prune.IsUnknown() || prune.ValueBool()
+	}
+	return retention(ctx, config) != "" || !isKeepKnown(ctx, config)
 }
 
 func backupRequest(ctx context.Context, client *proxmox.Client, config tfsdk.Config) proxmox.BackupRequest {
 	compress := stringAttr(ctx, config, "compress")
 	r := proxmox.BackupRequest{
 		Storage: stringAttr(ctx, config, "storage"), Mode: stringAttr(ctx, config, "mode"), Compress: cmp.Or(map[string]string{"": "zstd", "none": "0"}[compress], compress),
-		Notes: stringAttr(ctx, config, "notes"), Protected: boolAttr(ctx, config, "protected"), Keep: retention(ctx, config), SkipsPruning: skipsPruning(ctx, config),
+		Notes: stringAttr(ctx, config, "notes"), Protected: boolAttr(ctx, config, "protected"), Keep: retention(ctx, config), SkipsPruning: !mayPrune(ctx, config),
 	}
 	if r.SkipsPruning {
 		if granted, _ := client.View.Permissions(ctx); granted.Holds("/storage/"+r.Storage, "Datastore.Allocate") { // Otherwise the storage's limit applies.

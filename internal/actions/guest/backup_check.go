@@ -3,8 +3,10 @@ package guest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -13,8 +15,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/backupjobs"
 	"terraform-provider-proxmox/internal/engine/losses"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -35,22 +37,21 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool {
 		return bool(v.Protected) || proxmox.BackupKind(v.VolID) != guest.GuestKind()
 	})
-	var configured types.Object
-	config.GetAttribute(ctx, path.Root("keep"), &configured)
+	var protected types.Bool
+	config.GetAttribute(ctx, path.Root("protected"), &protected)
 	prunes := !r.SkipsPruning && bool(defaults.Prunes)
-	if keep.Limit() > 0 && len(backups) >= keep.Limit() && !r.Protected {
-		const summary = "The guest has as many backups as the retention allows"
-		detail := fmt.Sprintf("%s has %d backups on storage %s, whose retention is %s, and Proxmox VE rejects one more without pruning. "+
-			"Set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/%[3]s.", guest, len(backups), r.Storage, keep)
-		if !prunes {
-			diags.AddAttributeError(path.Root("prune"), summary, detail)
-		}
+	isFull := keep.Limit() > 0 && len(backups) >= keep.Limit()
+	mayBeProtected := r.Protected || protected.IsUnknown()
+	if isFull && !prunes && !mayBeProtected {
+		diags.AddAttributeError(path.Root("prune"), "The guest has as many backups as the retention allows",
+			fmt.Sprintf("%s has %d backups on storage %s, whose retention is %s, and Proxmox VE rejects one more without pruning. %s",
+				guest, len(backups), r.Storage, keep, fullRetentionRemedy(r)))
 	}
 	switch {
 	case !prunes:
 	case err != nil:
 		explain.AddWarningAs(diags, unknown, "read the retention and the backups of storage "+r.Storage, err)
-	case !settings.IsFullyKnown(configured): //nolint:contextcheck // It makes no call.
+	case !isKeepKnown(ctx, config):
 		diags.AddAttributeWarning(path.Root("keep"), unknown, "keep is not known until the apply. Use known values to see the backups in the plan.")
 	case len(backups) > 0:
 		now, err := client.Nodes.Time(ctx, guest.Node)
@@ -59,7 +60,22 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 		}
 		if pruned := keep.Pruned(backups, proxmox.Volume{CTime: codec.Int(now.Unix()), Protected: codec.Bool(r.Protected)}, now.Location()); len(pruned) > 0 {
 			diags.AddWarning("The backup prunes older backups", fmt.Sprintf("With the retention %s, a backup of %s now deletes these, whichever job created them:\n%s\n\n"+
-				"To delete none, set prune = false, without keep.", keep, guest, losses.Bullets(pruned)))
+				"To delete none, remove keep and prune.", keep, guest, losses.Bullets(pruned)))
 		}
 	}
+}
+
+// isRetentionFull reports whether PVE has rejected a backup because it would exceed the retention without pruning.
+func isRetentionFull(err error) bool {
+	failed, isTask := errors.AsType[*apierrors.TaskError](err)
+	return isTask && slices.ContainsFunc(failed.Log, func(line string) bool { return strings.Contains(line, "There is a max backup limit of") })
+}
+
+// fullRetentionRemedy names the ways to a backup that exceeds the retention.
+func fullRetentionRemedy(r proxmox.BackupRequest) string {
+	if !r.SkipsPruning {
+		return "The node's /etc/vzdump.conf turns pruning off. Remove that setting, delete a backup, or set protected = true, which exempts the new backup."
+	}
+	return "To keep them all, set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/" + r.Storage +
+		". To delete older backups, set prune = true or keep."
 }

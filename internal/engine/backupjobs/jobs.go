@@ -1,6 +1,6 @@
 // Package backupjobs warns if a plan causes backups to be lost or not to be created: when jobs prune each other's
-// backups, a guest leaves the pool of its job, or Proxmox VE rejects a job's mode. It does not warn of anything that
-// the API token may not read.
+// backups, a guest leaves the pool of its job, or Proxmox VE rejects a job's mode. It fails the plan of a job that
+// would delete backups although its configuration does not say so. It reports nothing that the API token may not read.
 package backupjobs
 
 import (
@@ -30,6 +30,8 @@ type Job struct {
 	Excluded []int
 	// Retention is "" if the job uses the retention of its storage.
 	Retention proxmox.Retention
+	// NeedsConsent is set if the job starts to use its storage, and sets neither a retention nor whether it prunes.
+	NeedsConsent bool
 	// isListed is set if the job was read from the cluster rather than planned. The run may still plan a change of it.
 	isListed bool
 }
@@ -114,14 +116,25 @@ func recordJob(client *proxmox.Client, id string, job *Job) []proxmox.KnownGuest
 // PlanEnd records that a job is disabled or destroyed.
 func PlanEnd(client *proxmox.Client, id string) { recordJob(client, id, nil) }
 
-// enabled returns the enabled backup jobs, sorted by ID, with the changes that the run has planned so far.
-func enabled(ctx context.Context, client *proxmox.Client) (jobs []Job) {
+// listJobs returns the backup jobs that the cluster had at the first call of the run.
+func listJobs(ctx context.Context, client *proxmox.Client) []proxmox.Object {
 	listed, _ := proxmox.Remember(ctx, client.View, "backup jobs", func(ctx context.Context) ([]proxmox.Object, error) {
 		// The error is dropped so that the empty result is cached. A token without Sys.Audit would otherwise repeat the
 		// call for each guest.
 		all, _ := client.View.List(ctx, "/cluster/backup", nil, nil)
 		return all, nil
 	})
+	return listed
+}
+
+// Exists reports whether the cluster has a job with this ID and storage.
+func Exists(ctx context.Context, client *proxmox.Client, id, storage string) bool {
+	return slices.ContainsFunc(listJobs(ctx, client), func(job proxmox.Object) bool { return job["id"] == id && job["storage"] == storage })
+}
+
+// enabled returns the enabled backup jobs, sorted by ID, with the changes that the run has planned so far.
+func enabled(ctx context.Context, client *proxmox.Client) (jobs []Job) {
+	listed := listJobs(ctx, client)
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()

@@ -26,7 +26,7 @@ func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *di
 	for _, other := range enabled(ctx, client) {
 		sharesStorage := other.ID != job.ID && other.Storage == job.Storage && job.Storage != ""
 		if sharesStorage && !job.isWithin(prior) && job.sharesGuests(other, guests) {
-			warnOfPruning(ctx, client, job, other, diags)
+			checkPruning(ctx, client, job, other, diags)
 		}
 	}
 	if job.Mode != StopMode {
@@ -48,10 +48,18 @@ func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *di
 	}
 }
 
-func warnOfPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags *diag.Diagnostics) {
+// checkPruning reports two jobs of which one prunes the backups of the other. Either of them may be planned first.
+func checkPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags *diag.Diagnostics) {
 	storage, _, _ := client.View.Planned().StorageConfig(ctx, a.Storage)
 	inherited := cmp.Or(storage.Retention, proxmox.KeepAll)
-	if !a.prunes(b, inherited) && !b.prunes(a, inherited) {
+	switch {
+	case a.NeedsConsent && a.prunes(b, inherited):
+		rejectPruningOfJob(a, b, inherited, diags)
+		return
+	case b.NeedsConsent && b.prunes(a, inherited):
+		rejectPruningOfJob(b, a, inherited, diags)
+		return
+	case !a.prunes(b, inherited) && !b.prunes(a, inherited):
 		return
 	}
 	detail := fmt.Sprintf("The jobs %s (%s) and %s (%s) back up some of the same guests to storage %s. Proxmox VE applies a job's retention to all of a guest's backups there, whichever job created them.\n\n"+

@@ -3,12 +3,15 @@ package guestcheck
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // checkRemains checks whether a deleted guest has left an HA resource, replication jobs or volumes under the configured
@@ -27,16 +30,34 @@ func checkRemains(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 	remains, err := lifecycle.FindRemains(ctx, c.Client, vmid, guests.ReplicaTargets(c.Config))
 	f.CouldNotCheck("whether an HA resource, a replication job or replicas still have the VMID", err)
+	var unseen string
 	if replicas, _ := guests.StrandedReplicas.Get(c.Client.Facts, vmid); len(replicas) > 0 {
 		remains.Replicas = replicas
+		unseen = "\n\nIf the token cannot see that they are gone, run `terraform apply -refresh-only`, which removes the deleted guest from the state."
 	}
 	switch {
 	case !remains.Bindings.IsEmpty():
 		f.AddAttributeError(here, fmt.Sprintf("vmid %d still has the HA resource or replication job of a deleted guest", vmid),
 			"The new guest would take over the following. Choose another vmid, or remove them as root and plan again:\n"+remains.Describe())
 	case !remains.IsEmpty():
-		f.AddAttributeWarning(here, "A new guest may delete the replicas of a deleted guest",
+		f.RejectLoss(c, here, "A new guest may delete the replicas of a deleted guest",
 			fmt.Sprintf("An earlier guest with VMID %d has left replicas. A replication job of the new guest to their node fails or deletes them, "+
-				"and removing that job or destroying the guest deletes them. Choose another vmid, or deal with them before you apply:\n%s", vmid, remains.Describe()))
+				"and removing that job or destroying the guest deletes them. Choose another vmid, or deal with them and plan again:\n%s%s", vmid, remains.Describe(), unseen))
+	}
+}
+
+// warnOfEarlierBackups warns if a deleted guest has left backups under the configured VMID, unless the new guest succeeds
+// that guest or is restored from one of them.
+func warnOfEarlierBackups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
+	backup := c.Config.Values[guestschema.RestoreFromName]
+	mayBeRecovered := settings.IsUnknown(backup) || proxmox.BackupVMID(settings.TextOf(backup)) == strconv.Itoa(vmid)
+	isSuccessor := c.FollowsDestroy || c.OldVMID() == vmid
+	if mayBeRecovered || isSuccessor || c.Data.Command.Destroys {
+		return
+	}
+	if backups := c.Client.View.BackupsByVMID(ctx)[vmid]; len(backups) > 0 {
+		f.AddAttributeWarning(settings.At("vmid"), "A new guest inherits the backups of an earlier guest",
+			fmt.Sprintf("Choose another vmid, or protect the backups that you still need. To get the earlier guest back, set restore_from. "+
+				"Proxmox VE treats all backups with VMID %d as the new guest's, so its backups prune them. There are %d, such as %s.", vmid, len(backups), backups[len(backups)-1]))
 	}
 }

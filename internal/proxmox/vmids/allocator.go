@@ -18,6 +18,8 @@ import (
 type Cluster interface {
 	// InUse may return a cached list.
 	InUse(ctx context.Context) (InUse, error)
+	// Backups returns the IDs of the backups that are known to exist, by VMID. It may return a cached list.
+	Backups(ctx context.Context) map[int][]string
 	// IsFree also knows the guests that the token cannot see. It returns PVE's error for a forbidden VMID.
 	IsFree(ctx context.Context, vmid int) (bool, error)
 	// SeemsFree is IsFree without a check of the quorum, which a forecast does not need.
@@ -36,6 +38,8 @@ type Cluster interface {
 type InUse struct {
 	// Guests are those of the guests that the token can see, and Reserved those of reservation pools.
 	Guests, Reserved []int
+	// backups is the result of [Cluster.Backups].
+	backups map[int][]string
 	// allowsReuse is the result of [Allocator.allowsReuse].
 	allowsReuse bool
 	// needsSpare is set by [Allocator.TakeSpare].
@@ -69,7 +73,7 @@ type Options struct {
 // VMID that is in use or was ever allocated here. A VMID is therefore not reused while a higher one
 // exists, and parallel creates never request the same one. If another client takes a VMID in the
 // meantime, PVE rejects the clone and the next VMID is tried. Once the end of the range is reached,
-// the lowest free VMID is reused, unless a pool reserves those that were used.
+// the lowest free VMID is reused, unless a pool reserves those that were used. A VMID that has backups is passed over.
 type Allocator struct {
 	cluster      Cluster
 	options      Options
@@ -98,6 +102,8 @@ type Allocator struct {
 	leaving, freed map[int]bool
 	// reused contains the VMIDs that were allocated below the mark.
 	reused map[int]bool
+	// backedUp contains the VMIDs of the guests that this process has backed up.
+	backedUp map[int]bool
 	// kept contains the configured VMIDs whose guests do not exist yet.
 	kept map[int]bool
 	// isParallel is set once two guests have been created at the same time.
@@ -111,7 +117,7 @@ func New(cluster Cluster, o Options) *Allocator {
 		cluster: cluster, options: o, reservations: newReservations(cluster, o),
 		busy: map[int]bool{}, ours: map[int]bool{}, unavailable: map[int]bool{}, kept: map[int]bool{},
 		forbidden: forbidden{vmids: map[int]bool{}}, countedFor: map[int]bool{},
-		leaving: map[int]bool{}, freed: map[int]bool{}, reused: map[int]bool{},
+		leaving: map[int]bool{}, freed: map[int]bool{}, reused: map[int]bool{}, backedUp: map[int]bool{},
 	}
 }
 
@@ -126,6 +132,8 @@ type ExhaustedError struct {
 	IsFull bool
 	// Strays are the volumes because of which VMIDs without a guest were passed over.
 	Strays []string
+	// BackedUp are the VMIDs without a guest that were passed over because they have backups.
+	BackedUp []int
 	// LacksSpare is set if the VMIDs that are left, if any, are too few for [Allocator.TakeSpare].
 	LacksSpare bool
 }
@@ -138,6 +146,10 @@ func (e *ExhaustedError) Error() string {
 	if len(e.Strays) > 0 {
 		return fmt.Sprintf("the VMID range %s is exhausted: a VMID is not reused while volumes of a former guest have it; "+
 			"if nothing needs their data, delete these with pvesm free: %s", e.Range, strings.Join(e.Strays, ", "))
+	}
+	if len(e.BackedUp) > 0 {
+		return fmt.Sprintf("the VMID range %s is exhausted: a VMID is not reused while backups of a former guest have it, as for %d free ones from %d on; "+
+			"raise the upper end of the range, delete those backups, or set vmid", e.Range, len(e.BackedUp), e.BackedUp[0])
 	}
 	if e.IsFull {
 		return fmt.Sprintf("the VMID range %s is exhausted: none of its %d VMIDs is free; raise the upper end of the range", e.Range, e.Range.Size())
@@ -168,16 +180,21 @@ func (a *Allocator) CheckAvailable(ctx context.Context) error {
 		return err
 	}
 	used, highest := a.usage(found)
-	if a.options.Range.above(highest) == 0 && a.countReusable(found) == 0 {
-		return a.exhausted(found, used, highest)
+	if a.countAbove(found, highest) > 0 || a.countReusable(found) > 0 {
+		return nil
 	}
-	return nil
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.exhausted(found, used, highest)
 }
 
 // exhausted builds the error, naming what occupies the end of the range: a guest or a reservation
-// pool.
+// pool. The caller holds the lock.
 func (a *Allocator) exhausted(found InUse, used, last int) *ExhaustedError {
-	err := &ExhaustedError{Range: a.options.Range, Used: used, Highest: last, IsFull: found.allowsReuse}
+	err := &ExhaustedError{Range: a.options.Range, Used: used, Highest: last, IsFull: found.allowsReuse, BackedUp: a.blockedAbove(found, last)}
+	if found.allowsReuse {
+		err.BackedUp = a.blockedAbove(found, 0)
+	}
 	if !found.has(last) && slices.Contains(found.Reserved, last) {
 		err.Pool = a.reservations.entry(last)
 	}
@@ -194,7 +211,7 @@ func (a *Allocator) Take(ctx context.Context, vmid int, found *InUse, unseen boo
 		}
 		return vmid, a.reservations.reserveConfigured(ctx, vmid, found.Reserved)
 	}
-	found.allowsReuse = a.hasNoPool()
+	found.allowsReuse, found.backups = a.hasNoPool(), a.cluster.Backups(ctx)
 	for {
 		vmid, booked, err := a.tryReserve(ctx, found, unseen)
 		if booked {
@@ -286,13 +303,18 @@ func (a *Allocator) next(found InUse) (int, error) {
 	return 0, a.exhausted(found, used, mark)
 }
 
-// candidate returns the next VMID after mark that is not configured, or 0. A VMID that only an earlier plan has
-// noted is the last resort, since that plan may have been abandoned. The caller holds the lock.
+// candidate returns the next VMID after mark that is not configured and has no backups, or 0. The last resorts are a
+// VMID that is not blocked by its backups, and one that only an earlier plan has noted, since that plan may have been
+// abandoned. The caller holds the lock.
 func (a *Allocator) candidate(found InUse, mark int) int {
-	for _, configured := range []func(int) bool{a.isKeptOrNoted, a.isKept} {
-		vmid := a.firstAfter(mark, func(vmid int) bool { return a.leaving[vmid] || configured(vmid) })
+	for _, skipped := range []func(int) bool{
+		func(vmid int) bool { return a.hasBackups(found, vmid) || a.isKeptOrNoted(vmid) },
+		func(vmid int) bool { return a.isBlockedByBackups(found, vmid) || a.isKeptOrNoted(vmid) },
+		func(vmid int) bool { return a.isBlockedByBackups(found, vmid) || a.isKept(vmid) },
+	} {
+		vmid := a.firstAfter(mark, func(vmid int) bool { return a.leaving[vmid] || skipped(vmid) })
 		if vmid == 0 && found.allowsReuse {
-			vmid = a.firstAfter(0, func(vmid int) bool { return a.isTaken(found, vmid) || configured(vmid) })
+			vmid = a.firstAfter(0, func(vmid int) bool { return a.isTaken(found, vmid) || skipped(vmid) })
 		}
 		if vmid != 0 {
 			return vmid

@@ -79,7 +79,7 @@ func (a *Allocator) outlook(found InUse) Outlook {
 		o.Highest = vmid
 		used++
 	}
-	o.Left = bounds.above(o.Highest)
-	o.Skipped = bounds.Size() - o.Left - used
+	o.Left = a.countAbove(found, o.Highest)
+	o.Skipped = bounds.Size() - bounds.above(o.Highest) - used
 	return o
 }

@@ -6,10 +6,12 @@ import (
 	"slices"
 )
 
-// inUse returns the cluster's list, with the decision whether its free VMIDs are reused.
+// inUse returns the cluster's list, with the backups and the decision whether its free VMIDs are reused.
 func (a *Allocator) inUse(ctx context.Context) (InUse, error) {
 	found, err := a.cluster.InUse(ctx)
-	found.allowsReuse = err == nil && a.allowsReuse(ctx, found)
+	if err == nil {
+		found.allowsReuse, found.backups = a.allowsReuse(ctx, found), a.cluster.Backups(ctx)
+	}
 	return found, err
 }
 
@@ -46,7 +48,7 @@ func (a *Allocator) countReusable(found InUse, except ...int) int {
 		known = slices.AppendSeq(known, maps.Keys(vmids))
 	}
 	taken := slices.DeleteFunc(known, func(vmid int) bool { return !a.isTaken(found, vmid) })
-	taken = slices.DeleteFunc(append(taken, except...), func(vmid int) bool { return !a.options.Range.Contains(vmid) })
+	taken = slices.DeleteFunc(slices.Concat(taken, except, a.blockedAbove(found, 0)), func(vmid int) bool { return !a.options.Range.Contains(vmid) })
 	slices.Sort(taken)
 	return a.options.Range.Size() - len(slices.Compact(taken))
 }

@@ -16,13 +16,14 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/run"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
 var backupJob = objects.Kind{
 	Name: "backup_job", Noun: "backup job", Plural: "backup_jobs", ID: "{id}",
 	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups. " +
-		"The options for email, excluded files, performance, waiting and paths on the nodes, and `notification_mode` and `prune`, keep their values in Proxmox VE until you configure them. After an import, the first plan with such an option shows an update, which only records that you have configured it. These options default to those of `/etc/vzdump.conf`. Any other attribute that you omit, such as `retention` or `enabled`, is reset, also after an import.",
+		"The options for email, excluded files, performance, waiting and paths on the nodes, and `notification_mode`, `prune` and `retention`, keep their values in Proxmox VE until you configure them. After an import, the first plan with such an option shows an update, which only records that you have configured it. The options default to those of `/etc/vzdump.conf`. Any other attribute that you omit, such as `enabled`, is reset, also after an import.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
@@ -88,7 +89,11 @@ var backupJob = objects.Kind{
 		}, jobOptions...),
 		Groups: []*settings.Group{
 			jobPerformance,
-			{Name: "retention", Settings: jobRetention(), Doc: "How many backups of each guest to keep on the storage, including those of other jobs. Defaults to the retention of the storage."},
+			{
+				Name: "retention", Settings: jobRetention(), Arrange: replaceRetention,
+				Doc: "How many backups of each guest to keep on the storage, including those of other jobs. Defaults to the retention of the storage. " +
+					"If that would delete existing backups, a new job needs this attribute or `prune`.",
+			},
 			{
 				Name: "fleecing", Doc: "Backup fleecing: VMs buffer changed blocks on a fast storage during a backup, so that a slow backup storage does not slow them down.",
 				Settings: []settings.Setting{
@@ -128,8 +133,18 @@ func jobRetention() []settings.Setting {
 	rows := slices.Clone(retention)
 	for i := range rows {
 		rows[i].Absent, _ = rows[i].Form.Parse("0")
+		rows[i].Policy = settings.ResetOnceConfigured
 	}
 	return rows
+}
+
+// replaceRetention lets a configured retention replace all periods of an imported one.
+func replaceRetention(config, planned, _ map[string]attr.Value) {
+	for _, row := range retention {
+		if config != nil && settings.IsNull(config[row.Name]) {
+			planned[row.Name] = row.Form.Null()
+		}
+	}
 }
 
 func keepSetting(what string, form settings.Form, doc string) settings.Setting {
@@ -138,6 +153,7 @@ func keepSetting(what string, form settings.Form, doc string) settings.Setting {
 
 // encodeBackupJob sends enabled=1 instead of deleting the key, which PVE does not support.
 func encodeBackupJob(_ context.Context, req objects.Request) error {
+	separateKeepAll(req)
 	deleted := strings.Split(req.Params.Get("delete"), ",")
 	if i := slices.Index(deleted, "enabled"); i >= 0 {
 		req.Params.Set("enabled", "1")
@@ -147,6 +163,20 @@ func encodeBackupJob(_ context.Context, req objects.Request) error {
 		req.Params.Del("delete")
 	}
 	return nil
+}
+
+// separateKeepAll drops an operator's retention if it cannot be combined with the configured one. PVE rejects keep-all
+// together with a count.
+func separateKeepAll(req objects.Request) {
+	const key, keepAll = "prune-backups", string(proxmox.KeepAll)
+	merged := req.Params.Get(key)
+	switch {
+	case proxmox.Retention(merged).Limit() == 0, !strings.Contains(merged, keepAll):
+	case strings.Contains(req.Found[key], keepAll):
+		req.Params.Set(key, strings.Join(slices.DeleteFunc(strings.Split(merged, ","), func(option string) bool { return option == keepAll }), ","))
+	default:
+		req.Params.Set(key, keepAll)
+	}
 }
 
 // checkBackupJob rejects a job that selects no guests, or selects them in two ways, and warns of its conflicts.
@@ -184,9 +214,27 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 	if checkJobRetention(c); !c.Diags.HasError() {
 		announceJob(ctx, c)
 	}
-	if !c.Diags.HasError() && isComparable {
-		backupjobs.Plan(ctx, c.Client, plannedJob(c.Plan), priorJob(c), c.Diags)
+	job := plannedJob(c.Plan)
+	if job.NeedsConsent = needsConsent(ctx, c); job.NeedsConsent && !c.Diags.HasError() {
+		backupjobs.GuardBackups(ctx, c.Client, job, c.Diags)
 	}
+	if !c.Diags.HasError() && isComparable {
+		backupjobs.Plan(ctx, c.Client, job, priorJob(c), c.Diags)
+	}
+}
+
+// needsConsent reports whether a job starts to back up to a storage, and its configuration does not say what it may
+// delete there. A job that is recreated under its id only continues.
+func needsConsent(ctx context.Context, c *objects.Change) bool {
+	id, storage := c.Plan.Text("id"), c.Plan.Text("storage")
+	isWritten := retentionOf(c.Plan) != "" || !settings.IsFullyKnown(c.Plan.Values["retention"]) || !settings.IsNull(c.Plan.Values["prune"]) //nolint:contextcheck // It makes no call.
+	switch {
+	case isWritten, storage == "", c.Data().Command.Destroys:
+		return false
+	case c.State.Exists():
+		return storage != c.State.Text("storage")
+	}
+	return !c.Data().Run().IsDestroyed(run.ResourceID{Type: "backup_job", ID: id}) && !backupjobs.Exists(ctx, c.Client, id, storage)
 }
 
 // priorJob returns the job before the change, or the zero value if it only starts to run or to prune.

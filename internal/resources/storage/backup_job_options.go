@@ -28,7 +28,7 @@ var jobOptions = []settings.Setting{
 	jobOption("standard_excludes", "stdexcludes", settings.Boolean{}, "Whether backups of containers omit temporary files."),
 	jobOption("pbs_change_detection_mode", "pbs-change-detection-mode", settings.Choice("legacy", "data", "metadata"),
 		"How containers are backed up to Proxmox Backup Server: `legacy` and `data` read every file, and `metadata` skips those whose metadata is unchanged."),
-	jobOption("prune", "remove", settings.Boolean{}, "Whether the job deletes the backups that exceed the retention. With `false`, a backup fails once the retention is used up."),
+	jobOption("prune", "remove", settings.Boolean{}, "Whether the job deletes the backups that exceed the retention. `true` allows a new job without `retention` to apply the storage's retention to existing backups. With `false`, a backup fails once the retention is used up."),
 	jobOption("bandwidth_kib", "bwlimit", settings.Integer{}, "The bandwidth limit in KiB/s, or `0` for none."),
 	jobOption("io_priority", "ionice", settings.Integer{Most: 8}, "The `ionice` priority under the BFQ scheduler, from `0` (highest) to `8` (idle)."),
 	jobOption("pigz_threads", "pigz", settings.Integer{}, "The number of threads for `gzip`. `1` uses half of the cores, and `0` turns pigz off."),

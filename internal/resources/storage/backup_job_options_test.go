@@ -1,6 +1,7 @@
 package storage_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -134,8 +135,8 @@ func TestImportedBackupJobKeepsItsNotificationMode(t *testing.T) {
 		}, nil))
 		job := objecttest.Imported(t, lab, "proxmox_backup_job", "nightly")
 		objecttest.Settle(t, lab, job, plainJob)
-		if stored := objecttest.StoredObject(t, lab, at); stored["notification-mode"] != "notification-system" || stored["prune-backups"] != nil {
-			t.Errorf("want the job with its notification mode, and without its retention: %v", stored)
+		if stored := objecttest.StoredObject(t, lab, at); stored["notification-mode"] != "notification-system" || stored["prune-backups"] == nil {
+			t.Errorf("want the job with its notification mode and its retention: %v", stored)
 		}
 
 		objecttest.Settle(t, lab, job, plainJob.With(t, "notification_mode", "legacy-sendmail"))
@@ -173,4 +174,37 @@ func TestWarningOnPruningAdmitsThatItCannotSeeTheOtherJobsChange(t *testing.T) {
 			t.Errorf("the other job's change is applied, and the plan warns: %s", said)
 		}
 	})
+}
+
+func TestAConfiguredRetentionReplacesAnother(t *testing.T) {
+	t.Parallel()
+	const at = "/cluster/backup/nightly"
+	lab := objecttest.NewLab(t)
+	wantRetention := func(want string) {
+		t.Helper()
+		if got := fmt.Sprint(objecttest.StoredObject(t, lab, at)["prune-backups"]); got != want {
+			t.Errorf("the job has the retention %s, want %s", got, want)
+		}
+	}
+	objecttest.Created(t, lab, "proxmox_backup_job", plainJob.With(t, "retention", protocol.Object{"keep_daily": 30, "keep_monthly": 12}))
+	job := objecttest.ImportInNextRun(t, lab, "proxmox_backup_job", "nightly")
+	objecttest.WantSettled(t, lab, job, plainJob)
+	objecttest.Settle(t, lab, job, plainJob.With(t, "comment", "Edited"))
+	wantRetention("map[keep-daily:30 keep-monthly:12]")
+	objecttest.Settle(t, lab, job, plainJob.With(t, "retention.keep_daily", 7))
+	wantRetention("map[keep-daily:7]")
+	objecttest.Settle(t, lab, job, plainJob)
+	wantRetention("<nil>")
+
+	for _, test := range []struct {
+		byHand, key string
+		value       any
+		want        string
+	}{{"keep-all=1", "keep_last", 3, "map[keep-last:3]"}, {"keep-last=1", "keep_all", true, "map[keep-all:1]"}} {
+		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, at, byhand.Params{"prune-backups": test.byHand}, nil))
+		objecttest.WantSettled(t, lab, job, plainJob)
+		objecttest.Settle(t, lab, job, plainJob.With(t, "retention."+test.key, test.value))
+		wantRetention(test.want)
+		objecttest.Settle(t, lab, job, plainJob)
+	}
 }

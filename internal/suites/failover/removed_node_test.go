@@ -108,8 +108,8 @@ func TestNewGuestDoesNotTakeOverALostOne(t *testing.T) {
 		c.Destroys = false
 
 		c.runCommands(c.plan(guest, config).Planning.Errors())
-		c.plan(guest, config).Planning.Warnings().WantContains(t, mayDelete)
-		c.plan(c.Manage(t, vm), with(replicated(vm), o{"node": "pve1"})).Planning.Warnings().WantContains(t, mayDelete, "-20000-disk-0 on pve2")
+		c.plan(guest, config).Planning.Errors().WantContains(t, mayDelete)
+		c.plan(c.Manage(t, vm), with(replicated(vm), o{"node": "pve1"})).Planning.Errors().WantContains(t, mayDelete, "-20000-disk-0 on pve2")
 		time.Sleep(settling)
 		c.wantContents("pve2", replicas)
 

@@ -26,7 +26,7 @@ func TestPlanNamesExactlyThePrunedBackups(t *testing.T) {
 			backUp(t, lab)
 		}
 		advance()
-		config := object{"vmid": 20010, "storage": "local", "protected": round%7 == 6}
+		config := object{"vmid": 20010, "storage": "local", "protected": round%7 == 6, "prune": true}
 		do(t, lab, "PUT", "/storage/local", "prune-backups", fmt.Sprintf("keep-last=%d,keep-daily=%d,keep-weekly=2,keep-monthly=%d", random.IntN(3), random.IntN(3), random.IntN(3)))
 		if round%4 == 0 {
 			config["keep"] = object{"hourly": 2, "yearly": 1}

@@ -139,7 +139,7 @@ func TestInheritedImageThatIsGone(t *testing.T) {
 
 		for _, config := range []object{cloneWith(nil), restored} {
 			wantRejected(t, vm, step{Config: config}, missing, `add ide0 = { volume_id = "none" } to cdrom`)
-			vm.Run(t, step{Config: config.With(t, "power", "stopped")}).Planning.Single(t, missing)
+			vm.Run(t, step{Config: config.With(t, "power", "stopped")}).Planning.Without(inheritsBackups).Single(t, missing)
 			if err := lab.Hand.Power(t.Context(), 20010, "start"); err == nil {
 				t.Error("the VM starts without its image")
 			}

@@ -138,6 +138,7 @@ var watched = map[string][]text{
 		{"textRejected", `"method '$method' not available"`},
 	},
 	"pve-manager": {
+		{"actions/guest/backup_check.go", `"There is a max backup limit of $backup_limit enforced by the target storage "`},
 		// The response of nextid for a taken VMID must never match: only its text distinguishes it from that for a forbidden one.
 		{"textVMIDForbidden", `"guest ID $vmid is already in use"`},
 		{"textNotFound", `"ACME account config file '${account_name}' does not exist.\n"`},

@@ -1,0 +1,232 @@
+package recovery_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/labtest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+const (
+	deletesBackups  = "A backup job would delete existing backups: nightly"
+	inheritsBackups = "A new guest inherits the backups of an earlier guest"
+)
+
+// withOldBackups starts a lab whose storage local keeps the last two backups, and has three of VM 20010.
+func withOldBackups(t *testing.T, lab *protocol.Lab) *protocol.Lab {
+	t.Helper()
+	create(t, lab, "vm", vmOn("local-lvm").With(t, "vmid", 20010))
+	do(t, lab, "PUT", "/storage/local", "prune-backups", "keep-last=2")
+	for i := range 3 {
+		backUp(t, lab)
+		lab.Clock().Skew(time.Duration(i+1) * time.Minute)
+	}
+	lab.NextRun(t)
+	return lab
+}
+
+func TestTheActionPrunesOnlyIfThatIsWritten(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		key   string
+		value any
+		left  int
+	}{
+		"nothing":    {"notes", "by hand", 4},
+		"empty keep": {"keep", object{}, 4},
+		"prune":      {"prune", true, 2},
+		"keep":       {"keep.last", 3, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab, config := withOldBackups(t, newLab(t, "full")), object{"vmid": 20010, "storage": "local"}.With(t, test.key, test.value)
+			if planned := lab.PlanAction(t, "proxmox_backup", config); (len(planned) > 0) != (test.left < 4) {
+				t.Errorf("the plan says: %s", planned)
+			}
+			_, diagnostics := lab.InvokeAction(t, "proxmox_backup", config)
+			if left := volumesOn(t, lab, "local", "backup"); len(left) != test.left || len(diagnostics.Errors()) > 0 {
+				t.Errorf("got the backups %v, want %d: %s", left, test.left, diagnostics)
+			}
+		})
+	}
+}
+
+func TestAFullRetentionNamesTheWaysOut(t *testing.T) {
+	t.Parallel()
+	lab, config := withOldBackups(t, newBackupLab(t)), object{"vmid": 20010, "storage": "local"}
+	ways := []string{"as many backups as the retention allows", "protected = true", "Datastore.Allocate on /storage/local", "prune = true"}
+	lab.PlanAction(t, "proxmox_backup", config).Errors().Single(t, ways...)
+	_, failure := lab.InvokeAction(t, "proxmox_backup", config)
+	failure.Errors().Single(t, ways[1:]...)
+	wantQuiet(t, lab.PlanAction(t, "proxmox_backup", config.With(t, "protected", protocol.Unknown)))
+	lab.PlanAction(t, "proxmox_backup", config.With(t, "keep", protocol.Unknown)).Single(t, "Cannot tell which older backups")
+	_, diagnostics := lab.InvokeAction(t, "proxmox_backup", config.With(t, "prune", true))
+	wantQuiet(t, diagnostics.Errors())
+}
+
+func TestANewJobDeletesNoExistingBackups(t *testing.T) {
+	t.Parallel()
+	lab, config := withOldBackups(t, newLab(t, "full")), poolJob("nightly")
+	job, anywhere := lab.Manage(t, "proxmox_backup_job"), config.With(t, "pool", nil)
+	for _, rejected := range []object{config, config.With(t, "enabled", false), anywhere.With(t, "all", true), anywhere.With(t, "guests", []any{20010})} {
+		wantRejected(t, job, step{Config: rejected}, deletesBackups, "keep-last=2", "They have 3 there", "keep_all = true", "prune = true")
+	}
+	for _, accepted := range []object{
+		config.With(t, "retention.keep_all", true), config.With(t, "retention.keep_daily", 1), config.With(t, "prune", true), config.With(t, "prune", false),
+		config.With(t, "node", "pve2"), anywhere.With(t, "guests", []any{20011}), anywhere.With(t, "all", true).With(t, "exclude", []any{20010}),
+	} {
+		wantQuiet(t, settle(t, job, protocol.Create, accepted).Planning)
+		settle(t, job, protocol.Delete, nil)
+	}
+
+	late := job.Run(t, step{Config: config, Unknown: []string{"pool"}})
+	wantQuiet(t, late.Planning)
+	late.Diagnostics().Errors().Single(t, deletesBackups)
+	lab.Destroys = true
+	lab.NextRun(t)
+	wantQuiet(t, job.Save(t, step{Config: config}).Planning)
+	lab.Destroys = false
+
+	settle(t, job, protocol.Create, config.With(t, "storage", "shared-nfs"))
+	wantRejected(t, job, step{Config: config}, deletesBackups)
+	for _, volid := range volumesOn(t, lab, "local", "backup") {
+		do(t, lab, "PUT", "/nodes/pve1/storage/local/content/"+volid, "protected", "1")
+	}
+	wantQuiet(t, settle(t, job, protocol.Update, config).Planning)
+}
+
+func TestAnExistingJobGoesOnPruning(t *testing.T) {
+	t.Parallel()
+	lab, config := newLab(t, "full"), poolJob("nightly")
+	do(t, lab, "PUT", "/storage/local", "prune-backups", "keep-last=2")
+	job := create(t, lab, "backup_job", config)
+	withOldBackups(t, lab)
+	job.WantSettled(t, step{Config: config})
+	wantQuiet(t, settle(t, job, protocol.Update, config.With(t, "schedule", "03:00")).Planning)
+	wantQuiet(t, job.Run(t, step{Config: config, Replace: true}).Diagnostics())
+	job.WantSettled(t, step{Config: config})
+}
+
+func TestANewJobNeedsAListOfTheBackups(t *testing.T) {
+	t.Parallel()
+	lab, config := withOldBackups(t, newLab(t, "full")), poolJob("nightly")
+	labtest.Inject(t, lab.Lab, pvelab.Fault{Path: "/nodes/pve1/storage/local/content", Times: -1, Status: http.StatusInternalServerError, Text: "storage 'local' is not online"})
+	job := lab.Manage(t, "proxmox_backup_job")
+	wantRejected(t, job, step{Config: config}, "Cannot tell whether a backup job would delete", "is not online", "keep_all = true")
+	settle(t, job, protocol.Create, config.With(t, "retention.keep_all", true))
+}
+
+func TestANewJobDeletesNoBackupsOfAnotherJob(t *testing.T) {
+	t.Parallel()
+	const rejected = "A backup job would delete the backups of another job: nightly"
+	lab, nightly, monthly := newLab(t, "full"), poolJob("nightly"), poolJob("monthly").With(t, "retention.keep_monthly", 12)
+	do(t, lab, "PUT", "/storage/local", "prune-backups", "keep-last=2")
+	for _, order := range [][2]object{{nightly, monthly}, {monthly, nightly}} {
+		lab.NextRun(t)
+		wantQuiet(t, lab.Manage(t, "proxmox_backup_job").Save(t, step{Config: order[0]}).Planning)
+		lab.Manage(t, "proxmox_backup_job").Save(t, step{Config: order[1]}).Planning.Errors().Single(t, rejected)
+	}
+	create(t, lab, "backup_job", monthly)
+	job := lab.Manage(t, "proxmox_backup_job")
+	wantRejected(t, job, step{Config: nightly}, rejected, "monthly (keep-monthly=12)")
+	settle(t, job, protocol.Create, nightly.With(t, "retention.keep_all", true))
+}
+
+// leaveBackups creates a backup on pve2 under each VMID, and no guest.
+func leaveBackups(t *testing.T, lab *protocol.Lab, vmids ...string) {
+	t.Helper()
+	for _, vmid := range vmids {
+		do(t, lab, "POST", "/nodes/pve2/qemu", "vmid", vmid)
+		do(t, lab, "POST", "/nodes/pve2/vzdump", "vmid", vmid, "storage", "local")
+		do(t, lab, "DELETE", "/nodes/pve2/qemu/"+vmid)
+	}
+}
+
+func withoutReservations(t *testing.T, last int) *protocol.Lab {
+	t.Helper()
+	lab := newLab(t, "full")
+	lab.Reconfigure(t, object{"defaults": object{"node": "pve1"}, "vmid_range": object{"first": 20000, "last": last}})
+	return lab
+}
+
+func wantVMID(t *testing.T, r *protocol.Resource, want int) {
+	t.Helper()
+	if got := fmt.Sprint(r.State["vmid"]); got != fmt.Sprint(want) {
+		t.Errorf("the guest has the VMID %s, want %d", got, want)
+	}
+}
+
+func TestANewGuestGetsNoVMIDWithBackups(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, config object) {
+		lab := withoutReservations(t, 20003)
+		config = config.With(t, "vmid", nil)
+		leaveBackups(t, lab, "20000", "20002")
+		labtest.Inject(t, lab.Lab, pvelab.Fault{Path: "/nodes/pve3/storage/local/content", Times: -1, Status: 596, Text: "Connection timed out"})
+		wantVMID(t, create(t, lab, kind, config), 20001)
+		last := create(t, lab, "vm", vmOn("local-lvm").With(t, "name", "b"))
+		wantVMID(t, last, 20003)
+		third, other := lab.Manage(t, "proxmox_vm"), vmOn("local-lvm").With(t, "name", "c")
+		wantRejected(t, third, step{Config: other}, "backups of a former guest", "2 free ones from 20000 on", "raise the upper end")
+
+		// In a full range, a replacement gets the VMID of its predecessor.
+		do(t, lab, "POST", "/nodes/pve1/vzdump", "vmid", "20003", "storage", "local")
+		wantQuiet(t, last.Run(t, step{Config: vmOn("local-lvm").With(t, "name", "b"), Replace: true}).Diagnostics().Errors())
+		wantVMID(t, last, 20003)
+
+		lab.Reconfigure(t, object{"vmid_range": object{"first": 20000, "last": 20004}})
+		settle(t, third, protocol.Create, other)
+		wantVMID(t, third, 20004)
+	})
+}
+
+func TestEachBackupStorageIsListedOnceInARun(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t, "full")
+	leaveBackups(t, lab, "20000")
+	lab.NextRun(t)
+	lists, err := lab.Faults().Add(pvelab.Fault{Path: "/nodes/pve2/storage/local/content", Times: -1, Delay: time.Millisecond})
+	protocol.Must(t, err)
+	for i := range 5 {
+		vm := lab.Manage(t, "proxmox_vm")
+		plan, diagnostics := vm.Plan(t, vmOn("local-lvm").With(t, "name", fmt.Sprint("vm", i)))
+		wantQuiet(t, append(diagnostics, plan.Apply(t)...))
+		wantVMID(t, vm, 20001+i)
+	}
+	if got := lab.Faults().Hits(lists); got != 1 {
+		t.Errorf("the storage was listed %d times", got)
+	}
+}
+
+func TestAConfiguredVMIDWithBackupsWarns(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, config object) {
+		lab := newLab(t, "full")
+		r := create(t, lab, kind, config)
+		backup := backUp(t, lab)
+		if said := r.Run(t, step{Config: config, Replace: true}).Diagnostics(); said.Contains(inheritsBackups) {
+			t.Errorf("a replacement warns: %s", said)
+		}
+		settle(t, r, protocol.Delete, nil)
+		wantQuiet(t, settle(t, r, protocol.Create, config.With(t, "restore_from", backup)).Planning)
+		settle(t, r, protocol.Delete, nil)
+		settle(t, r, protocol.Create, config).Planning.Single(t, inheritsBackups, backup)
+		wantRejected(t, r, step{Config: config.With(t, "restore_from", backup)}, "the backup of another guest")
+	})
+}
+
+func TestTemplatesAvoidVMIDsWithBackupsUntilNoOtherIsLeft(t *testing.T) {
+	t.Parallel()
+	lab, config := newLab(t, "full"), vmOn("local-lvm").With(t, "power", nil)
+	lab.Reconfigure(t, object{"template_range": object{"first": 21000, "last": 21001}})
+	leaveBackups(t, lab, "21000")
+	lab.NextRun(t)
+	lab.Manage(t, "proxmox_template").Save(t, step{Config: config.With(t, "vmid", 21000)}).Planning.Single(t, inheritsBackups)
+	lab.Elsewhere(t)
+	wantVMID(t, create(t, lab, "template", config), 21001)
+	wantVMID(t, create(t, lab, "template", config.With(t, "name", "b")), 21000)
+}
