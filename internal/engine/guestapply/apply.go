@@ -147,6 +147,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	}
 	a.result, a.identity = &resp.State, resp.Identity
 	a.State = settings.Load(ctx, req.State, diags)
+	r.Data.Run().RecordWork(ctx, a.State.VMID())
 	if a.onlyAllowsNodes(ctx) {
 		a.Plan.Save(ctx, &resp.State.Raw, diags)
 		return nil

@@ -65,6 +65,7 @@ func BeginDelete(ctx context.Context, r *guests.Resource, req resource.DeleteReq
 	if d.Client == nil {
 		return ctx, nil, func() {}
 	}
+	r.Data.Run().RecordWork(ctx, d.State.VMID())
 	if r.Data.HasFailedBackup(d.State.VMID()) {
 		failedBackup.Report(r.Kind.Describe(d.State), "", diags)
 		return ctx, nil, func() {}

@@ -85,6 +85,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	d.recordBackup(ctx, resp.Private)
 	d.recordNeeds(ctx, planner, resp.Private)
 	d.allowPriorValues(ctx, req, resp)
+	d.recordOutlook(ctx)
 	d.explainMissingGuest(ctx)
 	d.deferWarnings(ctx)
 }
@@ -104,6 +105,7 @@ func planOnlyDestroy(ctx context.Context, r *guests.Resource, req resource.Modif
 		loss.Warn(ctx, &resp.Diagnostics)
 	}
 	checkTemplateDestroy(ctx, r, req.State, &resp.Diagnostics)
+	recordDestroyOutlook(ctx, r, req, &resp.Diagnostics)
 }
 
 // planReplacement reports to the CLI which attributes force replacement.

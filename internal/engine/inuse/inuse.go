@@ -1,64 +1,47 @@
 // Package inuse finds the guests, objects and ACL entries that refer to an object, for the
-// warnings of a plan that destroys or replaces it.
+// checks of a plan that changes, destroys or replaces it.
 package inuse
 
 import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"terraform-provider-proxmox/internal/engine/objects"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // GuestUse describes how guests refer to an object. PVE deletes a bridge, a VNet or a mapping even
 // if guests still use it.
 type GuestUse struct {
-	// Slot is the prefix of the PVE keys of the devices to check, such as "net".
-	Slot string
-	// Property is the property of such a device that refers to the object, such as "bridge".
-	Property settings.Prop
-	// Names are the values of Property that count as a use of the object.
-	Names []string
+	// Refers reports whether a reference of a guest is a use of the object. If nil, only Matches decides.
+	Refers func(run.Reference) bool
 	// OnNode selects guests by their node. If nil, all guests are checked.
 	OnNode func(node string) bool
 	// OnlyRunning leaves out the guests that are stopped.
 	OnlyRunning bool
 	// OnlyVMs skips containers, which saves reading their configurations.
 	OnlyVMs bool
-	// Matches optionally reports whether a guest uses the object. If it is set, Slot, Property and Names are ignored.
+	// Matches optionally selects guests by their configuration.
 	Matches func(*guestconfig.Config) bool
-	// Strands, if set, reports whether a guest's use of the object prevents the object's deletion.
-	Strands func(*guestconfig.Config) bool
+	// IsOfNode is set if a guest stops using the object when it migrates.
+	IsOfNode bool
+	// MustLeaveFirst optionally selects the guests that need the object even to be changed or destroyed.
+	MustLeaveFirst func(*guestconfig.Config) bool
 }
 
 // AttachedTo returns a GuestUse that finds the guests with a network device on one of the bridges or VNets.
-func AttachedTo(bridges ...string) GuestUse {
-	return GuestUse{Slot: "net", Property: settings.Prop{Name: "bridge"}, Names: bridges}
-}
+func AttachedTo(bridges ...string) GuestUse { return Named(Network, bridges...) }
 
 func (u GuestUse) isIn(config *guestconfig.Config) bool {
-	if u.Matches != nil {
-		return u.Matches(config)
-	}
-	for _, values := range []map[string]string{config.Current, config.Pending} {
-		for key, value := range values {
-			if strings.TrimRight(key, "0123456789") != u.Slot {
-				continue
-			}
-			if name, _ := u.Property.Get(value); slices.Contains(u.Names, name) {
-				return true
-			}
-		}
-	}
-	return false
+	refers := u.Refers == nil || slices.ContainsFunc(referencesOf(config), u.Refers)
+	return refers && (u.Matches == nil || u.Matches(config))
 }
 
 // skips reports whether OnNode, OnlyRunning or OnlyVMs excludes a guest, so that its configuration need not be read.
@@ -107,22 +90,46 @@ func UserOf(config *guestconfig.Config) objects.User {
 	return objects.Guest(config.VMID, cmp.Or(config.Current["name"], config.Current["hostname"]))
 }
 
-func (u GuestUse) guests(ctx context.Context, c *objects.Change) ([]objects.User, error) {
+// BlockerOf returns a guest that uses the object as the reason to keep it.
+func (u GuestUse) BlockerOf(config *guestconfig.Config) *objects.Blocker {
+	marker, _ := config.Marker()
+	references := slices.DeleteFunc(referencesOf(config), func(each run.Reference) bool { return !u.Refers(each) })
+	return &objects.Blocker{
+		VMID: config.VMID, IsManaged: marker.VMID == config.VMID, Tie: run.Tie{References: references, IsOfNode: u.IsOfNode},
+		MustLeaveFirst: u.MustLeaveFirst != nil && u.MustLeaveFirst(config),
+	}
+}
+
+// users returns the guests that use the object, which block its deletion if blocks is set.
+func (u GuestUse) users(ctx context.Context, c *objects.Change, object string, blocks bool) []objects.User {
 	configs, err := u.Configs(ctx, c.Client)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
 	users := make([]objects.User, len(configs))
 	for i, config := range configs {
-		users[i] = UserOf(config)
-		users[i].IsStranded = u.Strands != nil && u.Strands(config)
+		if users[i] = UserOf(config); blocks {
+			users[i].Blocker = u.BlockerOf(config)
+		}
 	}
-	return users, err
+	return users
+}
+
+// Blockers returns the guests for which the object is kept. The argument advice says in whole sentences what they would
+// lose, and how they leave the object.
+func (u GuestUse) Blockers(ctx context.Context, c *objects.Change, object, advice string) ([]objects.User, objects.Effect) {
+	effect := objects.Effect{IfBlocked: advice}
+	if !c.IsRecreated() {
+		effect.IfBlocked += " A change that stays pending counts only after the guest's restart."
+	}
+	if u.MustLeaveFirst == nil {
+		effect.HowToReplace = "Add the new one under another name, and move the guests to it in that first apply."
+	}
+	return u.users(ctx, c, object, true), effect
 }
 
 // Find returns the guests that use the object, and the texts for a warning about them. The argument summary is the
 // warning's summary, and says what happens to these guests.
 func (u GuestUse) Find(ctx context.Context, c *objects.Change, summary, object, remedy string) ([]objects.User, objects.Effect) {
-	guests, err := u.guests(ctx, c)
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
-	return guests, objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy}
+	return u.users(ctx, c, object, false), objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy}
 }
 
 // Warn adds a warning that lists the guests which use the object, except the guests that this run plans to destroy.
@@ -131,18 +138,9 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 	c.WarnOfUsers(guests, effect)
 }
 
-// UnlessChanged is appended to the summary of a warning about guests that the same apply may change so that they no
-// longer use the deleted object.
+// UnlessChanged is appended to the summary of a warning about dependents that the same apply may change so that they
+// are not affected.
 const UnlessChanged = ", unless this plan changes them"
-
-// MoveGuestsFirst returns the remedy for guests that use an object which is destroyed or replaced.
-func MoveGuestsFirst(c *objects.Change) string {
-	if !c.Plan.Exists() {
-		return "Change them so that they no longer use it, which works in the same apply."
-	}
-	return "For a rename, refer to this resource in the guests' configuration and give it `lifecycle { create_before_destroy = true }`, so that the " +
-		"guests move to the new object before the old one is deleted. That needs a new name."
-}
 
 // RemovedNodes returns a function that reports whether the change of the "nodes" attribute removes the object from a
 // node. It returns nil if the change removes no node. An empty set of nodes means all nodes.

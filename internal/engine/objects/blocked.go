@@ -11,8 +11,9 @@ import (
 
 // Suppose that one edit of the Terraform configuration removes an object, and changes the resources that used it so
 // that they no longer do. The CLI plans both at the same time, and deletes the object before it updates those
-// resources. So no provider can make that edit work, or know during the plan that it will fail. The plan shows no
-// warning, and the deletion fails before it changes anything.
+// resources. So that edit cannot work if PVE rejects the deletion, or if a guest needs the object to leave it. The plan
+// does not know the order and shows no warning, and the deletion fails before it changes anything. guest_users.go has the
+// rules for guests.
 
 // Blocked describes an object or an image that cannot be deleted, because guests or other objects still use it.
 type Blocked struct {
@@ -51,8 +52,9 @@ func (d deletionCheck) blockedByPVE(ctx context.Context) Blocked {
 // addBlockingUsers adds to b.Users those of the given dependent guests and objects that prevent the deletion.
 func (b *Blocked) addBlockingUsers(use Use, users []User, effect Effect) {
 	for _, user := range users {
-		if use.IsGuardedByPVE || user.IsStranded {
-			b.Users, b.Advice = append(b.Users, user), cmp.Or(b.Advice, effect.IfStranded)
+		if use.IsGuardedByPVE || user.Blocker != nil {
+			b.Users, b.Advice = append(b.Users, user), cmp.Or(b.Advice, effect.IfBlocked)
+			b.HowToReplace = cmp.Or(effect.HowToReplace, b.HowToReplace)
 		}
 	}
 }
@@ -75,5 +77,7 @@ func (b *Blocked) Refuse(diags *diag.Diagnostics, cause error) {
 	if cause != nil {
 		detail += "\n\n" + cause.Error()
 	}
-	diags.AddError("Cannot delete "+b.Object+": it is in use", detail)
+	diags.AddError(b.summary(), detail)
 }
+
+func (b *Blocked) summary() string { return "Cannot delete " + b.Object + ": it is in use" }

@@ -29,9 +29,11 @@ type Deletion struct {
 	// Warn has the checks that run only in the plan. The apply of a forced replacement, such as with -replace,
 	// repeats their warnings.
 	Warn func(context.Context, *Change)
-	// Users has the functions that find the guests and objects which depend on the object. The plan warns about these
-	// dependents. The apply looks for them again before the deletion, where [Change.Plan] is empty.
+	// Users has the functions that find the guests and objects which depend on the object. The plan fails for a
+	// [Blocker] that stays, and warns about the other dependents. The apply looks for them again before the deletion, where [Change.Plan] is empty.
 	Users []Use
+	// GuardsTainted is set if guests can block a replacement under the same name, which is all that a tainted object gets.
+	GuardsTainted bool
 	// Options returns the PVE keys that may have been set outside Terraform, because the provider does not manage
 	// them unless they are configured. The plan of a replacement warns about the values that would be lost.
 	Options func(found proxmox.Object) []string
@@ -87,7 +89,7 @@ func (d deletionCheck) inPlan(ctx context.Context) {
 	if d.kind.Deletion.Refuse != nil && !allowed {
 		d.kind.Deletion.Refuse(ctx, d.Change)
 	}
-	d.users = &shownUsers{Of: d.kind.id(d.State), Recreated: d.kind.id(d.Plan) == d.kind.id(d.State)}
+	d.users = &ShownUsers{Of: d.kind.id(d.State), Recreated: d.kind.id(d.Plan) == d.kind.id(d.State)}
 	d.checkLosses(ctx)
 	if !d.Diags.HasError() {
 		d.checkUsers(ctx)

@@ -20,8 +20,8 @@
 // # Deletion
 //
 // The dependents of an object are the guests and other objects that use it. The code calls them "users" ([User]), and
-// only [Deletion.Users] lists them. A deletion fails if the object has a dependent that the plan did not find, or if it
-// would leave a managed guest unable to start or move (late_users.go). blocked.go explains why removing an object and
+// only [Deletion.Users] lists them. A deletion fails if the object has a dependent that the plan did not find
+// (late_users.go), or a guest that goes on using it (guest_users.go). blocked.go explains why removing an object and
 // changing its dependents can take two applies.
 //
 // # Failures

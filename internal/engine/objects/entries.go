@@ -31,17 +31,17 @@ func (k *Kind) Refreshed(known settings.Document, found proxmox.Object, diags *d
 // RecordPlanned lets the checks of the resources that are planned later see the object.
 func (c *Change) RecordPlanned() { c.kind.recordPlanned(c) }
 
-// AnnounceDeletion warns about the guests and objects that use an object which is to be deleted, and returns their
-// names.
-func (c *Change) AnnounceDeletion(ctx context.Context) []string {
-	c.users = &shownUsers{}
+// AnnounceDeletion checks the guests and objects that use an object which is to be deleted, and returns what the apply
+// needs to know. isRecreated is set if the object is replaced under the same name.
+func (c *Change) AnnounceDeletion(ctx context.Context, isRecreated bool) ShownUsers {
+	c.users = &ShownUsers{Of: c.kind.id(c.State), Recreated: isRecreated}
 	deletionCheck{c}.checkUsers(ctx)
-	return c.users.Names
+	return *c.users
 }
 
-// RefuseLateUsers adds an error if a guest or object has started to use the object since the plan. The argument
-// announced has the dependents that the plan found, as [Change.AnnounceDeletion] returned them.
-func (c *Change) RefuseLateUsers(ctx context.Context, announced []string) {
+// RefuseLateUsers adds an error if a guest blocks the deletion, or if a guest or object has started to use the object since
+// the plan. The argument announced is the result of [Change.AnnounceDeletion], or empty for a tainted resource.
+func (c *Change) RefuseLateUsers(ctx context.Context, announced ShownUsers) {
 	c.Rechecks = true
-	deletionCheck{c}.compareUsers(ctx, shownUsers{Names: announced})
+	deletionCheck{c}.compareUsers(ctx, announced)
 }

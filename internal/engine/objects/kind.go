@@ -251,7 +251,7 @@ type Change struct {
 	// its warnings, because the CLI may discard those of the plan.
 	isForced bool
 	// users collects the dependent guests and objects that [Deletion.Users] finds. It is nil unless they are looked up.
-	users *shownUsers
+	users *ShownUsers
 	// afterwards holds the warnings to show once the object has been deleted.
 	afterwards diag.Diagnostics
 	// found is the object as it was just read, or nil if it was not read.

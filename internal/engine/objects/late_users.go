@@ -10,10 +10,10 @@ import (
 
 // plannedUsers carries data from the plan of a destroy or replacement to Delete: the dependent guests and objects that
 // the plan found, and its warnings.
-const plannedUsers tfbase.PlanField[shownUsers] = "users"
+const plannedUsers tfbase.PlanField[ShownUsers] = "users"
 
-// shownUsers is what a plan has found out about the guests and objects that use an object. See [Deletion.Users].
-type shownUsers struct {
+// ShownUsers is what a plan has found out about the guests and objects that use an object. See [Deletion.Users].
+type ShownUsers struct {
 	// Of is the id of the object that was checked. The plan of a tainted resource knows only the configured id, which
 	// may differ from the id in the state.
 	Of    string   `json:"of"`
@@ -70,29 +70,47 @@ func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) 
 	}
 }
 
-// recheckUsers runs right before a deletion. It adds an error if the deletion would leave a managed guest unable to
-// start or move, or would affect a dependent guest or object that the plan did not find. It skips a tainted object,
-// whose deletion is part of a replacement and receives no data from the plan.
+// recheckUsers runs right before a deletion. The deletion of a tainted object is part of a replacement, and receives no
+// data from the plan.
 func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateReader) {
-	shown, checked := plannedUsers.Lookup(ctx, private, d.Diags)
-	if !checked || shown.Of != d.kind.id(d.State) {
-		return
+	shown := plannedUsers.Get(ctx, private, d.Diags)
+	if shown.Of != d.kind.id(d.State) {
+		shown = ShownUsers{}
 	}
 	d.compareUsers(ctx, shown)
 }
 
 // compareUsers looks up the guests and objects that use the object again. It adds an error if any of them blocks the
-// deletion, or is new since the plan.
-func (d deletionCheck) compareUsers(ctx context.Context, shown shownUsers) {
-	d.users = &shownUsers{Recreated: shown.Recreated}
+// deletion, or is new since the plan. Without the plan's data, it looks only for the guests that block a replacement.
+func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
+	isPlanned := shown.Of != ""
+	if !isPlanned && !d.kind.Deletion.GuardsTainted {
+		return
+	}
+	d.users = &ShownUsers{Recreated: shown.Recreated || !isPlanned}
 	slices.Sort(shown.Names)
-	var late []string
-	blocked := d.blocked()
+	blocked, late := d.findAgain(ctx, shown)
+	if AwaitBlockers(ctx, d.data, blocked.Users) {
+		blocked, late = d.findAgain(ctx, shown)
+	}
+	switch {
+	case len(blocked.Users) > 0:
+		blocked.Refuse(d.Diags, nil)
+	case len(late) > 0 && isPlanned:
+		d.Diags.AddError("Cannot delete "+d.kind.describe(d.State)+": it has changed since the plan",
+			"The deletion would affect what the plan did not show: "+JoinNames(slices.Compact(late))+". Nothing was deleted. Plan again to delete it anyway.")
+	}
+}
+
+// findAgain returns the guests that block the deletion now, and the names of the dependents that the plan did not find.
+func (d deletionCheck) findAgain(ctx context.Context, shown ShownUsers) (blocked Blocked, late []string) {
+	blocked, d.afterwards = d.blocked(), nil
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
 			continue
 		}
 		users, effect := use.Find(ctx, d.Change)
+		users = slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil && user.Blocker.WillLeave(ctx, d.data) })
 		blocked.addBlockingUsers(use, users, effect)
 		if left := d.Staying(users); shown.IsReportDue && effect.Afterwards != "" && len(left) > 0 {
 			d.afterwards.AddWarning(effect.Summary, effect.Afterwards+": "+strings.Join(left, ", ")+".")
@@ -103,11 +121,5 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown shownUsers) {
 			}
 		}
 	}
-	switch {
-	case len(blocked.Users) > 0:
-		blocked.Refuse(d.Diags, nil)
-	case len(late) > 0:
-		d.Diags.AddError("Cannot delete "+d.kind.describe(d.State)+": it has changed since the plan",
-			"The deletion would affect what the plan did not show: "+JoinNames(slices.Compact(late))+". Nothing was deleted. Plan again to delete it anyway.")
-	}
+	return blocked, late
 }

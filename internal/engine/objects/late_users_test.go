@@ -32,9 +32,7 @@ func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
 		"pool ACL":       {"pool", ops, grant("/pool/ops", "PVEAuditor", "users", "ann@pve"), "ann@pve has PVEAuditor on /pool/ops"},
 		"role ACL":       {"role", o{"name": "ops", "privileges": []any{"VM.Audit"}}, grant("/vms", "ops", "users", "ann@pve"), "ann@pve has ops"},
 		"user ACL":       {"user", o{"user_id": "bob@pve"}, grant("/vms", "PVEAuditor", "users", "bob@pve"), "bob@pve has PVEAuditor"},
-		"bridge guest":   {"network_interface", bridge, guest("net0", "virtio,bridge=vmbr7"), "110"},
 		"bridge zone":    {"network_interface", bridge, objecttest.Creating("/cluster/sdn/zones", byhand.Params{"zone": "late", "type": "vlan", "bridge": "vmbr7"}), "late"},
-		"VNet guest":     {"sdn_vnet", o{"name": "ops", "zone": "lab"}, guest("net0", "virtio,bridge=ops"), "110"},
 		"storage volume": {"storage", storage, guest("scsi0", "ops:1"), "110"},
 		"storage job":    {"storage", storage, objecttest.Creating("/cluster/backup", byhand.Params{"id": "nightly", "schedule": "daily", "all": 1, "storage": "ops"}), "nightly"},
 	} {
@@ -53,6 +51,10 @@ func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
 					if failed := saved.Apply(t).Errors(); len(failed) > 0 {
 						t.Error(failed)
 					}
+					return
+				}
+				if name == "storage volume" && !step.Replace {
+					saved.Apply(t).Errors().Single(t, "it is in use", each.want)
 					return
 				}
 				saved.Apply(t).Errors().Single(t, "changed since the plan", each.want)
@@ -105,7 +107,8 @@ func TestDestroyOfTwoStoragesOnOneDirectory(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 110, byhand.Params{"scsi0": "used:1"}))
 	objecttest.Post(t, lab, "/nodes/pve1/storage/twin/content", byhand.Params{"vmid": 110, "filename": "vm-110-disk-0.raw", "size": "1G"})
 	lab.NextRun(t)
-	wantApplied(t, lab, used.Save(t, protocol.Step{}), twin.Save(t, protocol.Step{}))
+	used.Save(t, protocol.Step{}).Planning.Errors().Single(t, "it is in use", "110")
+	wantApplied(t, lab, twin.Save(t, protocol.Step{}))
 }
 
 // wantApplied applies plans in order, each with empty caches.

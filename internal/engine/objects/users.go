@@ -23,9 +23,8 @@ type User struct {
 	Name string
 	// Label is the dependent's name in the list of a warning: "110 (web)".
 	Label string
-	// IsStranded is set for a managed guest that the deletion would leave unable to start or move. The provider then
-	// rejects the deletion.
-	IsStranded bool
+	// Blocker is set for a guest for which the provider keeps the object.
+	Blocker *Blocker
 }
 
 func (u User) isDestroyed(data *tfbase.ProviderData) bool {
@@ -68,9 +67,9 @@ type Effect struct {
 	Consequence string
 	// Remedy is the advice at the end of the warning, after the list of the dependent guests and objects.
 	Remedy string
-	// IfStranded is the advice in the error that is shown if a dependent guest or object blocks the deletion. It
-	// becomes [Blocked.Advice].
-	IfStranded string
+	// IfBlocked is the advice in the error that is shown if a dependent guest or object blocks the deletion. It
+	// becomes [Blocked.Advice], and HowToReplace overrides [Blocked.HowToReplace].
+	IfBlocked, HowToReplace string
 	// Afterwards, if set, moves the warning from the plan to the apply when the object is removed from the Terraform
 	// configuration. The apply then shows this sentence, followed by the dependents that Terraform has not destroyed.
 	// Set it for dependents that are usually removed together with the object, and that can be recreated from their
@@ -108,25 +107,27 @@ func (u Use) WithAdvice(advice string) Use {
 	find := u.Find
 	u.Find = func(ctx context.Context, c *Change) ([]User, Effect) {
 		users, effect := find(ctx, c)
-		effect.IfStranded = advice
+		effect.IfBlocked = advice
 		return users, effect
 	}
 	return u
 }
 
-// checkUsers warns about the dependent guests and objects that [Deletion.Users] finds, and records their names for the
-// apply. It records even the dependents that the plan destroys, because the apply may destroy them only after this
+// checkUsers rejects the deletion for the guests that block it, and warns about the other dependents. It records their
+// names for the apply. It records even the dependents that the plan destroys, because the apply may destroy them only after this
 // object.
 func (d deletionCheck) checkUsers(ctx context.Context) {
 	// A removal means that the resource was removed from the Terraform configuration. `terraform destroy` does not
 	// count, because it plans the dependents before this object, so the plan already knows which of them are destroyed.
 	isRemoval := !d.Plan.Exists() && !d.data.PlansDestroy(ctx)
+	blocked := d.blocked()
 	for _, use := range d.kind.Deletion.Users {
 		if use.IsGuardedByPVE {
 			continue
 		}
 		users, effect := use.Find(ctx, d.Change)
 		d.users.Names = append(d.users.Names, namesOf(users)...)
+		blocked.addBlockingUsers(use, users, effect)
 		isReportable := effect.Afterwards != ""
 		isRotation := effect.IsReplacedAlong && d.users.Recreated && !d.isForced
 		precedesUsers := isRemoval || isRotation
@@ -139,8 +140,9 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		if isReportable && precedesUsers {
 			continue
 		}
-		d.WarnOfUsers(slices.DeleteFunc(users, func(user User) bool { return user.IsStranded }), effect)
+		d.WarnOfUsers(slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil }), effect)
 	}
+	blocked.RefuseInPlan(ctx, d.data, d.users.Recreated, d.Diags)
 }
 
 // namesOf returns the names of the dependent guests and objects, without duplicates.

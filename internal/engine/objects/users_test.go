@@ -33,10 +33,10 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 	}{
 		"mapping": {
 			configured{"usb_mapping", o{"name": "stick", "devices": []any{o{"node": "pve1", "id": "0627:0001"}}}},
-			vm(o{"usb": o{"usb0": o{"mapping": "stick"}}}), "20000 (web)",
+			vm(o{"usb": o{"usb0": o{"mapping": "stick"}}}), "20000",
 		},
 		"CPU model":      {configured{"cpu_model", o{"name": "fleet", "reported_model": "EPYC"}}, vm(o{"cpu": o{"type": "custom-fleet"}}), "20000"},
-		"bridge guest":   {bridge, vm(o{"network": o{"net0": o{"bridge": "vmbr7"}}}), "20000 (web)"},
+		"bridge guest":   {bridge, vm(o{"network": o{"net0": o{"bridge": "vmbr7"}}}), "20000"},
 		"bridge zone":    {bridge, configured{"sdn_zone", o{"name": "lab", "vlan": o{"bridge": "vmbr7"}}}, "lab"},
 		"storage disk":   {storage, vm(o{"disks": o{"scsi1": o{"storage": "ops", "size_gib": 1}}}), "20000"},
 		"storage volume": {storage, configured{"volume", o{"name": "data", "storage": "ops", "size_gib": 1}}, "20000"},
@@ -74,6 +74,8 @@ func TestDestroyWarnsOnlyOfUsersThatStay(t *testing.T) {
 					t.Errorf("the plan destroys the user first, but: %s", said)
 				}
 
+				lab.NextRun(t)
+				user.Save(t, protocol.Step{Config: each.user.config}) // The last plan keeps the user.
 				lab.NextRun(t)
 				if said := saved.Apply(t); said.Contains("changed since the plan") || each.want == "20000" && !said.Contains("it is in use") {
 					t.Errorf("the apply gets to the object before its user: %s", said)

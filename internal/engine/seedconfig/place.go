@@ -69,7 +69,8 @@ func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser)
 		names = append(names, user.String())
 	}
 	diags.AddError("The seed "+volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+
-		". Eject the seed from their CD-ROM drives, or stop the VMs if the ejection is still pending, and apply again.")
+		". Eject the seed from their CD-ROM drives, or stop the VMs if the ejection is still pending, and apply again. "+
+		`A managed VM ejects it with volume_id = "none", in an apply that keeps the seed.`)
 }
 
 // Lookup returns an image as its storage lists it. If the image or the storage does not exist, the

@@ -152,23 +152,19 @@ func changesCPU(c *objects.Change) bool {
 }
 
 func vmsWithCPUModel(name string) inuse.GuestUse {
-	return inuse.GuestUse{Slot: "cpu", Property: settings.Prop{Name: "cputype", Bare: true}, Names: []string{proxmox.CustomCPUPrefix + name}, OnlyVMs: true}
+	use := inuse.Named(inuse.CPU, proxmox.CustomCPUPrefix+name)
+	use.OnlyVMs = true
+	return use
 }
 
 // usersOfCPUModel returns the VMs that lose their CPU with the model. PVE skips a line cpu with a missing model when it
-// reads a VM's file, and so its next write deletes the line. A managed VM would lose settings that no plan has shown.
+// reads a VM's file, and so its next write deletes the line. A VM would lose settings that no plan has shown.
 func usersOfCPUModel(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	name := c.State.Text("name")
 	use := vmsWithCPUModel(name)
 	if c.IsRecreated() {
 		return use.Find(ctx, c, "VMs lack their CPU model while it is replaced", "CPU model "+name, "Do not start or change them during the apply.")
 	}
-	use.Strands = func(config *guestconfig.Config) bool {
-		marker, _ := config.Marker()
-		return marker.VMID == config.VMID
-	}
-	const loss = "Without the model, Proxmox VE ignores a VM's CPU type and flags, and starts it with the default type."
-	users, effect := use.Find(ctx, c, "VMs lose their CPU type with a deleted CPU model", "CPU model "+name, "Give them another CPU type first. "+loss)
-	effect.IfStranded = "Give them another cpu.type, and restart those on which that is pending. " + loss
-	return users, effect
+	use.MustLeaveFirst = func(*guestconfig.Config) bool { return true }
+	return use.Blockers(ctx, c, "CPU model "+name, "Without it, Proxmox VE ignores their CPU type and flags, and starts them with the default type. Give them another cpu.type.")
 }

@@ -54,9 +54,12 @@ func TestCPUModelNamesItsVMs(t *testing.T) {
 			}
 		}
 
+		objecttest.PlanOf(t, lab, model, nil).Errors().Single(t, "it is in use", "100 (theirs)")
+		protocol.Must(t, lab.Hand.Destroy(t.Context(), 100))
+		lab.NextRun(t)
 		model.Apply(t, nil).Errors().Single(t, "it is in use", "guest 20000.", "another cpu.type")
 		objecttest.Settle(t, lab, vm, fleetVM.With(t, "cpu.type", "host"))
-		model.Apply(t, nil).Single(t, "VMs lose their CPU type", "100 (theirs)")
+		model.Apply(t, nil)
 		if lab.Hand.Call(t.Context(), http.MethodGet, "/cluster/qemu/custom-cpu-models/fleet", nil, nil) == nil {
 			t.Error("the model still exists")
 		}

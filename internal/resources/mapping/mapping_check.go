@@ -24,16 +24,15 @@ import (
 type mappingUse struct {
 	// noun names the kind in messages; attribute is the set of its entries.
 	noun, attribute string
-	slot            string
-	property        settings.Prop
+	device          string
 	// onePerNode is set if a node can have only one entry.
 	onePerNode bool
 }
 
 var (
-	pciUse       = mappingUse{noun: "PCI mapping", attribute: "devices", slot: "hostpci", property: settings.Prop{Name: "mapping"}}
-	usbUse       = mappingUse{noun: "USB mapping", attribute: "devices", slot: "usb", property: settings.Prop{Name: "mapping"}, onePerNode: true}
-	directoryUse = mappingUse{noun: "directory mapping", attribute: "directories", slot: "virtiofs", property: settings.Prop{Name: "dirid", Bare: true}, onePerNode: true}
+	pciUse       = mappingUse{noun: "PCI mapping", attribute: "devices", device: inuse.PCI}
+	usbUse       = mappingUse{noun: "USB mapping", attribute: "devices", device: inuse.USB, onePerNode: true}
+	directoryUse = mappingUse{noun: "directory mapping", attribute: "directories", device: inuse.Directory, onePerNode: true}
 )
 
 // entries returns the devices or directories of a mapping.
@@ -57,13 +56,17 @@ func (m mappingUse) nodes(d settings.Document) []string {
 }
 
 func (m mappingUse) byGuests(name string) inuse.GuestUse {
-	return inuse.GuestUse{Slot: m.slot, Property: m.property, Names: []string{name}}
+	return inuse.Named(m.device, name)
 }
 
-// users returns the VMs that cannot start without the mapping.
+// users returns the VMs that keep a mapping from being deleted. A VM reads it only when it starts, so a replacement
+// under the same name is harmless.
 func (m mappingUse) users(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	if c.IsRecreated() {
+		return nil, objects.Effect{}
+	}
 	name := c.State.Text("name")
-	return m.byGuests(name).Find(ctx, c, "Guests cannot start without a deleted mapping"+inuse.UnlessChanged, m.noun+" "+name, inuse.MoveGuestsFirst(c))
+	return m.byGuests(name).Blockers(ctx, c, m.noun+" "+name, "Without it, they could not start. Remove their devices, or give those another mapping.")
 }
 
 // check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that

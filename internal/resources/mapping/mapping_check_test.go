@@ -85,8 +85,8 @@ func TestMappingInUse(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "hostpci0": "mapping=gpus", "usb1": "mapping=modem", "virtiofs0": "data"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 102, byhand.Params{"usb0": "mapping=gpus"}))
 	for _, each := range []objecttest.Course{objecttest.PCICourse, objecttest.USBCourse, objecttest.DirectoryMappingCourse} {
-		objecttest.PlanOf(t, lab, objects[each.Kind], nil).Single(t, "cannot start without a deleted mapping", each.ID+": 101 (db).")
-		objecttest.PlanOf(t, lab, objects[each.Kind], objecttest.With(each.Config, o{"name": "other"})).Single(t, "101 (db).", "create_before_destroy")
+		objecttest.PlanOf(t, lab, objects[each.Kind], nil).Single(t, "ERROR", each.ID+": it is in use", "them: 101 (db).")
+		objecttest.PlanOf(t, lab, objects[each.Kind], objecttest.With(each.Config, o{"name": "other"})).Single(t, "ERROR", "them: 101 (db).")
 	}
 	elsewhere := objecttest.With(objecttest.USBCourse.Config, o{"devices": []any{o{"node": "pve2", "id": "1a86:7523"}}})
 	objecttest.PlanOf(t, lab, objects[objecttest.USBCourse.Kind], elsewhere).Single(t, "removed from their mapping", "101 (db).")

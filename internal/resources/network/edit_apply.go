@@ -13,8 +13,11 @@ import (
 
 // apply writes the changes in an order that PVE accepts, reloads once, and confirms the result. A failed check is
 // in the edit's diagnostics. announced is the value of [announcedUsers].
-func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) error {
+func (e *networkEdit) apply(ctx context.Context, announced map[string]objects.ShownUsers) error {
 	if len(e.edited()) == 0 && !e.acceptsForeign {
+		return nil
+	}
+	if e.refuseLateUsers(ctx, announced); e.diags.HasError() { // It may wait for guests, so it runs without the lock.
 		return nil
 	}
 	client := e.data.Client
@@ -23,7 +26,6 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string][]string) 
 		return err
 	}
 	defer unlock()
-	e.refuseLateUsers(ctx, announced) // It reads all guests, which must not delay what follows the next read.
 	found, err := client.Nodes.NetworkConfig(ctx, e.node)
 	if err != nil {
 		return err
@@ -119,12 +121,13 @@ func (e *networkEdit) recheckTraffic(ctx context.Context, active proxmox.Network
 	e.checkEndOfFiltering(ctx, layoutOf(active), final)
 }
 
-// refuseLateUsers fails if a deleted bridge has a guest or an SDN zone that the plan did not show.
-func (e *networkEdit) refuseLateUsers(ctx context.Context, announced map[string][]string) {
+// refuseLateUsers fails if a deleted bridge has a guest that stays, or an SDN zone that the plan did not show.
+func (e *networkEdit) refuseLateUsers(ctx context.Context, announced map[string]objects.ShownUsers) {
+	if e.isSingle { // Package objects has checked it.
+		return
+	}
 	for _, name := range e.deleted() {
-		if users, isAnnounced := announced[e.node+"/"+name]; isAnnounced {
-			e.check(name, func(c *objects.Change) { c.RefuseLateUsers(ctx, users) })
-		}
+		e.check(name, func(c *objects.Change) { c.RefuseLateUsers(ctx, announced[e.node+"/"+name]) })
 	}
 }
 

@@ -269,9 +269,14 @@ func TestRenamedBridgeThatKeepsItsPort(t *testing.T) {
 	t.Parallel()
 	lab := labWithCards(t)
 	bridge := newInterface(t, lab, named("vmbr5", bridgeOn("eth1")))
-	runGuest(t, lab, 101, "bridge=vmbr5")
-	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth1"))).WantContains(t, "101 (db)", "without create_before_destroy", "stop the guests in an earlier apply")
-	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth2"))).WantContains(t, "101 (db)", "create_before_destroy = true")
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20001, byhand.Params{
+		"name": "db", "net0": "virtio,bridge=vmbr5", "description": "terraform-proxmox-uid=5f0c1f3e-6a7b-4c8d-9e0f-000000020001/20001",
+	}))
+	power(t, lab, 20001, "start")
+	planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth1"))).Single(t, "20001 (db)", "stop the guests in an earlier apply")
+	if said := planOf(t, lab, bridge, named("vmbr6", bridgeOn("eth2"))); len(said) > 0 {
+		t.Errorf("the bridge keeps its port to itself, but: %s", said)
+	}
 }
 
 func TestPortsThatSwapTheirBridges(t *testing.T) {

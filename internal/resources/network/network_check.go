@@ -135,7 +135,7 @@ func checkOVSPort(c *objects.Change) {
 }
 
 var interfaceDeletion = objects.Deletion{
-	AllowedBy: "allow_lockout", Options: objects.Keys(routingKeys),
+	AllowedBy: "allow_lockout", Options: objects.Keys(routingKeys), GuardsTainted: true,
 	Users: []objects.Use{ofBridge(guestsOnBridge), ofBridge(zonesOnBridge), ofBridge(portsOfBridge), usedByInterfaces},
 	Remedy: "Give the new interface another name and set `lifecycle { create_before_destroy = true }`, or replace the interfaces that " +
 		"use it in the same run (replace_triggered_by). A port and a default gateway can belong to one interface only, so move " +
@@ -177,19 +177,6 @@ func ofBridge(find func(context.Context, *objects.Change, nodeBridge) ([]objects
 		}
 		return find(ctx, c, nodeBridge{c.State.Text("node"), c.State.Text("name")})
 	}}
-}
-
-func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
-	use := inuse.AttachedTo(b.name)
-	use.OnNode = func(node string) bool { return node == b.node }
-	remedy := inuse.MoveGuestsFirst(c)
-	if slices.ContainsFunc(portsOf(c.Plan), func(port string) bool { return slices.Contains(portsOf(c.State), port) }) {
-		remedy = "Refer to this resource in the guests' configuration, without create_before_destroy, because a port belongs to only one bridge."
-	}
-	if len(portsOf(c.State)) > 0 {
-		remedy += " The node keeps a bridge and its ports while a guest is connected, so if another bridge gets one of these ports, stop the guests in an earlier apply."
-	}
-	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted bridge"+inuse.UnlessChanged, b.String(), remedy)
 }
 
 func zonesOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {

@@ -182,8 +182,8 @@ func TestInterfaceInUse(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net1": "virtio,bridge=vmbr7"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"net0": "virtio,bridge=vmbr7"}))
 	objecttest.Call{Method: http.MethodPost, Path: "/cluster/sdn/zones", Params: byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr7"}}.Send(t, lab)
-	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, "bridge vmbr7 of node pve1: 101 (db).", "These zones use bridge vmbr7 of node pve1: lab.")
-	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Warnings().WantContains(t, "101 (db).", "create_before_destroy")
+	objecttest.PlanOf(t, lab, object, nil).WantContains(t, "does not manage them: 101 (db).", "These zones use bridge vmbr7 of node pve1: lab.")
+	objecttest.PlanOf(t, lab, object, objecttest.With(bridge, o{"name": "vmbr8"})).Errors().Single(t, "it is in use", "101 (db).")
 }
 
 func TestPortInUse(t *testing.T) {

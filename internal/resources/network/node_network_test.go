@@ -322,8 +322,9 @@ func TestNodeNetworkAndItsGuests(t *testing.T) {
 		t.Fatal(failed)
 	}
 	lab.Restart(t)
-	destroy.Apply(t).Single(t, "has changed since the plan", "guest")
-	object.Save(t, protocol.Step{Config: networkOf(o{})}).Planning.Single(t, "Guests lose their network", "web")
+	destroy.Apply(t).Single(t, "it is in use", "guest 20000", "two applies")
+	vm.Save(t, protocol.Step{Config: guest})
+	object.Save(t, protocol.Step{Config: networkOf(o{})}).Planning.Single(t, "ERROR", "leaves guests on it", "web")
 }
 
 func TestAPlannedBondIsNoBridgeForGuests(t *testing.T) {

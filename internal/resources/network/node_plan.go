@@ -16,7 +16,7 @@ import (
 )
 
 // announcedUsers passes the users that a plan has found to its apply, by the import ID of each deleted interface.
-const announcedUsers tfbase.PlanField[map[string][]string] = "interface_users"
+const announcedUsers tfbase.PlanField[map[string]objects.ShownUsers] = "interface_users"
 
 // listed has the import IDs of the interfaces that are in the state of a proxmox_node_network, and are deleted with it.
 var listed runfacts.Set[string]
@@ -105,7 +105,7 @@ func listedPlan(ctx context.Context, plan, config settings.Document) settings.Do
 }
 
 // checkPlan reports what would fail or do harm in the apply. It returns the value for [announcedUsers].
-func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string][]string {
+func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string]objects.ShownUsers {
 	for _, name := range e.edited() {
 		if !e.planned[name].Exists() {
 			e.data.Run().RecordDestroyed(e.idOf(name))
@@ -128,14 +128,14 @@ func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string
 		return nil
 	}
 	if isCreation && e.checkForcedReplacement(ctx, network) {
-		return e.announceDeletions(ctx)
+		return e.announceDeletions(ctx, true)
 	}
 	e.refuseTakeovers(network)
 	e.checkNetwork(ctx, network)
 	if e.diags.HasError() {
 		return nil
 	}
-	return e.announceDeletions(ctx)
+	return e.announceDeletions(ctx, false)
 }
 
 // refuseOtherIdentity rejects a change for which proxmox_network_interface replaces its interface. A reload
@@ -180,11 +180,11 @@ func (e *networkEdit) checkForcedReplacement(ctx context.Context, network proxmo
 	return true
 }
 
-// announceDeletions warns of the guests and SDN zones that lose their bridge.
-func (e *networkEdit) announceDeletions(ctx context.Context) map[string][]string {
-	users := map[string][]string{}
+// announceDeletions checks the guests and SDN zones that lose their bridge.
+func (e *networkEdit) announceDeletions(ctx context.Context, isRecreated bool) map[string]objects.ShownUsers {
+	users := map[string]objects.ShownUsers{}
 	for _, name := range e.deleted() {
-		e.check(name, func(c *objects.Change) { users[e.node+"/"+name] = c.AnnounceDeletion(ctx) })
+		e.check(name, func(c *objects.Change) { users[e.node+"/"+name] = c.AnnounceDeletion(ctx, isRecreated) })
 	}
 	return users
 }

@@ -187,13 +187,14 @@ func subnetsOfVNet(ctx context.Context, c *objects.Change) ([]objects.User, erro
 	return subnetsOf(ctx, c.Client, c.State.Text("name"))
 }
 
+// guestsOnVNet returns the guests that keep a VNet from being deleted. One that is replaced under its name is back before
+// the pending changes are applied.
 func guestsOnVNet(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	name := c.State.Text("name")
-	use, remedy := inuse.AttachedTo(name), inuse.MoveGuestsFirst(c)
-	if c.Plan.Exists() { // With create_before_destroy, the new VNet's tag would collide with that of the old one.
-		remedy = "For a rename, refer to this resource in their configuration, so that the same apply connects them to the new VNet."
+	if c.IsRecreated() {
+		return nil, objects.Effect{}
 	}
-	return use.Find(ctx, c, "Guests lose their network and cannot start without a deleted VNet"+inuse.UnlessChanged, "VNet "+name, remedy)
+	name := c.State.Text("name")
+	return inuse.AttachedTo(name).Blockers(ctx, c, "VNet "+name, "Without it, they would lose their network and could not start. Give their network devices another bridge or VNet.")
 }
 
 // checkVNet rejects settings that the VNet's zone does not allow, and warns of changes that its

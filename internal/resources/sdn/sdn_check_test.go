@@ -128,5 +128,7 @@ func TestSDNInUse(t *testing.T) {
 	objecttest.PlanOf(t, lab, subnet, objecttest.With(addresses, o{"cidr": "10.8.0.0/24"})).Single(t, "101 (db)", "10.7.0.0/24")
 	controller.Apply(t, nil).Errors().Single(t, "it is in use", "SDN zone lab1", "create_before_destroy cannot help")
 	zone.Apply(t, nil).Errors().Single(t, "it is in use", "VNet web", "create_before_destroy")
+	protocol.Must(t, lab.Hand.Destroy(t.Context(), 101))
+	lab.NextRun(t)
 	vnet.Apply(t, nil).Errors().Single(t, "it is in use", "subnet 10.7.0.0/24")
 }

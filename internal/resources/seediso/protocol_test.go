@@ -275,8 +275,7 @@ func TestOutdatedImageDeletionIsRetried(t *testing.T) {
 	wantImages(t, lab)
 }
 
-// TestSeedInUse checks that destroy ejects the image from a managed VM, and fails if an unmanaged
-// VM uses it.
+// TestSeedInUse checks that a destroy changes no VM that the run does not take off the image.
 func TestSeedInUse(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -299,17 +298,20 @@ func TestSeedInUse(t *testing.T) {
 	}
 
 	protocol.Must(t, lab.Hand.Destroy(t.Context(), 300))
-	protocol.Must(t, lab.Hand.Configure(t.Context(), 20001, byhand.Params{"ide2": image + ",media=cdrom"}))
+	lab.NextRun(t)
+	seed.Apply(t, nil).Single(t, "The seed "+image+" is in use", "20001", `volume_id = "none"`)
+	ours, err := lab.Hand.Config(t.Context(), 20001)
+	protocol.Must(t, err)
+	if !strings.HasPrefix(ours["ide2"], image) {
+		t.Errorf("the drive of another configuration's VM was changed: %s", ours["ide2"])
+	}
+
+	protocol.Must(t, lab.Hand.Configure(t.Context(), 20001, byhand.Params{"ide2": "none,media=cdrom"}))
 	lab.NextRun(t)
 	if diagnostics := seed.Apply(t, nil); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
 	wantImages(t, lab)
-	ours, err := lab.Hand.Config(t.Context(), 20001)
-	protocol.Must(t, err)
-	if ours["ide2"] != "none,media=cdrom" {
-		t.Errorf("the managed VM's drive is %q, want it empty", ours["ide2"])
-	}
 }
 
 // TestSeedIsKeptIfEjectFails checks that the image and the resource are kept if ejecting fails or the
@@ -337,8 +339,9 @@ func TestSeedIsKeptIfEjectFails(t *testing.T) {
 				seed := lab.Manage(t, "proxmox_seed_iso")
 				image := apply(t, seed, wanted("one", nil))
 				protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 20001, byhand.Params{
-					"ide2": image + ",media=cdrom", "description": "terraform-proxmox-uid=" + uid + "/20001",
+					"ide2": image + ",media=cdrom", "description": "terraform-proxmox-uid=" + uid + "/20001", "start": 1,
 				}))
+				protocol.Must(t, lab.Hand.Configure(t.Context(), 20001, byhand.Params{"delete": "ide2"})) // That stays pending.
 				test.fault.Times = -1
 				lab.InjectFault(t, test.fault)
 				seed.Apply(t, nil).Single(t, test.says...)

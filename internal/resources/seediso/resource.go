@@ -168,6 +168,6 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 			seedconfig.WarnLeft(k.diags, each.Node, each.VolID, "")
 			continue
 		}
-		k.remove(ctx, each)
+		k.remove(ctx, r.Data, each)
 	}
 }

@@ -22,8 +22,8 @@ const storagesPath = proxmox.StoragesPath
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
 	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. Destroying or replacing a " +
-		"storage deletes no volume and no backup. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
-		"memberships, and guests with volumes on the storage can no longer start. The plan warns of these effects, and names the options that a replacement drops because they are not configured. Deleting a `pbs` storage also **erases its " +
+		"storage deletes no volume and no backup, and an enabled storage is not deleted while a guest uses it. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
+		"memberships. The plan warns of these effects, and names the options that a replacement drops because they are not configured. Deleting a `pbs` storage also **erases its " +
 		"encryption key**, so the provider rejects deleting a storage that has a key unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},

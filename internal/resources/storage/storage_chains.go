@@ -3,12 +3,15 @@ package storage
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -41,36 +44,56 @@ func checkVolumeChainsOff(ctx context.Context, c *objects.Change) {
 	if !settings.IsTrue(volumeChainsIn(c.State)) || !settings.IsFalse(volumeChainsIn(c.Plan)) {
 		return
 	}
-	if disks := qcow2Disks(ctx, c); len(disks) > 0 {
+	var disks []string
+	for _, disk := range qcow2Disks(ctx, c) {
+		disks = append(disks, disk.VolID)
+	}
+	if len(disks) > 0 {
 		c.Diags.AddAttributeError(path.Root("lvm").AtName(volumeChainsName), "Cannot turn off volume chains: storage "+c.State.Text("name")+" has qcow2 disks",
 			"Proxmox VE needs the option for these disks: "+objects.JoinNames(disks)+". Convert them to raw, move them or delete them first, in a separate apply.")
 	}
 }
 
-// warnOfOtherSnapshots warns if a replacement handles the snapshots of existing disks in the other way.
-func warnOfOtherSnapshots(ctx context.Context, c *objects.Change) {
-	planned := volumeChainsIn(c.Config)
-	if !c.Plan.Exists() || planned.IsUnknown() {
+// refuseOtherSnapshots rejects a replacement under the same name that handles the snapshots of existing disks in the
+// other way, or may. The apply would learn an unknown value only after the deletion.
+func refuseOtherSnapshots(ctx context.Context, c *objects.Change) {
+	if !c.IsRecreated() {
 		return
 	}
+	planned := volumeChainsIn(c.Config)
 	found, err := c.Current(ctx)
 	current := found[volumeChainsKey] == "1"
-	if err != nil || current == planned.ValueBool() { // The check of the storage's options reports the error.
+	isSame := !planned.IsUnknown() && current == planned.ValueBool()
+	if err != nil || isSame { // The check of the storage's options reports the error.
 		return
 	}
-	if disks := qcow2Disks(ctx, c); len(disks) > 0 {
-		c.Diags.AddWarning("Snapshots become unusable: replacing a storage changes how its snapshots are stored", fmt.Sprintf("Storage %s has %s = %t, and its replacement does not. Proxmox VE can then neither "+
-			"roll back nor delete the snapshots that these disks may have: %s. Set %[2]s = %[3]t, or move the disks first.", c.State.Text("name"), volumeChainsName, current, objects.JoinNames(disks)))
+	var disks []objects.User
+	for _, disk := range qcow2Disks(ctx, c) {
+		if found["type"] == "lvm" || mayHaveSnapshots(ctx, c.Client, disk) { // Without the option, LVM has no qcow2 disks at all.
+			owner := ownerOf(disk)
+			owner.Label = disk.VolID
+			disks = append(disks, owner)
+		}
+	}
+	if !c.AwaitOtherPlans(ctx, func() bool { return len(c.Staying(disks)) == 0 }) {
+		c.Diags.AddError("Cannot replace storage "+c.State.Text("name")+": its snapshots would become unusable", fmt.Sprintf("It has %s = %t, and its replacement does not. "+
+			"Proxmox VE could then neither roll back nor delete the snapshots of these disks: %s. Set %[1]s = %[2]t. "+
+			"To change the option, delete the snapshots or move the disks in an earlier apply. On LVM, the disks have to move.", volumeChainsName, current, objects.JoinNames(c.Staying(disks))))
 	}
 }
 
-func qcow2Disks(ctx context.Context, c *objects.Change) (volids []string) {
+// mayHaveSnapshots reports whether a snapshot of its owner has a disk, or whether that cannot be read.
+func mayHaveSnapshots(ctx context.Context, client *proxmox.Client, disk proxmox.Volume) bool {
+	owner, isListed, err := client.View.Guest(ctx, int(disk.VMID))
+	if !isListed {
+		return err != nil
+	}
+	snapshots, err := client.View.SnapshotsByVolume(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
+	return err != nil || len(snapshots[disk.VolID]) > 0
+}
+
+func qcow2Disks(ctx context.Context, c *objects.Change) []proxmox.Volume {
 	listed, err := contentOf(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+c.State.Text("name"), err)
-	for _, volume := range listed.ofGuests() {
-		if volume.Format == "qcow2" {
-			volids = append(volids, volume.VolID)
-		}
-	}
-	return volids
+	return slices.DeleteFunc(listed.ofGuests(), func(volume proxmox.Volume) bool { return volume.Format != "qcow2" })
 }

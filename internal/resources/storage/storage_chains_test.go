@@ -1,6 +1,7 @@
 package storage_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -52,7 +53,7 @@ func TestStorageOptionsThatWereSetByHand(t *testing.T) {
 	for _, each := range []*protocol.Resource{object, objecttest.ImportInNextRun(t, lab, "proxmox_storage", "nas")} {
 		objecttest.WantSettled(t, lab, each, nas("192.0.2.1", nil))
 		objecttest.PlanOf(t, lab, each, nas("192.0.2.2", nil)).Warnings().WantContains(t,
-			"format: qcow2", "(the attribute content)", chainsKey+": 1 (the attribute snapshot_as_volume_chain)", "nas:101/vm-101-disk-0.qcow2")
+			"format: qcow2", "(the attribute content)", chainsKey+": 1 (the attribute snapshot_as_volume_chain)")
 		for chains, replaces := range map[bool]int{true: 0, false: 1} {
 			if saved := each.Save(t, protocol.Step{Config: nas("192.0.2.1", chains)}); len(saved.Forcing) != replaces {
 				t.Errorf("with %t, %v force replacement", chains, saved.Forcing)
@@ -67,4 +68,33 @@ func TestStorageOptionsThatWereSetByHand(t *testing.T) {
 		t.Errorf("the configured option was not kept: %s", saved.Diagnostics())
 	}
 	objecttest.WantSettled(t, lab, object, nas("192.0.2.1", true))
+}
+
+func TestReplacementThatMakesSnapshotsUnusable(t *testing.T) {
+	t.Parallel()
+	for _, current := range []bool{true, false} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := objecttest.NewLab(t)
+			nas := func(server string, chains any) o {
+				return o{"name": "nas", "nfs": o{"server": server, "export": "/a", "snapshot_as_volume_chain": chains}}
+			}
+			object := objecttest.Created(t, lab, "proxmox_storage", nas("192.0.2.1", current))
+			for _, vmid := range []int{101, 102} {
+				protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{"scsi0": "nas:1,format=qcow2"}))
+			}
+			if failed := objecttest.PlanOf(t, lab, object, nas("192.0.2.1", !current)).Errors(); len(failed) > 0 {
+				t.Errorf("no disk has a snapshot, but: %s", failed)
+			}
+
+			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/snapshot", byhand.Params{"snapname": "first"}))
+			remedy := fmt.Sprintf("Set snapshot_as_volume_chain = %t", current)
+			for _, other := range []any{!current, protocol.Unknown} {
+				objecttest.PlanOf(t, lab, object, nas("192.0.2.2", other)).Errors().Single(t, "would become unusable", "disks: nas:101/vm-101-disk-0.qcow2. ", remedy)
+			}
+			if failed := object.Run(t, protocol.Step{Config: nas("192.0.2.2", current)}).Diagnostics().Errors(); len(failed) > 0 {
+				t.Fatal(failed)
+			}
+			objecttest.WantSettled(t, lab, object, nas("192.0.2.2", current))
+		})
+	}
 }

@@ -269,7 +269,7 @@ var storageDeletion = objects.Deletion{
 	Warn: func(ctx context.Context, c *objects.Change) {
 		warnOfErasedSecret(c)
 		warnOfErasedKey(ctx, c)
-		warnOfOtherSnapshots(ctx, c)
+		refuseOtherSnapshots(ctx, c)
 	},
 	Remedy: "Proxmox VE cannot rename a storage, so use two applies: add a second storage and move the volumes there, then remove this one. " +
 		"If it is the base of an LVM storage, replace the LVM storage in the same run (add replace_triggered_by to it).",

@@ -64,10 +64,10 @@ func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 	objecttest.Put(t, lab, "/pools", byhand.Params{"poolid": "tenants", "storage": "nas"})
 	objecttest.Post(t, lab, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "02:00", "storage": "nas", "all": 1})
 
-	goes := []string{"These guests have volumes on storage nas", "101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
-	objecttest.PlanOf(t, lab, object, nil).Warnings().WantContains(t, append(goes, "nightly")...)
+	goes := []string{"101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
+	objecttest.PlanOf(t, lab, object, nil).WantContains(t, append(goes, "nightly", "Cannot delete storage nas")...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, append(goes, "on a replaced storage", "No volume is copied")...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).Warnings().WantContains(t, append(goes, "nightly", "cannot rename a storage")...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).WantContains(t, append(goes, "nightly", "Cannot delete storage nas")...)
 
 	for _, change := range []o{{"enabled": false}, {"nodes": []any{"pve1"}}, {"content": []any{"backup"}}} {
 		objecttest.PlanOf(t, lab, object, objecttest.With(config, change)).Single(t, "on a changed storage", "101")
@@ -195,7 +195,7 @@ func TestStorageDeletionNamesAnUnmanagedGuest(t *testing.T) {
 	object := lab.Manage(t, "proxmox_storage")
 	objecttest.Settle(t, lab, object, o{"name": "extra", "lvmthin": o{"volume_group": "pve", "thin_pool": "extra"}})
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
-	objecttest.PlanOf(t, lab, object, nil).Warnings().Single(t, "101", "cannot start or be destroyed")
+	objecttest.PlanOf(t, lab, object, nil).Single(t, "ERROR", "it is in use", "101")
 }
 
 func TestDeletionOfABackupStorageNeedsNoGuest(t *testing.T) {
@@ -209,7 +209,7 @@ func TestDeletionOfABackupStorageNeedsNoGuest(t *testing.T) {
 	}
 }
 
-func TestStorageDeletionWarnsOfGuestsThatNoListShows(t *testing.T) {
+func TestStorageDeletionFindsGuestsThatNoListShows(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	object := objecttest.Created(t, lab, "proxmox_storage", o{"name": "extra", "lvmthin": o{"volume_group": "pve", "thin_pool": "extra"}})
@@ -220,10 +220,7 @@ func TestStorageDeletionWarnsOfGuestsThatNoListShows(t *testing.T) {
 
 	protocol.Must(t, lab.Faults().NodeOnline("pve2"))
 	lab.Faults().StorageAway("extra", true)
-	objecttest.PlanOf(t, lab, object, nil).Single(t, "These guests have volumes on storage extra: 101. ")
-	if failed := object.Apply(t, nil).Errors(); len(failed) != 0 {
-		t.Error(failed)
-	}
+	objecttest.PlanOf(t, lab, object, nil).Single(t, "ERROR", "does not manage them: 101. ")
 }
 
 // Two storages on one pool list the same volumes.

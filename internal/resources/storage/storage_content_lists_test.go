@@ -100,7 +100,7 @@ func TestOwnerOfAVolumeIsLeftOutOnlyIfATwinExplainsIt(t *testing.T) {
 			change := changeOfTank(t, c, nil)
 			change.Rechecks = test.rechecks
 			owners := ownersOf(t.Context(), change, true, func(proxmox.Volume) bool { return true })
-			isStranded := slices.ContainsFunc(owners, func(owner objects.User) bool { return owner.IsStranded })
+			isStranded := slices.ContainsFunc(owners, func(owner objects.User) bool { return owner.Blocker != nil })
 			if (len(owners) == 1) != test.isNamed || isStranded || len(*change.Diags) != 0 {
 				t.Errorf("want the owner named: %t, got %v and %v", test.isNamed, owners, *change.Diags)
 			}

@@ -22,15 +22,20 @@ import (
 
 const haveVolumesOn = "These guests have volumes on storage "
 
-// ownersOfVolumes returns the guests with volumes on a storage that is deleted. One that is disabled or not active strands
-// none, and so can always be deleted.
+// blocksDeletion reports whether guests keep a storage from being deleted. Disabling it gives their volumes up.
+func blocksDeletion(c *objects.Change) bool {
+	return !c.IsRecreated() && !settings.IsFalse(c.State.Values["enabled"])
+}
+
+const giveUpStorage = "To delete the storage anyway, apply enabled = false to it first."
+
+// ownersOfVolumes returns the guests with volumes on a storage that is deleted.
 func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	effect := objects.Effect{
 		Summary: "Guests cannot start or be destroyed without a deleted storage", Consequence: haveVolumesOn + c.State.Text("name"),
 		Remedy: "Move their volumes to another storage first.",
-		IfStranded: "Without it, they could neither start nor move their volumes. A cloud-init drive moves with cloud_init.drive_storage. " +
-			"Unused volumes count too: move or delete those in Proxmox VE. " +
-			"To give the volumes up, apply enabled = false to the storage first.",
+		IfBlocked: "Without it, they could neither start nor move their volumes, so move those to another storage in an earlier apply. " +
+			"A cloud-init drive moves with cloud_init.drive_storage. Unused volumes count too: move or delete those in Proxmox VE. " + giveUpStorage,
 	}
 	switch {
 	case c.IsRecreated():
@@ -41,33 +46,29 @@ func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, ob
 		effect.Remedy = "Proxmox VE cannot rename a storage. Add a second storage, and move their volumes there in an earlier apply."
 	}
 	effect.Remedy += " No data on the storage is deleted."
-	strands := !c.IsRecreated() && storageTypeOf(c.State) != "iscsi" // A guest gives up a LUN without its storage.
-	return ownersOf(ctx, c, strands, func(proxmox.Volume) bool { return true }), effect
+	if storageTypeOf(c.State) == "iscsi" {
+		effect.IfBlocked = "Without it, they could not start. Remove their disks that have its LUNs. " + giveUpStorage
+	}
+	return ownersOf(ctx, c, blocksDeletion(c), func(proxmox.Volume) bool { return true }), effect
 }
 
 // usersOfISOImages returns the VMs that have an image or a seed of the storage in a drive. A VM could no longer delete its own seed.
 func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	name := c.State.Text("name")
-	if found, _ := c.Current(ctx); c.IsRecreated() || !slices.Contains(strings.Split(found["content"], ","), "iso") { // The deletion reports an error.
+	if found, _ := c.Current(ctx); !blocksDeletion(c) || !slices.Contains(strings.Split(found["content"], ","), "iso") { // The deletion reports an error.
 		return nil, objects.Effect{}
 	}
-	imagesOf := func(config *guestconfig.Config) []codec.Disk {
-		return slices.DeleteFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool { return !strings.HasPrefix(drive.Volume, name+":iso/") })
+	use := inuse.WithVolumes(name + ":iso/")
+	use.OnlyVMs = true
+	use.MustLeaveFirst = func(config *guestconfig.Config) bool {
+		marker, _ := config.Marker()
+		storages, _ := c.Client.View.Storages(ctx, config.Node) // A storage that cannot be read may be dead.
+		return bool(storages.Usable(name).Active) && slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool {
+			seed, isSeed := records.ParseSeed(drive.Volume)
+			return isSeed && seed.Storage == name && seed.UID == marker.UID
+		})
 	}
-	use := inuse.GuestUse{
-		Matches: func(config *guestconfig.Config) bool { return len(imagesOf(config)) > 0 },
-		Strands: func(config *guestconfig.Config) bool {
-			marker, _ := config.Marker()
-			storages, _ := c.Client.View.Storages(ctx, config.Node) // A storage that cannot be read may be dead.
-			return bool(storages.Usable(name).Active) && slices.ContainsFunc(imagesOf(config), func(drive codec.Disk) bool {
-				seed, isSeed := records.ParseSeed(drive.Volume)
-				return isSeed && seed.UID == marker.UID
-			})
-		},
-	}
-	guests, effect := use.Find(ctx, c, "VMs cannot start without the ISO images of a deleted storage"+inuse.UnlessChanged, "ISO images on storage "+name, inuse.MoveGuestsFirst(c))
-	effect.IfStranded = "They have their seeds on it: give them another seed.storage."
-	return guests, effect
+	return use.Blockers(ctx, c, "ISO images on storage "+name, "Without its ISO images, they could not start. Eject those, and give a seed another seed.storage. "+giveUpStorage)
 }
 
 func aclEntriesOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
@@ -129,8 +130,8 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 	return pools, err
 }
 
-// ownersOf returns the guests that own affected volumes on the storage. strands is set if those are out of reach for good.
-func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected func(proxmox.Volume) bool) []objects.User {
+// ownersOf returns the guests that own affected volumes on the storage. blocks is set if they keep it from being deleted.
+func ownersOf(ctx context.Context, c *objects.Change, blocks bool, affected func(proxmox.Volume) bool) []objects.User {
 	name := c.State.Text("name")
 	volumes, unlistedOn, err := usedVolumes(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
@@ -139,12 +140,14 @@ func ownersOf(ctx context.Context, c *objects.Change, strands bool, affected fun
 	for _, volume := range volumes {
 		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
 			owner := ownerOf(volume)
-			owner.IsStranded = strands && isOfManagedGuest(ctx, c.Client, volume)
+			if blocks {
+				owner.Blocker = blockerOf(ctx, c, volume)
+			}
 			guests = append(guests, owner)
 		}
 	}
 	if c.Deletes && err == nil && len(unlistedOn) > 0 && holdsGuestVolumes(ctx, c) {
-		guests = append(guests, guestsWithoutList(ctx, c, unlistedOn)...)
+		guests = append(guests, guestsWithoutList(ctx, c, unlistedOn, blocks)...)
 	}
 	return guests
 }
@@ -187,14 +190,20 @@ func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volu
 	return config == nil || config.RefersTo(volume.VolID)
 }
 
-// isOfManagedGuest reports whether a managed guest is known to refer to a volume.
-func isOfManagedGuest(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
-	config := configOfOwner(ctx, client, volume)
-	if config == nil {
-		return false
+// volumeUse describes the guests with volumes on the storage. A guest gives up a LUN without its storage.
+func volumeUse(c *objects.Change) inuse.GuestUse {
+	use := inuse.WithVolumes(c.State.Text("name") + ":")
+	use.MustLeaveFirst = func(*guestconfig.Config) bool { return storageTypeOf(c.State) != "iscsi" }
+	return use
+}
+
+// blockerOf returns the owner of a volume if it is known to refer to that volume, or else nil.
+func blockerOf(ctx context.Context, c *objects.Change, volume proxmox.Volume) *objects.Blocker {
+	config := configOfOwner(ctx, c.Client, volume)
+	if config == nil || !config.RefersTo(volume.VolID) {
+		return nil
 	}
-	_, isMarked := config.Marker()
-	return isMarked && config.RefersTo(volume.VolID)
+	return volumeUse(c).BlockerOf(config)
 }
 
 // holdsGuestVolumes reports whether the storage's content types allow the disks of VMs or the volumes of containers.
@@ -205,13 +214,15 @@ func holdsGuestVolumes(ctx context.Context, c *objects.Change) bool {
 }
 
 // guestsWithoutList returns the guests on some nodes whose configurations refer to a volume on the storage.
-func guestsWithoutList(ctx context.Context, c *objects.Change, nodes []string) []objects.User {
-	name := c.State.Text("name")
-	use := inuse.GuestUse{
-		OnNode: func(node string) bool { return slices.Contains(nodes, node) },
-		Matches: func(config *guestconfig.Config) bool {
-			return slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), func(volid string) bool { return strings.HasPrefix(volid, name+":") })
-		},
+func guestsWithoutList(ctx context.Context, c *objects.Change, nodes []string, blocks bool) []objects.User {
+	name, use := c.State.Text("name"), volumeUse(c)
+	use.OnNode = func(node string) bool { return slices.Contains(nodes, node) }
+	use.Matches = func(config *guestconfig.Config) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), func(volid string) bool { return strings.HasPrefix(volid, name+":") })
+	}
+	if blocks {
+		guests, _ := use.Blockers(ctx, c, "storage "+name, "")
+		return guests
 	}
 	guests, _ := use.Find(ctx, c, "", "storage "+name, "")
 	return guests

@@ -2,7 +2,6 @@ package storage_test
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -42,7 +41,7 @@ func storageWithASeed(t *testing.T) (*protocol.Lab, *protocol.Resource) {
 	return lab, storage
 }
 
-func TestStorageWithTheSeedOfAVMIsDeletedOnlyIfItIsDead(t *testing.T) {
+func TestStorageWithTheSeedOfAVMIsDeletedOnlyIfItIsDisabled(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab, storage := storageWithASeed(t)
@@ -50,6 +49,8 @@ func TestStorageWithTheSeedOfAVMIsDeletedOnlyIfItIsDead(t *testing.T) {
 		objecttest.StoredObject(t, lab, "/storage/extra")
 
 		lab.Faults().StorageAway("extra", true)
+		storage.Run(t, protocol.Step{}).Applying.Errors().Single(t, "Cannot delete storage extra", "enabled = false")
+		storage.Run(t, protocol.Step{Config: storageOfFiles.With(t, "enabled", false)})
 		if failed := storage.Run(t, protocol.Step{}).Diagnostics().Errors(); len(failed) != 0 {
 			t.Error(failed)
 		}
@@ -67,31 +68,15 @@ func TestVolumeThatItsManagedOwnerDoesNotUseGetsOnlyAWarning(t *testing.T) {
 	})
 }
 
-// TestOnlyAManagedGuestsOwnFilesBlockAStorageDeletion leaves the disk and the seed of a managed VM only to others.
-func TestOnlyAManagedGuestsOwnFilesBlockAStorageDeletion(t *testing.T) {
+// TestCloneWithACopiedMarkerIsUnmanaged has a clone that was created in Proxmox VE, with its disk on the storage.
+func TestCloneWithACopiedMarkerIsUnmanaged(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := objecttest.GuestLab(t)
 		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
-		config := o{"name": "web", "power": "stopped", "disks": o{"scsi0": o{"storage": "local-lvm", "size_gib": 1}}}
-		for _, each := range []o{config.With(t, "seed", o{"storage": "extra", "user_data": "#cloud-config\n"}), config.With(t, "name", "db")} {
-			if failed := lab.Manage(t, "proxmox_vm").Run(t, protocol.Step{Config: each}).Diagnostics().Errors(); len(failed) != 0 {
-				t.Fatal(failed)
-			}
-		}
-		// The clone has a copy of its source's marker, and its seed.
+		objecttest.Created(t, lab, "proxmox_vm", o{"name": "web", "power": "stopped", "template": 9000})
 		objecttest.Post(t, lab, "/nodes/pve1/qemu/20000/clone", byhand.Params{"newid": 150, "full": 1, "storage": "extra"})
-		for slot, value := range objecttest.StoredObject(t, lab, "/nodes/pve1/qemu/20000/config") {
-			if drive, _ := value.(string); strings.HasPrefix(drive, "extra:iso/") {
-				objecttest.Put(t, lab, "/nodes/pve1/qemu/20001/config", byhand.Params{slot: drive})
-				objecttest.Put(t, lab, "/nodes/pve1/qemu/20000/config", byhand.Params{"delete": slot})
-			}
-		}
-		said := storage.Run(t, protocol.Step{}).Diagnostics()
-		said.Warnings().WantContains(t, "have volumes on storage extra: 150", "20001")
-		if failed := said.Errors(); len(failed) != 0 {
-			t.Error(failed)
-		}
+		objecttest.PlanOf(t, lab, storage, nil).Single(t, "ERROR", "does not manage them: 150.")
 	})
 }
 
@@ -123,11 +108,27 @@ func TestStorageWithTheSeedOfAVMCanBeReplaced(t *testing.T) {
 	})
 }
 
-func TestImageInAnUnmanagedVMBlocksNoStorageDeletion(t *testing.T) {
+func TestImageInAnUnmanagedVMBlocksAStorageDeletion(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
 	objecttest.Post(t, lab, "/nodes/pve1/storage/extra/download-url", byhand.Params{"content": "iso", "filename": "a.iso", "url": "https://images.example.com/a.iso"})
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"ide2": "extra:iso/a.iso,media=cdrom"}))
-	storage.Run(t, protocol.Step{}).Diagnostics().Single(t, "WARNING", "without the ISO images", "101")
+	storage.Run(t, protocol.Step{}).Planning.Single(t, "ERROR", "Without its ISO images", "101")
+}
+
+func TestDeadStorageUnderAGuestIsDeletedOnlyIfItIsDisabled(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := objecttest.NewLab(t)
+		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
+		lab.Faults().StorageAway("extra", true)
+		objecttest.PlanOf(t, lab, storage, nil).Errors().Single(t, "it is in use", "101", "enabled = false")
+		for _, config := range []o{storageOfFiles.With(t, "enabled", false), nil} {
+			if failed := storage.Run(t, protocol.Step{Config: config}).Diagnostics().Errors(); len(failed) != 0 {
+				t.Fatal(failed)
+			}
+		}
+	})
 }

@@ -287,7 +287,7 @@ func TestZFSPoolStaysIfItsDeletedStorageWasNotListed(t *testing.T) {
 		lab := diskLab(t)
 		pool := objecttest.Created(t, lab, "proxmox_zfs_pool", tank)
 		storage := objecttest.Created(t, lab, "proxmox_storage", o{"name": "data", "zfspool": o{"pool": "tank"}})
-		objecttest.Post(t, lab, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "data:0.1"})
+		objecttest.Post(t, lab, "/nodes/pve1/storage/data/content", byhand.Params{"vmid": 110, "filename": "vm-110-disk-0", "size": "100M"})
 		fail(lab)
 		lab.NextRun(t)
 		if failed := storage.Apply(t, nil).Errors(); len(failed) != 0 {

@@ -185,6 +185,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	createdNames.Delete(r.Data.Facts, plan.String())
+	r.Data.Run().RecordWork(ctx, int(state.HolderVMID.ValueInt64()))
 	bounded, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, diags)
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)
@@ -277,6 +278,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	destroyedNames.Delete(r.Data.Facts, state.String())
+	r.Data.Run().RecordWork(ctx, int(state.HolderVMID.ValueInt64()))
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
 	ref := state.reference(ctx, req.Private, diags)

@@ -29,6 +29,9 @@ var (
 	// Recreated lets a create go first: a plan destroys this thing, and creates it again at another address.
 	// Its content is that destroy, without secrets. It serves only an apply that plans by itself. Package server/claims writes and reads it.
 	Recreated = Kind{Name: "recreated", TTL: 14 * day}
+	// Promised lets an object be deleted first: a plan destroys this guest, or takes it off the objects in its content.
+	// It serves only an apply that plans by itself. Package server/claims writes and reads it.
+	Promised = Kind{Name: "promised", TTL: 12 * time.Hour, OfCommand: true}
 	// VMID avoids a collision: a plan creates a guest with this configured VMID, so allocation skips it.
 	// Package provider writes and reads it.
 	VMID = Kind{Name: "vmid", TTL: 14 * day, InDataDir: true}
@@ -42,4 +45,4 @@ var (
 )
 
 // Kinds lists every kind of note.
-var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, VMID, Command, Group, Receipt}
+var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, Promised, VMID, Command, Group, Receipt}

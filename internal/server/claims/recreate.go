@@ -38,14 +38,14 @@ type recreation struct {
 // destruction is a planned destroy, as the protocol encodes it.
 type destruction struct{ State, Private []byte }
 
-// recreationNotes passes destroys from a plan to its apply.
-type recreationNotes struct {
+// planNotes passes destroys and promises from a plan to its apply.
+type planNotes struct {
 	store   notes.Store
 	command handover.Command
 	// cluster is set by [Connect]. endpoint keeps apart the provider blocks of cloned clusters, which share a CA.
 	cluster  string
 	endpoint rawvalue.Value
-	// saved has the destroys of the saved plan that the command applies.
+	// saved has the destroys and promises of the saved plan that the command applies.
 	saved handover.PrivateKeys
 }
 
@@ -53,26 +53,26 @@ type notesKey struct{}
 
 // Connect names the cluster of the run. The provider calls it with the context of its Configure.
 func Connect(ctx context.Context, cluster string) {
-	if n, isWrapped := ctx.Value(notesKey{}).(*recreationNotes); isWrapped {
+	if n, isWrapped := ctx.Value(notesKey{}).(*planNotes); isWrapped {
 		n.cluster = cluster
 	}
 }
 
-func (n *recreationNotes) fact(thing claim.Thing) string {
+func (n *planNotes) fact(thing claim.Thing) string {
 	return fmt.Sprintf("%s %x %s", n.cluster, n.endpoint, thing.Name)
 }
 
 // appliesOwnPlan reports whether the command neither ends with its plan, nor applies a saved one.
-func (n *recreationNotes) appliesOwnPlan() bool {
+func (n *planNotes) appliesOwnPlan() bool {
 	return !n.command.OnlyPlans && n.command.PlanFile == ""
 }
 
-func (n *recreationNotes) noteOf(thing claim.Thing) string {
+func (n *planNotes) noteOf(thing claim.Thing) string {
 	return n.store.Command + " " + n.fact(thing)
 }
 
 // put passes a destroy to the apply. resp is the plan of the destroy or of the create, whichever came second.
-func (n *recreationNotes) put(thing claim.Thing, content []byte, resp *tfprotov6.PlanResourceChangeResponse) {
+func (n *planNotes) put(thing claim.Thing, content []byte, resp *tfprotov6.PlanResourceChangeResponse) {
 	switch {
 	case n.appliesOwnPlan():
 		_ = n.store.Put(notes.Recreated, n.noteOf(thing), content) // Without it, the create only waits.
@@ -83,7 +83,7 @@ func (n *recreationNotes) put(thing claim.Thing, content []byte, resp *tfprotov6
 
 // takeInto gives the plan of a create the destroy that was passed on. A note serves once, so a plan that is repeated
 // removes that of a discarded one. The caller holds the entry's lock.
-func (n *recreationNotes) takeInto(e *entry, thing claim.Thing) {
+func (n *planNotes) takeInto(e *entry, thing claim.Thing) {
 	content := n.saved[savedKey(n.fact(thing))]
 	if n.appliesOwnPlan() {
 		if content = n.store.Content(notes.Recreated, n.noteOf(thing)); !n.store.Take(notes.Recreated, n.noteOf(thing)) {

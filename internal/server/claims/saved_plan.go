@@ -20,7 +20,7 @@ import (
 // Nothing else ties a destroy to one saved plan: a path may get another file, and a time is too coarse. A file that cannot
 // be read, such as one that OpenTofu has encrypted, has no destroys.
 
-// savedPrefix starts the key of a private state that carries a [destruction].
+// savedPrefix starts the key of a private state that carries a [destruction] or a [handover.Promise].
 const savedPrefix = "recreates-"
 
 var savedEntry = lazyregexp.New(`"` + savedPrefix + `[0-9a-f]{64}":"[A-Za-z0-9+/=]*"`)
@@ -39,7 +39,7 @@ func withoutSaved(private []byte) []byte {
 	})
 }
 
-// readSaved returns the destroys in a plan file, by [savedKey].
+// readSaved returns the destroys and promises in a plan file, by [savedKey].
 func readSaved(file string) handover.PrivateKeys {
 	archive, err := zip.OpenReader(file)
 	if err != nil {

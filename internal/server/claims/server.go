@@ -4,7 +4,8 @@
 // resources is planned second. The apply could not settle that: it is another process, which may get
 // the destroy first, and hears nothing of an unchanged resource. It handles what no plan shows, which
 // is create_before_destroy and names that were unknown. A recreatable thing may be destroyed and created
-// again at two addresses, and the apply puts the destroy first.
+// again at two addresses, and the apply puts the destroy first. A plan can also pass a promise to the
+// apply of another resource: see promises.go.
 //
 //   - Symptom: the CLI does not notice that two addresses have one object, and does not order their
 //     changes. It plans a tainted resource as a plain create, whose own object then "already exists".
@@ -37,7 +38,7 @@ type server struct {
 	// never applied.
 	neverChecks bool
 	unchecked   atomic.Bool
-	notes       atomic.Pointer[recreationNotes]
+	notes       atomic.Pointer[planNotes]
 	// things has the [*entry] of each thing of the run, by name.
 	things sync.Map
 	// applying is set once the run has begun to apply a change.
@@ -99,7 +100,7 @@ func (s *server) configuredThing(typeName string, state, config *tfprotov6.Dynam
 func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.ConfigureProviderRequest) (*tfprotov6.ConfigureProviderResponse, error) {
 	s.things.Clear()
 	s.applying.Store(false)
-	recreations := &recreationNotes{store: notes.StoreOf(ctx), command: handover.CommandOf(ctx), endpoint: rawvalue.Of(req.Config).At("endpoint")}
+	recreations := &planNotes{store: notes.StoreOf(ctx), command: handover.CommandOf(ctx), endpoint: rawvalue.Of(req.Config).At("endpoint")}
 	if command := recreations.command; !command.OnlyPlans && command.PlanFile != "" {
 		recreations.saved = readSaved(command.PlanFile)
 	}
@@ -163,6 +164,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	if err != nil {
 		return resp, err
 	}
+	s.notes.Load().promise(plan.Promise, resp)
 	v, thing := s.planned(req, resp, prior)
 	if thing.SurvivesDestroy && (v == destroys || v == replaces) {
 		return resp, nil
@@ -200,6 +202,7 @@ func (s *server) planned(req *tfprotov6.PlanResourceChangeRequest, resp *tfproto
 // ApplyResourceChange applies the changes of one thing in turn, and records what was written.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	req.PlannedPrivate = withoutSaved(req.PlannedPrivate)
+	ctx = s.notes.Load().withPromises(ctx)
 	if s.unchecked.Load() {
 		return s.Server.ApplyResourceChange(ctx, req)
 	}

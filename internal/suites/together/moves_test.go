@@ -244,8 +244,8 @@ func TestStorageStaysOnlyForGuestsThatItWouldStrand(t *testing.T) {
 			}
 			for _, step := range []protocol.Step{{}, {Config: objecttest.With(config, o{"name": "renamed"})}} {
 				lab.NextRun(t)
-				guest.Save(t, stays)
 				refused := storage.Save(t, step)
+				guest.Save(t, stays).Planning.Errors().Single(t, "Cannot delete storage old", "leaves guests on it: 20000")
 				refused.Apply(t).Errors().Single(t, "Cannot delete storage old", "guest 20000", "two applies", "enabled = false")
 			}
 			storage.Tainted = true

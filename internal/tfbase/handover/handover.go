@@ -86,6 +86,8 @@ type Plan struct {
 	HasOtherKeys bool
 	// NewTemplate is set by a template whose planned vmid is unknown.
 	NewTemplate bool
+	// Promise is set by a plan that the apply of another resource has to know of.
+	Promise *Promise
 }
 
 // IsTemplateOfOtherAlias reports whether a configured value is the unknown VMID of a template that another provider

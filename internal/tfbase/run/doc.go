@@ -41,7 +41,7 @@
 //
 // # A new fact
 //
-// Add a field to [Guest], and write it in record.go, which has the only code that can change a record. What only one
+// Add a field to [Guest], and write it in record.go. Only that file and outlook.go change a record. What only one
 // check writes and reads, such as the addresses in use, stays a run fact in that check's file: see package runfacts.
 //
 // # Rejected designs

@@ -36,6 +36,9 @@ type Guest struct {
 	// Failover is nil unless the run creates or changes an HA guest that wants the warnings about its failover.
 	Failover *failover.Guest
 	Template Template
+	// Outlook is nil until the guest is planned. IsApplied is set once its update or destroy has ended, even with an error.
+	Outlook   *Outlook
+	IsApplied bool
 	// MayBeTainted is set from the guest's refresh until a plan gets its state, which that of a tainted guest never does.
 	MayBeTainted bool
 	// IsTreatedAsTainted is set once the plan of a new guest has taken it for its tainted predecessor.
@@ -45,6 +48,8 @@ type Guest struct {
 	// the new one. forTemplates is set if it belongs to the template range.
 	managed      *ManagedGuest
 	forTemplates bool
+	// objections are those of the deleted objects that the guest uses.
+	objections []Objection
 }
 
 // Name identifies a guest for the old guest that is kept until it is ready. A VMID would not do, because a new guest may

@@ -8,7 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/failover"
 )
 
-// This file has all that changes a record, in the order of a run: the refresh, the plan, its checks, and the apply.
+// This file has what changes a record, in the order of a run: the refresh, the plan, its checks, and the apply.
 
 // guest returns the record of a VMID. The caller holds the lock.
 func (r *Run) guest(vmid int) *Guest {

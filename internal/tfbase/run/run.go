@@ -25,6 +25,8 @@ type Run struct {
 	isApplying atomic.Bool
 	// hasTimedOut ends [Run.Await] for the rest of the run, so that a large plan is delayed only once.
 	hasTimedOut atomic.Bool
+	// working counts the guests that the apply is changing or destroying.
+	working atomic.Int64
 }
 
 // current is shared by the branches of a store, so that guests and templates see each other.

@@ -1,0 +1,44 @@
+package network
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// guestsOnBridge returns the guests that keep a bridge from being deleted. One that is replaced under its name is back
+// before a stopped guest needs it.
+func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
+	use := inuse.AttachedTo(b.name)
+	use.OnNode, use.IsOfNode = func(node string) bool { return node == b.node }, true
+	isRunning := func(config *guestconfig.Config) bool { // The cluster's list is too old right after a stop.
+		status, err := c.Client.Guests(config.Kind).Status(ctx, b.node, config.VMID)
+		return status.IsUp() || (err != nil && !apierrors.IsNotFound(err))
+	}
+	if c.IsRecreated() {
+		use.Matches = isRunning
+		guests, effect := use.Blockers(ctx, c, b.String(), "A replacement would disconnect them, so stop them in an earlier apply, or change the bridge without replacing it.")
+		effect.HowToReplace = "Stop its guests first."
+		return guests, effect
+	}
+	if !c.Rechecks && givesPortAway(c, b) {
+		running := use
+		running.Matches = isRunning
+		running.Warn(ctx, c, "Guests lose their network on a changed bridge", b.String(),
+			"The node keeps a bridge and its ports while a guest is connected. Another interface gets one of these ports, so stop the guests in an earlier apply.")
+	}
+	return use.Blockers(ctx, c, b.String(), "Without it, they would lose their network and could not start. Give their network devices another bridge.")
+}
+
+// givesPortAway reports whether an interface that the run has planned gets a port of the deleted bridge.
+func givesPortAway(c *objects.Change, b nodeBridge) bool {
+	isOwn := func(port string) bool { return slices.Contains(portsOf(c.State), port) }
+	planned := slices.Collect(maps.Values(c.Client.View.PlannedInterfaces(b.node)))
+	return slices.ContainsFunc(planned, func(other proxmox.Object) bool { return slices.ContainsFunc(portsIn(other), isOwn) })
+}
