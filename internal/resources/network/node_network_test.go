@@ -213,7 +213,7 @@ func TestNodeNetworkJudgesTheFinalNetwork(t *testing.T) {
 		"vlans of vmbr0 lack VLAN 10":     allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, []any{"5", "20-29"})),
 	} {
 		m.lab.Restart(t)
-		m.object.Save(t, protocol.Step{Config: config}).Planning.Without("Guests lose").Single(t, want)
+		m.object.Save(t, protocol.Step{Config: config}).Planning.Without("Guests lose").Without("it is in use").Single(t, want)
 	}
 	m.lab.Restart(t)
 	m.object.Save(t, protocol.Step{Config: allowed(m.installed), Replace: true}).Planning.Errors().Single(t, "may cut the provider off", "without replacing it")
