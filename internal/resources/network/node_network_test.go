@@ -205,6 +205,9 @@ func TestNodeNetworkJudgesTheFinalNetwork(t *testing.T) {
 	} {
 		wantRefusal(t, m.object, config, want)
 	}
+	for _, template := range []int{9000, 9001} { // They would keep vmbr0 from being deleted.
+		protocol.Must(t, m.lab.Hand.Destroy(t.Context(), template))
+	}
 	for want, config := range map[string]o{
 		"No interface has that address":   with("vmbr0", bridgeOn("eth0")),
 		"connected to no network card":    allowed(m.installed.With(t, `interfaces["vmbr0"].bridge`, o{})),
@@ -213,7 +216,7 @@ func TestNodeNetworkJudgesTheFinalNetwork(t *testing.T) {
 		"vlans of vmbr0 lack VLAN 10":     allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, []any{"5", "20-29"})),
 	} {
 		m.lab.Restart(t)
-		m.object.Save(t, protocol.Step{Config: config}).Planning.Without("Guests lose").Without("it is in use").Single(t, want)
+		m.object.Save(t, protocol.Step{Config: config}).Planning.Without("Guests lose").Single(t, want)
 	}
 	m.lab.Restart(t)
 	m.object.Save(t, protocol.Step{Config: allowed(m.installed), Replace: true}).Planning.Errors().Single(t, "may cut the provider off", "without replacing it")
