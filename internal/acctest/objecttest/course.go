@@ -52,6 +52,8 @@ type Course struct {
 	root bool
 	// NotImported lists the attributes that an import cannot recover.
 	NotImported []string
+	// recordsImport is set if the first apply after an import records which settings Config has.
+	recordsImport bool
 }
 
 // AlwaysExists reports whether the object exists without being created, so that it has no import.

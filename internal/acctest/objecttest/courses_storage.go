@@ -10,7 +10,7 @@ import (
 
 // BackupCourse is the course of a backup job.
 var BackupCourse = Course{
-	Kind: "proxmox_backup_job", ID: "nightly",
+	Kind: "proxmox_backup_job", ID: "nightly", recordsImport: true,
 	scope: privileges.Scope{"storage": {"local"}, "pool": {"terraform"}, "images": {"local-lvm"}},
 	Config: protocol.Object{
 		"id": "nightly", "schedule": "02:30", "storage": "local", "pool": "terraform", "notes_template": "{{guestname}}",

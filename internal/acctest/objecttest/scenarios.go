@@ -194,7 +194,9 @@ func checkKilled(t *testing.T, chosen []Course) {
 		if len(diagnostics) != 0 {
 			t.Fatal(diagnostics)
 		}
-		if c.NotImported == nil {
+		if c.recordsImport {
+			Settle(t, lab, imported, c.Config)
+		} else if c.NotImported == nil {
 			WantSettled(t, lab, imported, c.Config)
 		}
 		if slices.Contains(c.NotImported, "on_destroy") {
