@@ -62,6 +62,7 @@ func (n *node) initNetwork() {
 	})
 	n.active = map[string]bool{"eth0": true, "vmbr0": true}
 	n.nics = map[string]bool{}
+	n.altNames = map[string]string{}
 	n.guestVLANs = map[string]string{}
 	n.plugs = map[guestSlot]bridgeVLAN{}
 }
@@ -141,7 +142,9 @@ func (n *node) asAPI(name string) map[string]any {
 	if n.nics[name] || n.hasCard(file, name) && !n.hasVirtualCards {
 		out["exists"] = 1
 	}
-	if n.active[name] {
+	if own := n.altNames[name]; own != "" {
+		out["altnames"] = []string{own} // PVE matches the interfaces that are up only by the kernel's names.
+	} else if n.active[name] {
 		out["active"] = 1
 	}
 	return out

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -54,7 +55,9 @@ func (n *node) pass(j *journey, name, tag string, depth int) {
 	case master == "" && tag == "":
 		j.local = append(j.local, name)
 	case master != "" && n.network.byName[master].admits(tag):
-		j.bridged = append(j.bridged, bridgeVLAN{master, tag})
+		if tag == "" || n.sdnDevices.filtersOrdinaryTags(master) {
+			j.bridged = append(j.bridged, bridgeVLAN{master, tag})
+		}
 		for _, port := range n.network.byName[master].list("ovs_ports") {
 			if f := n.network.byName[port]; f["type"] == "OVSIntPort" && f.text("ovs_tag") == tag {
 				j.local = append(j.local, port)
@@ -80,7 +83,7 @@ func (n *node) masterOf(name string) string {
 	if slices.Contains(n.releasedPorts, name) {
 		return ""
 	}
-	return orDefault(n.network.portOf(name, ""), n.guestVLANs[name])
+	return cmp.Or(n.network.portOf(name, ""), n.sdnDevices.ports[name], n.guestVLANs[name])
 }
 
 // portsLostSince returns the ports that a reload gives to their new bridge before their old one releases them.
@@ -123,25 +126,58 @@ func (n *node) tagsInUse() []string {
 			tags = append(tags, tag)
 		}
 	}
+	for device := range n.sdnDevices.ports {
+		_, tag, _ := splitVLANName(device)
+		tags = append(tags, tag)
+	}
 	slices.Sort(tags)
 	return slices.Compact(tags)
 }
 
 // hasAddress reports whether the node is reachable at its address.
 func (n *node) hasAddress() bool {
-	return slices.ContainsFunc(n.tagsInUse(), func(tag string) bool { return slices.ContainsFunc(n.receive(tag).local, n.respondsOn) })
+	var reached []string
+	for _, tag := range n.tagsInUse() {
+		reached = append(reached, n.receive(tag).local...)
+	}
+	return slices.ContainsFunc(reached, n.respondsOn) && (!n.isRouted || slices.ContainsFunc(reached, n.routesToClients))
 }
 
-// respondsOn reports whether an interface has the node's address, and a route to the clients.
+// respondsOn reports whether an interface has the node's address.
 func (n *node) respondsOn(name string) bool {
 	f := n.network.byName[name]
 	hasIt := f["address"] == n.ip || strings.HasPrefix(n.network.firstAddresses[name], n.ip+"/")
-	subnet, _ := netip.ParsePrefix(n.ip + "/" + f.text("netmask"))
-	gateway, _ := netip.ParseAddr(f.text("gateway"))
-	return n.active[name] && f["method"] == "static" && hasIt && (!n.isRouted || subnet.Contains(gateway))
+	return n.active[name] && f["method"] == "static" && hasIt
 }
 
-// RouteClients puts the clients behind a node's gateway. A reload then cuts the node off unless its address has a gateway in its subnet.
+// routesToClients reports whether the responses to clients behind a router leave through the gateway of an interface.
+// They do not if the node has the gateway's address itself, or a subnet that contains the clients.
+func (n *node) routesToClients(name string) bool {
+	gateway, _ := netip.ParseAddr(n.network.byName[name].text("gateway"))
+	subnets := slices.Clone(n.sdnDevices.addresses)
+	for other := range n.active {
+		subnets = append(subnets, n.network.subnetsOf(other)...)
+	}
+	isDiverted := slices.ContainsFunc(subnets, func(each netip.Prefix) bool { return each.Addr() == gateway || each.Contains(clientAddress) })
+	isNear := slices.ContainsFunc(n.network.subnetsOf(name), func(each netip.Prefix) bool { return each.Contains(gateway) })
+	return n.active[name] && isNear && !isDiverted
+}
+
+// clientAddress is the address from which clients connect to the lab.
+var clientAddress = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+// subnetsOf returns the IPv4 addresses of an interface, with their prefix lengths.
+func (i interfaces) subnetsOf(name string) (subnets []netip.Prefix) {
+	for _, text := range []string{i.byName[name].text("address") + "/" + i.byName[name].text("netmask"), i.firstAddresses[name]} {
+		if subnet, err := netip.ParsePrefix(text); err == nil {
+			subnets = append(subnets, subnet)
+		}
+	}
+	return subnets
+}
+
+// RouteClients puts the clients behind a node's gateway. A reload then cuts the node off unless it has a gateway in
+// the subnet of that gateway's interface, and no subnet that contains 127.0.0.1.
 func (f *Faults) RouteClients(nodeName string) error {
 	return f.withNode(nodeName, func(_ *Lab, n *node) error {
 		n.isRouted = true
@@ -153,6 +189,7 @@ func (f *Faults) RouteClients(nodeName string) error {
 func (n *node) repairNetwork() {
 	if !n.hasAddress() {
 		clear(n.guestVLANs)
+		n.sdnDevices = sdnDevices{}
 	}
 	if !n.hasAddress() && n.previousNetwork.byName != nil {
 		n.network = n.previousNetwork
@@ -180,7 +217,7 @@ func (l *Lab) plug(g *guest, slot string, nic map[string]string) {
 }
 
 // SwitchVLAN returns the VLAN of the switch in which a network device of a running guest is, or 0 for the untagged network.
-// isConnected is false if no frame of the switch reaches it. It does not follow VNets.
+// isConnected is false if no frame of the switch reaches it. Of the VNets, it follows those of VLAN zones.
 func (l *Lab) SwitchVLAN(vmid int, slot string) (vlan int, isConnected bool) {
 	l.locked(func() {
 		g := l.guests[vmid]
@@ -189,6 +226,7 @@ func (l *Lab) SwitchVLAN(vmid int, slot string) (vlan int, isConnected bool) {
 		}
 		n := l.nodes[g.node]
 		at := n.plugs[guestSlot{vmid, slot}]
+		at.bridge = cmp.Or(n.sdnDevices.uplinks[at.bridge], at.bridge)
 		tags := append(n.tagsInUse(), at.tag)
 		for device := range n.guestVLANs {
 			_, tag, _ := splitVLANName(device)

@@ -15,6 +15,10 @@ func TestNodeIsCutOff(t *testing.T) {
 		plain   = "PUT /vmbr0 type=bridge&delete=cidr,gateway"
 		aware   = plain + "&bridge_vlan_aware=1"
 		vlan    = "POST  iface=vmbr0.10&type=vlan&autostart=1&" + address
+		zone    = "POST /cluster/sdn/zones zone=lan&bridge=vmbr0&type="
+		simple  = "POST /cluster/sdn/zones zone=lan&type=simple"
+		vnet    = "POST /cluster/sdn/vnets vnet=web&zone=lan"
+		subnet  = "POST /cluster/sdn/vnets/web/subnets type=subnet&subnet="
 	)
 	for name, each := range map[string]struct {
 		writes        []string
@@ -31,6 +35,14 @@ func TestNodeIsCutOff(t *testing.T) {
 		"a guest in the node's VLAN":  {writes: []string{plain, vlan}, guestVLAN: "10", isCutOff: true},
 		"an absent card":              {writes: []string{"PUT /vmbr0 type=bridge&bridge_ports=eno1&" + address}, isCutOff: true},
 		"a gateway outside":           {writes: []string{"PUT /vmbr0 type=bridge&cidr=10.99.0.1/24&gateway=10.98.0.254"}, isCutOff: true},
+		"a VNet in another VLAN":      {writes: []string{aware, vlan, zone + "vlan", vnet + "&tag=20"}},
+		"a VNet in the node's VLAN":   {writes: []string{aware, vlan, zone + "vlan", vnet + "&tag=10"}, isCutOff: true},
+		"that VNet on a plain bridge": {writes: []string{plain, vlan, zone + "vlan", vnet + "&tag=10"}, isCutOff: true},
+		"QinQ in the node's VLAN":     {writes: []string{aware, vlan, zone + "qinq&tag=10", vnet}, isCutOff: true},
+		"QinQ with 802.1ad":           {writes: []string{aware, vlan, zone + "qinq&tag=20&vlan-protocol=802.1ad", vnet}},
+		"a subnet of its own":         {writes: []string{simple, vnet, subnet + "10.7.0.0/24&gateway=10.7.0.1"}},
+		"a subnet with the gateway":   {writes: []string{simple, vnet, subnet + "10.99.0.0/24&gateway=10.99.0.254"}, isCutOff: true},
+		"a prefix with the clients":   {writes: []string{"POST  iface=vmbr9&type=bridge&autostart=1&cidr=127.7.0.1/8"}, isCutOff: true},
 		"a second address":            {secondAddress: "10.9.9.10/24"},
 		"a write with that address":   {secondAddress: "10.9.9.10/24", writes: []string{"POST  iface=vmbr9&type=bridge"}, isCutOff: true},
 	} {
@@ -48,6 +60,7 @@ func TestNodeIsCutOff(t *testing.T) {
 			}
 			l.locked(func() {
 				n.takePending()
+				l.commitSDN()
 				n.reload()
 				l.plug(&guest{node: "pve1", kind: kindQemu}, "net0", map[string]string{"bridge": "vmbr0", "tag": each.guestVLAN})
 			})
@@ -64,7 +77,7 @@ func TestNodeIsCutOff(t *testing.T) {
 	}
 }
 
-// writeInterfaces sends writes to pve1. Each is a method, a path below its network, and a form.
+// writeInterfaces sends writes to pve1. Each is a method, a path below its network or /cluster, and a form.
 func writeInterfaces(l *Lab, writes ...string) error {
 	for _, write := range writes {
 		parts := strings.Split(write, " ")
@@ -73,7 +86,10 @@ func writeInterfaces(l *Lab, writes ...string) error {
 		for key := range form {
 			params[key] = form.Get(key)
 		}
-		if _, err := l.Do(parts[0], "/nodes/pve1/network"+parts[1], params); err != nil {
+		if !strings.HasPrefix(parts[1], "/cluster") {
+			parts[1] = "/nodes/pve1/network" + parts[1]
+		}
+		if _, err := l.Do(parts[0], parts[1], params); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,15 @@ func (f *Faults) PlugNIC(nodeName, name string) error {
 	})
 }
 
+// PlugNICByAltName is [Faults.PlugNIC] for a card whose stanza has an alternative name, and not the kernel's.
+func (f *Faults) PlugNICByAltName(nodeName, name, altName string) error {
+	return f.withNode(nodeName, func(_ *Lab, n *node) error {
+		n.plugNIC(altName)
+		n.altNames[altName] = name
+		return nil
+	})
+}
+
 func (n *node) plugNIC(name string) {
 	if n.network.byName[name] == nil {
 		n.network.set(name, iface{"type": "eth"})
@@ -45,6 +54,15 @@ func (f *Faults) AddInterfaceLines(nodeName, name string, lines ...string) error
 // AddIPv6Lines is [Faults.AddInterfaceLines] for the stanza of the interface's IPv6 address.
 func (f *Faults) AddIPv6Lines(nodeName, name string, lines ...string) error {
 	return f.addLines(nodeName, name, "options6", lines)
+}
+
+// RemoveInterfaceLines removes the lines that [Faults.AddInterfaceLines] and [Faults.AddIPv6Lines] have added.
+func (f *Faults) RemoveInterfaceLines(nodeName, name string) error {
+	return f.withNode(nodeName, func(_ *Lab, n *node) error {
+		delete(n.network.byName[name], "options")
+		delete(n.network.byName[name], "options6")
+		return nil
+	})
 }
 
 func (f *Faults) addLines(nodeName, name, key string, lines []string) error {

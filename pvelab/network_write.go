@@ -209,7 +209,7 @@ func (n *node) takePending() {
 // reaches goes offline.
 func (n *node) reload() {
 	n.bringUp()
-	n.sdnVersion = n.lab.sdn.version
+	n.sdnVersion, n.sdnDevices = n.lab.sdn.version, n.generateSDN()
 	if !n.hasAddress() {
 		n.lab.dropNode(n.name)
 	}

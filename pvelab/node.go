@@ -29,6 +29,8 @@ type node struct {
 	active map[string]bool
 	// nics are the network cards that were plugged (true) or unplugged (false). Others are taken to work.
 	nics map[string]bool
+	// altNames has the kernel's name of each card that the interfaces file names by an alternative name.
+	altNames map[string]string
 	// hasVirtualCards is set if the other cards are devices that PVE does not report as existing, as on most recorded nodes.
 	hasVirtualCards bool
 	// guestVLANs are the VLAN devices that PVE has put into a bridge for guests, with that bridge. They stay until a boot.
@@ -64,6 +66,7 @@ type node struct {
 	repositories []*aptRepository
 	// sdnVersion is the version of the SDN configuration that the node runs.
 	sdnVersion int
+	sdnDevices sdnDevices
 	nodeSettings
 }
 

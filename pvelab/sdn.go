@@ -267,6 +267,15 @@ func pendingObject(running, configured params) params {
 	return out
 }
 
+// commitSDN makes the configuration the running one, which each node loads at its next reload.
+func (l *Lab) commitSDN() {
+	l.sdn.version++
+	l.sdn.running = map[string]*objectFile{}
+	for _, name := range sdnFiles {
+		l.sdn.running[name] = l.objectFile(name).copy()
+	}
+}
+
 // sdnApply applies the configuration and reloads the network on every node. A failure on a node
 // appears only in the task log.
 func sdnApply(c *call) (any, error) {
@@ -280,11 +289,7 @@ func sdnApply(c *call) (any, error) {
 	if !c.params.has("release-lock") || c.params.boolean("release-lock") {
 		l.sdn.lockToken = ""
 	}
-	l.sdn.version++
-	l.sdn.running = map[string]*objectFile{}
-	for _, name := range sdnFiles {
-		l.sdn.running[name] = l.objectFile(name).copy()
-	}
+	l.commitSDN()
 	asRoot := &call{lab: l, auth: principal{user: rootUser}, instant: c.instant}
 	return l.startTask(c, c.node, "reloadnetworkall", "", func(t *task) error {
 		for _, name := range l.configuredNodes() {
