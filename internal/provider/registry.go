@@ -31,6 +31,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/guestcommand"
 	"terraform-provider-proxmox/internal/resources/image"
 	"terraform-provider-proxmox/internal/resources/network"
+	"terraform-provider-proxmox/internal/resources/sdn"
 	"terraform-provider-proxmox/internal/resources/sdnapply"
 	"terraform-provider-proxmox/internal/resources/seediso"
 	"terraform-provider-proxmox/internal/resources/snapshot"
@@ -51,7 +52,7 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 		guestcommand.New,
 		func() resource.Resource { return image.New() },
 		network.NewNodeNetwork,
-		sdnapply.New,
+		sdnapply.For(sdn.Kinds()),
 		func() resource.Resource { return seediso.New() },
 		snapshot.New,
 		vm.NewTemplate,

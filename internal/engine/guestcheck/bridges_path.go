@@ -3,7 +3,6 @@ package guestcheck
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -12,9 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // checkVLANPath rejects a network device whose VLAN would cut the node off from the provider or its cluster. It warns if
@@ -58,9 +55,9 @@ func checkVLANPath(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 // worstLoss returns a blocked interface through which the provider or corosync reaches the node, or else the first.
 // If the cluster cannot be read, the interface with the gateway counts as such, and the first may be a corosync link.
 func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Network, blocked []netmodel.Blocked) (_ netmodel.Blocked, isVital bool, _ error) {
-	vital, err := netmodel.VitalAddresses(ctx, c.Client, c.Node)
+	vitals, err := netmodel.ReadVitals(ctx, c.Client, c.Node)
 	for _, each := range blocked {
-		if _, isVital := netmodel.LinkOn(network[each.Name], vital); isVital {
+		if _, isVital := vitals.LinkOn(network, network[each.Name]); isVital {
 			return each, true, nil
 		}
 		hasGateway := network[each.Name]["gateway"] != "" || network[each.Name]["gateway6"] != ""
@@ -74,23 +71,11 @@ func worstLoss(ctx context.Context, c *guestplan.Change, network netmodel.Networ
 // plannedNetwork returns the network of the guest's node with the changes that the run has planned so far. It is empty
 // if it cannot be read, or if the settings of the bridge are unknown.
 func plannedNetwork(ctx context.Context, c *guestplan.Change, bridge string) netmodel.Network {
-	config, err := c.Client.View.NetworkConfig(ctx, c.Node)
-	planned := c.Client.View.PlannedInterfaces(c.Node)
-	if err != nil {
+	network, err := netmodel.ReadPlanned(ctx, c.Client, c.Node)
+	hasUnknownSettings := c.Client.View.PlannedInterfaces(c.Node)[bridge] == nil && c.Client.View.ChangesInterface(c.Node, bridge)
+	if err != nil || hasUnknownSettings {
 		return nil
 	}
-	hasUnknownSettings := planned[bridge] == nil && c.Client.View.ChangesInterface(c.Node, bridge)
-	if hasUnknownSettings {
-		return nil
-	}
-	network := netmodel.Of(config)
-	for name, each := range planned {
-		each = maps.Clone(each)
-		each["exists"] = network[name]["exists"]
-		network[name] = each
-	}
-	maps.DeleteFunc(network, func(name string, _ proxmox.Object) bool {
-		return planned[name] == nil && c.Data.Run().IsDestroyed(run.ResourceID{Type: "network_interface", ID: c.Node + "/" + name})
-	})
-	return network
+	sdn, _, _ := netmodel.ReadSDN(ctx, c.Client) // Without it, the node's own interfaces are still checked.
+	return network.WithSDN(sdn.Planned(c.Client), c.Node)
 }

@@ -1,14 +1,17 @@
 // Package netmodel computes which network card, bond, bridge and VLAN carry the traffic of a node's address or of a
 // guest's network device. The plans of networks and of guests compare the result before and after a change.
 //
-// It models three rules of Linux and PVE, and knows nothing of switches and routes:
+// It models these rules of Linux and PVE, and knows nothing of switches and of hand-written routes:
 //
 //   - A VLAN device takes all frames of its VLAN, before the bond or bridge of its parent sees them.
 //   - The ports of a VLAN-aware bridge carry only the VLANs in its list.
 //   - For a guest's VLAN on any other Linux bridge, PVE builds a second bridge on VLAN devices of the ports. These
 //     stay until the node reboots, and the API does not list them.
+//   - The SDN adds bridges, VLAN devices and addresses, which the API does not list either: see [Network.WithSDN].
+//   - The node sends a packet through the interface with the longest prefix that contains its destination, or else
+//     to the default gateway.
 //
-// [VitalAddresses] reads the addresses whose loss cuts a node off from the provider or from its cluster.
+// [Vitals] has what a node needs to reach the provider and its cluster, and decides whether a change cuts it off.
 package netmodel
 
 import (
@@ -62,9 +65,11 @@ func (n Network) hasPorts(name string) bool {
 func (n Network) Ports(name string) []string {
 	each := n[name]
 	ports := strings.Fields(each["bridge_ports"] + " " + each["slaves"] + " " + each["ovs_ports"] + " " + each["ovs_bonds"])
-	for other := range n {
-		if n[other]["ovs_bridge"] == name && n.hasPorts(other) {
-			ports = append(ports, other)
+	if n.IsBridge(name) && each["type"] != "bridge" {
+		for other := range n {
+			if n[other]["ovs_bridge"] == name && n.hasPorts(other) {
+				ports = append(ports, other)
+			}
 		}
 	}
 	slices.Sort(ports)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // Path describes how traffic gets from an interface of the node to the switch.
@@ -39,6 +41,9 @@ func (n Network) GuestPath(bridge string, vlan int) Path {
 	var p Path
 	if vlan == 0 || !n.IsPlainBridge(bridge) {
 		n.descend(&p, bridge, vlan, 0)
+		if zone := n[bridge][serviceTagsKey]; zone != "" && vlan > 1 {
+			p.Obstacle = "SDN zone " + zone + " changes the VLAN protocol of " + bridge + " to 802.1ad"
+		}
 		return p
 	}
 	for _, port := range n.Ports(bridge) {
@@ -91,13 +96,12 @@ func (n Network) takes(device, parent string, vlan int) string {
 	return text
 }
 
-// guestsKey is an extra key that this package adds to an interface such as vmbr0v10: the second bridge that PVE builds
-// for a guest's VLAN on a bridge that is not VLAN-aware. The value is the bridge that the guest names, such as vmbr0.
-const guestsKey = "for-guests-of"
+// roleKey is an extra key of the bridges that PVE creates by itself. Its value continues the bridge's name in messages.
+const roleKey = "role"
 
 func (n Network) describe(name string) string {
-	if bridge := n[name][guestsKey]; bridge != "" {
-		return name + ", which Proxmox VE creates for the guests with that VLAN on " + bridge
+	if role := n[name][roleKey]; role != "" {
+		return name + ", " + role
 	}
 	return name
 }
@@ -128,7 +132,11 @@ func (n Network) GuestBridges(bridge string, vlan int) Network {
 			devices = append(devices, port+"."+strconv.Itoa(vlan))
 		}
 	}
-	return Network{name: {"iface": name, "type": "bridge", "bridge_ports": strings.Join(devices, " "), guestsKey: bridge}}
+	return Network{name: createdBridge(name, "which Proxmox VE creates for the guests with that VLAN on "+bridge, devices...)}
+}
+
+func createdBridge(name, role string, ports ...string) proxmox.Object {
+	return proxmox.Object{"iface": name, "type": "bridge", "autostart": "1", "bridge_ports": strings.Join(ports, " "), roleKey: role}
 }
 
 // With returns a copy of the network that also has the interfaces in others. If both have an interface, n's is kept.

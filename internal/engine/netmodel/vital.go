@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,74 +12,113 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// VitalLink is the reason why a node depends on an interface.
+// VitalLink is the reason why a node depends on an address.
 type VitalLink struct {
 	Why string
-	// IsCorosync is set if the node needs the interface for quorum, rather than for the provider's
-	// connection.
-	IsCorosync bool
+	// IsProvider is set if the provider's connection needs the address, and IsCorosync if the node's quorum does.
+	IsProvider, IsCorosync bool
 }
 
-// LinkOn returns why the node depends on an interface's own address, if it does.
-func LinkOn(each proxmox.Object, addresses map[netip.Addr]VitalLink) (link VitalLink, isVital bool) {
-	if each["method"] == "dhcp" {
-		return VitalLink{Why: "a DHCP address, through which the provider may reach the node"}, true
+// And returns the link that has both reasons. Either may be the zero value.
+func (l VitalLink) And(other VitalLink) VitalLink {
+	if l.Why != "" && other.Why != "" && l.Why != other.Why {
+		other.Why = l.Why + ", and " + other.Why
 	}
-	for _, key := range []string{"cidr", "cidr6"} {
-		if prefix, err := netip.ParsePrefix(each[key]); err == nil && addresses[prefix.Addr()].Why != "" {
-			return addresses[prefix.Addr()], true
-		}
-	}
-	return VitalLink{}, false
+	return VitalLink{cmp.Or(other.Why, l.Why), l.IsProvider || other.IsProvider, l.IsCorosync || other.IsCorosync}
 }
 
-// VitalAddresses returns the endpoint's address, the one that the node's name resolves to, and
-// those of its corosync links. /cluster/status reports the second, which need not be a link. With an
-// error, it returns those that it could read.
-func VitalAddresses(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]VitalLink, error) {
-	addresses, linksErr := corosyncLinks(ctx, client, node)
+// Risk returns the summary of an error about the link.
+func (l VitalLink) Risk(node string) string {
+	switch {
+	case !l.IsCorosync:
+		return "This network change may cut the provider off from node " + node
+	case l.IsProvider:
+		return "This network change may cut the provider off from node " + node + ", and the node off from its cluster"
+	}
+	return "This network change may cut node " + node + " off from its cluster"
+}
+
+// Vitals are the addresses that connect a node to the provider and to its cluster.
+type Vitals struct {
+	// Own are the node's addresses: the endpoint's, the one that its name resolves to, and those of its corosync links.
+	Own map[netip.Addr]VitalLink
+	// peers are the addresses that the node has to reach: the provider's, and the corosync links of the other nodes.
+	peers map[netip.Addr]VitalLink
+	// ServesEndpoint is set if the provider reaches other nodes through this one.
+	ServesEndpoint bool
+}
+
+// ReadVitals reads the vital addresses of a node. With an error, it returns those that it could read.
+func ReadVitals(ctx context.Context, client *proxmox.Client, node string) (Vitals, error) {
+	v := Vitals{Own: map[netip.Addr]VitalLink{}, peers: map[netip.Addr]VitalLink{}}
+	linksErr := v.readCorosyncLinks(ctx, client, node)
 	endpoint, err := client.EndpointAddress(ctx)
 	if err != nil {
-		return addresses, err
+		return v, err
 	}
+	local, localErr := client.LocalAddress(ctx)
+	v.peers[local] = VitalLink{Why: local.String() + ", the provider's own address", IsProvider: true}
 	status, err := client.Cluster.Status(ctx)
 	reached := []netip.Addr{endpoint}
 	for _, each := range status.Nodes {
 		if address, err := netip.ParseAddr(each.IP); err == nil && each.Name == node {
-			reached = append(reached, address)
+			reached, v.ServesEndpoint = append(reached, address), each.Local && len(status.Nodes) > 1
 		}
 	}
-	for _, address := range reached {
-		addresses[address] = VitalLink{Why: address.String() + ", through which the provider reaches the node"}
+	for _, address := range slices.Compact(reached) {
+		link := v.Own[address]
+		link.Why, link.IsProvider = cmp.Or(link.Why, address.String())+", through which the provider reaches the node", true
+		v.Own[address] = link
 	}
-	return addresses, cmp.Or(linksErr, err)
+	return v, cmp.Or(linksErr, localErr, err)
+}
+
+// HasCorosync reports whether the node is in a cluster with others.
+func (v Vitals) HasCorosync() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(v.peers)), func(link VitalLink) bool { return link.IsCorosync })
+}
+
+// LinkOn returns why the node depends on the addresses or the gateway of an interface, if it does.
+func (v Vitals) LinkOn(n Network, each proxmox.Object) (link VitalLink, isVital bool) {
+	if each["method"] == "dhcp" {
+		return VitalLink{Why: "a DHCP address, through which the provider may reach the node", IsProvider: true}, true
+	}
+	for _, prefix := range prefixesOf(each) {
+		link = link.And(v.Own[prefix.Addr()])
+	}
+	if link.Why == "" {
+		link = v.linkOfGateway(n, each)
+	}
+	return link, link.Why != ""
 }
 
 // maxCorosyncLinks is the maximum number of corosync links.
 const maxCorosyncLinks = 8
 
-// corosyncLinks returns the addresses of a node's links. A host name is resolved with the node's
-// /etc/hosts.
-func corosyncLinks(ctx context.Context, client *proxmox.Client, node string) (map[netip.Addr]VitalLink, error) {
-	links := map[netip.Addr]VitalLink{}
+// readCorosyncLinks adds the links of all nodes. A host name is resolved with the given node's /etc/hosts.
+func (v Vitals) readCorosyncLinks(ctx context.Context, client *proxmox.Client, node string) error {
 	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
-	at := slices.IndexFunc(members, func(member proxmox.Object) bool { return member["node"] == node })
-	if at < 0 {
-		return links, err
-	}
-	for number := range maxCorosyncLinks {
-		host := members[at][fmt.Sprintf("ring%d_addr", number)]
-		address, err := netip.ParseAddr(host)
-		if err != nil && host != "" {
-			if address, err = lookUpHost(ctx, client, node, host); err != nil {
-				return links, err
+	for _, member := range members {
+		for number := range maxCorosyncLinks {
+			host := member[fmt.Sprintf("ring%d_addr", number)]
+			address, err := netip.ParseAddr(host)
+			if err != nil && host != "" {
+				if address, err = lookUpHost(ctx, client, node, host); err != nil {
+					return err
+				}
+			}
+			link := VitalLink{Why: fmt.Sprintf("%s, the address of corosync link %d", address, number), IsCorosync: true}
+			switch {
+			case !address.IsValid():
+			case member["node"] == node:
+				v.Own[address] = link
+			default:
+				link.Why += " of node " + member["node"]
+				v.peers[address] = link
 			}
 		}
-		if address.IsValid() {
-			links[address] = VitalLink{Why: fmt.Sprintf("%s, the address of corosync link %d", address, number), IsCorosync: true}
-		}
 	}
-	return links, nil
+	return err
 }
 
 // lookUpHost resolves a name with a node's /etc/hosts. It returns the zero address if the name is

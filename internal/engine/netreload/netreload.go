@@ -2,7 +2,9 @@
 // all pending interface changes of a node in one file, and each reload activates all of them.
 //
 // Applying the SDN reloads every node, so it takes the same [Lock] as a change of an interface.
-// resources/network/network_foreign.go and package sdnapply handle pending changes that others have made.
+// resources/network/edit_foreign.go and package sdnapply handle pending changes that others have made.
+//
+// Changes that may cut a node off happen one at a time ([TakeTurn]), and [Reload] tells a slow reload from a lockout.
 package netreload
 
 import (
@@ -15,7 +17,7 @@ import (
 )
 
 var (
-	turns runfacts.Map[string, chan struct{}]
+	locks runfacts.Map[string, chan struct{}]
 	// activated maps a node to the diff of the network changes that somebody else had left pending there, and that this
 	// run has activated by reloading the network.
 	activated runfacts.Map[string, string]
@@ -26,10 +28,10 @@ var (
 // Lock waits until this run's other changes of a node's network have finished. So any change that is pending when the
 // lock is acquired was made outside this run.
 func Lock(ctx context.Context, client *proxmox.Client, node string) (unlock func(), err error) {
-	turn, _ := turns.Claim(client.Facts, node, make(chan struct{}, 1))
+	lock, _ := locks.Claim(client.Facts, node, make(chan struct{}, 1))
 	select {
-	case turn <- struct{}{}:
-		return func() { <-turn }, nil
+	case lock <- struct{}{}:
+		return func() { <-lock }, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("stopped waiting for other changes of the network of node %s: %w", node, ctx.Err())
 	}

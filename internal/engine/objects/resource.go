@@ -121,6 +121,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(state), &resp.Diagnostics)
 	plannedObjects.Delete(r.Data.Facts, r.Kind.describe(state))
+	r.Kind.recordStagedRefresh(client, state)
 	if r.Data.KeepsState(ctx, &resp.Diagnostics) {
 		return
 	}

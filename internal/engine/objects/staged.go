@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -30,6 +31,47 @@ func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	return runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
+// PlansStagedChanges reports whether this provider process has planned a change of any [Kind.Staged] object so far.
+func PlansStagedChanges(client *proxmox.Client) bool {
+	return stagesChanges.Has(client.Facts, struct{}{})
+}
+
+var stagesChanges runfacts.Set[struct{}]
+
+// refreshedStaged has the [Kind.Staged] objects that this provider process has refreshed, by their names in messages.
+var refreshedStaged runfacts.Set[string]
+
+// IsRefreshed reports whether this provider process has refreshed a resource for a [Kind.Staged] object so far.
+func IsRefreshed(client *proxmox.Client, object string) bool {
+	return refreshedStaged.Has(client.Facts, object)
+}
+
+func (k *Kind) recordStagedRefresh(client *proxmox.Client, state settings.Document) {
+	if k.Staged {
+		refreshedStaged.Add(client.Facts, k.describe(state))
+	}
+}
+
+// Writes reports whether an object, by its name in messages, is of this type, and has an attribute for a key of PVE.
+func (k *Kind) Writes(object, key string) bool {
+	id, isOfKind := strings.CutPrefix(object, k.Noun+" ")
+	return isOfKind && !strings.Contains(id, " ") && len(k.keysWhere(func(s *settings.Setting) bool { return s.Key == key })) > 0
+}
+
+// NameOfValue returns the name in messages of the object that the value of a resource describes, if it has this type.
+func (k *Kind) NameOfValue(attributes map[string]tftypes.Value) (name string, is bool) {
+	for attribute := range k.Settings.ObjectType().AttrTypes {
+		if _, has := attributes[attribute]; !has {
+			return "", false
+		}
+	}
+	id := k.idOf(func(attribute string) (text string) {
+		_ = attributes[attribute].As(&text) // An unknown value leaves it empty.
+		return text
+	})
+	return k.Noun + " " + id, id != ""
+}
+
 // AwaitOtherPlans waits briefly until the function isAllowed returns true, and reports whether it did. Use it if the
 // result depends on other resources, which the CLI may be planning at the same time. See [run.Run.Await].
 func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) bool {
@@ -40,6 +82,7 @@ func (k *Kind) recordStagedPlan(c *Change) {
 	if !k.Staged {
 		return
 	}
+	stagesChanges.Add(c.Client.Facts, struct{}{})
 	keys := []string{""}
 	if c.State.Exists() && !c.Deletes {
 		keys = changedKeys(&k.Settings, c.State.Values, c.Plan.Values)

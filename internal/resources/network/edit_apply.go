@@ -20,6 +20,10 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string]objects.Sh
 	if e.refuseLateUsers(ctx, announced); e.diags.HasError() { // It may wait for guests, so it runs without the lock.
 		return nil
 	}
+	return e.inTurn(ctx, func() error { return e.writeAndReload(ctx) })
+}
+
+func (e *networkEdit) writeAndReload(ctx context.Context) error {
 	client := e.data.Client
 	unlock, err := netreload.Lock(ctx, client, e.node)
 	if err != nil {
@@ -39,7 +43,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string]objects.Sh
 		return e.foreignChangesError(found)
 	}
 
-	outageLimit, _ := e.timeout(ctx, defaultOutageLimit) // The caller has reported an invalid one.
+	outageLimit, _ := e.timeout(ctx, netreload.DefaultOutageLimit) // The caller has reported an invalid one.
 	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}, outageLimit: outageLimit}
 	if found.PendingDiff != "" && !hasForeign {
 		// An unfinished apply has left these. Only without them does PVE show the active network, to which a failure returns.
@@ -57,6 +61,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string]objects.Sh
 	if err != nil {
 		return fmt.Errorf("nothing was changed, because Proxmox VE would reject the resulting network: %w", err)
 	}
+	e.refuseDeletedLines(current, changes)
 	e.recheckTraffic(ctx, s.before, current.with(changes))
 	if e.diags.HasError() {
 		return nil
@@ -118,6 +123,7 @@ func (e *networkEdit) recheckTraffic(ctx context.Context, active proxmox.Network
 	if !e.allowsLockout {
 		e.refuseLockout(ctx, active)
 	}
+	e.refuseTakenAddresses(ctx, layoutOf(active), final)
 	e.checkEndOfFiltering(ctx, layoutOf(active), final)
 }
 

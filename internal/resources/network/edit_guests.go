@@ -30,9 +30,10 @@ type guestDevice struct {
 	isPending bool
 }
 
-// readGuests returns the devices on the bridges that stay, and share an interface with one that the edit changes.
+// readGuests returns the devices on the bridges and VNets that stay, and share an interface with one that the edit changes.
 func (e *networkEdit) readGuests(ctx context.Context, current, final layout) []guestDevice {
 	var touched, bridges []string
+	before, after := e.modelOf(ctx, current), e.modelOf(ctx, final)
 	for _, name := range e.edited() {
 		switch {
 		case final[name] == nil || !e.affectsTraffic(name, current):
@@ -42,9 +43,9 @@ func (e *networkEdit) readGuests(ctx context.Context, current, final layout) []g
 			touched = append(touched, final.model().Below(name)...)
 		}
 	}
-	for _, name := range final.names() {
-		isTouched := slices.ContainsFunc(final.model().Below(name), func(lower string) bool { return slices.Contains(touched, lower) })
-		if isTouched && current.model().IsBridge(name) {
+	for name := range after {
+		isTouched := slices.ContainsFunc(after.Below(name), func(lower string) bool { return slices.Contains(touched, lower) })
+		if isTouched && before.IsBridge(name) {
 			bridges = append(bridges, name)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 
 // PVE rewrites the whole file for one edit, from what it has understood. This file reports what else that changes.
 
-// warnOfDeletedLines names the lines that the API cannot write, and that go with an interface or with the stanza of an address.
-func (e *networkEdit) warnOfDeletedLines(current, changes layout) {
+// refuseDeletedLines rejects the loss of lines that the API cannot write, which go with an interface or with the stanza of an address.
+func (e *networkEdit) refuseDeletedLines(current, changes layout) {
 	for _, name := range changes.names() {
 		was, to := current[name], changes[name]
 		var lost []string
@@ -26,9 +26,9 @@ func (e *networkEdit) warnOfDeletedLines(current, changes layout) {
 			lost = append(lost, was["options6"])
 		}
 		if lines := strings.TrimSpace(strings.Join(lost, "\n")); lines != "" {
-			e.diags.AddAttributeWarning(e.pathOf(name), "The apply deletes hand-written lines of /etc/network/interfaces",
+			e.diags.AddAttributeError(e.pathOf(name), "The apply would delete hand-written lines of /etc/network/interfaces",
 				fmt.Sprintf("Proxmox VE deletes these lines with their stanza of %s on node %s, and the provider cannot write them again:\n  %s\n\n"+
-					"If the node still needs them, move them to another stanza in that file.", name, e.node, strings.ReplaceAll(lines, "\n", "\n  ")))
+					"In that file on the node, move them to another stanza, or delete them if the node no longer needs them. Then plan again.", name, e.node, strings.ReplaceAll(lines, "\n", "\n  ")))
 		}
 	}
 }

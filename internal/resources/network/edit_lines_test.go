@@ -51,14 +51,17 @@ func TestHandWrittenLinesAreReported(t *testing.T) {
 		protocol.Must(t, lab.Faults().AddInterfaceLines("pve1", "vmbr5", "post-up four"))
 		protocol.Must(t, lab.Faults().AddIPv6Lines("pve1", "vmbr5", "post-up six"))
 		wantRun(t, object, configure("vmbr5", both.With(t, "comment", "Kept")))
-		objecttest.PlanOf(t, lab, object, configure("vmbr5", both.With(t, "ipv4", nil))).Single(t, "again:\n  post-up four\n\n")
-		object.Run(t, protocol.Step{Config: configure("vmbr5", ipv4)}).Planning.Single(t, "again:\n  post-up six\n\n")
-		if left := interfacesOf(t, lab)["vmbr5"]; left["options"] == nil || left["options6"] != nil {
-			t.Errorf("the node has %v, want only the IPv4 stanza's line", left)
-		}
-		destroy := object.Run(t, protocol.Step{})
-		destroy.Planning.Single(t, "deletes hand-written lines", "post-up four")
-		destroy.Applying.WantContains(t, "post-up nat (now of ")
+		wantRefusal(t, object, configure("vmbr5", both.With(t, "ipv4", nil)), "again:\n  post-up four\n\n")
+		wantRefusal(t, object, configure("vmbr5", ipv4), "again:\n  post-up six\n\n")
+		wantRefusal(t, object, nil, "would delete hand-written lines", "post-up four", "delete them if")
+
+		protocol.Must(t, lab.Faults().RemoveInterfaceLines("pve1", "vmbr5"))
+		lab.Restart(t)
+		saved := object.Save(t, protocol.Step{})
+		protocol.Must(t, lab.Faults().AddInterfaceLines("pve1", "vmbr5", "post-up late"))
+		saved.Apply(t).Errors().Single(t, "would delete hand-written lines", "post-up late")
+		protocol.Must(t, lab.Faults().RemoveInterfaceLines("pve1", "vmbr5"))
+		object.Run(t, protocol.Step{}).Diagnostics().Single(t, "post-up nat (now of ")
 	})
 }
 

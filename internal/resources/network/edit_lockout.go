@@ -74,25 +74,36 @@ func (e *networkEdit) refuseFor(name string, link netmodel.VitalLink, lead strin
 	if link.IsCorosync {
 		detail += "A node without a corosync link loses quorum, and with HA active it resets itself, which stops all its guests. "
 	}
-	detail += "If the planned network keeps that address reachable, or the node does not need it, set allow_lockout = true, and have the node's console at hand."
+	const removedBlock = "replace the resource with this block, and apply:\n  removed {\n    from = <address>\n    lifecycle { destroy = false }\n  }\n\n"
 	switch {
 	case !e.isRemoved(name):
+		detail += "If the planned network keeps that address reachable, or the node does not need it, set allow_lockout = true, and have the node's console at hand."
 	case e.isSingle:
-		detail += " To destroy the interface, apply that setting first, and destroy it in a second run."
+		detail += "To leave the interface on the node, " + removedBlock +
+			"Only if the node does not need the interface, apply allow_lockout = true, and destroy it in a second run."
 	default:
-		detail += ` To leave the interface on the node instead, set on_removal = "keep" in its entry. Apply that before you remove the entry, ` +
-			"and either setting before a destroy."
+		detail += "To leave all interfaces on the node, " + removedBlock + `To leave only this one, apply on_removal = "keep" in its entry before you remove it. ` +
+			"Only if the node does not need the interface, set allow_lockout = true; before a destroy, apply that setting first."
 	}
-	e.diags.AddAttributeError(e.pathOf(name), riskOf(link, e.node), detail)
+	if link.IsCorosync && !e.isRemoved(name) {
+		detail += ` For the steps in a cluster, see "Change the nodes of a cluster" in the guide "Bridges, VLANs and SDN".`
+	}
+	e.diags.AddAttributeError(e.pathOf(name), link.Risk(e.node), detail)
 }
+
+// modesOfSwitch are the modes of a bond that lose packets on ordinary ports of a switch.
+var modesOfSwitch = []string{"balance-rr", "balance-xor", "broadcast", "802.3ad", "lacp-balance-slb", "lacp-balance-tcp"}
 
 // warnOfLostAddresses warns if allow_lockout lets the final network lose an address that the node depends on.
 func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.NetworkConfig, final layout) {
-	vital, _ := netmodel.VitalAddresses(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
+	vitals, _ := netmodel.ReadVitals(ctx, e.data.Client, e.node) // allow_lockout also serves a token that cannot read them.
 	current, active := layoutOf(network), withActiveAddresses(network)
 	moved := final.model().PortsMovedSince(current.model())
 	isMoved := func(port string) bool { return slices.Contains(moved, port) }
-	for _, address := range slices.SortedFunc(maps.Keys(vital), netip.Addr.Compare) {
+	needsSwitch := func(bond string) bool {
+		return slices.Contains(modesOfSwitch, final[bond]["bond_mode"]) && final[bond]["bond_mode"] != current[bond]["bond_mode"]
+	}
+	for _, address := range slices.SortedFunc(maps.Keys(vitals.Own), netip.Addr.Compare) {
 		var cause string
 		switch was, holder := current.holderOf(address), final.holderOf(address); {
 		case !slices.ContainsFunc(active, func(each proxmox.Object) bool { return hasAddress(each, address) }):
@@ -107,13 +118,15 @@ func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.N
 			cause = holder + " has that address, but is connected to no network card."
 		case current.hasGatewayFor(address) && !final.hasGatewayFor(address):
 			cause = holder + " has that address, but without a gateway it is reachable only from its own subnet."
+		case slices.ContainsFunc(final.model().Below(holder), needsSwitch):
+			cause = holder + " has that address, but depends on a bond whose new mode works only if the switch has the same mode for its ports."
 		case slices.ContainsFunc(final.model().Below(holder), isMoved):
 			cause = holder + " has that address, but its port comes from a bridge or bond that stays, and one reload can leave such a port in neither. " +
 				"Free the port in an earlier apply, or delete the old interface in this one. Otherwise be ready to run `ifreload -a` at the console."
 		default:
 			continue
 		}
-		e.warnOfLoss(vital[address], cause)
+		e.warnOfLoss(vitals.Own[address], cause)
 	}
 }
 
@@ -121,39 +134,6 @@ func (e *networkEdit) warnOfLoss(link netmodel.VitalLink, cause string) {
 	e.diags.AddWarning("The apply removes a management address of node "+e.node,
 		"Node "+e.node+" loses "+link.Why+". "+cause+" The provider cannot revert a change that cuts it off. "+
 			"Unless the node stays reachable in another way, correct the configuration.")
-}
-
-// checkBlockedAddresses reports the addresses whose VLAN no longer arrives. That may be due to an interface which is not below them.
-func (e *networkEdit) checkBlockedAddresses(ctx context.Context, before, after netmodel.Network, guests []guestDevice) {
-	all := after.BlockedSince(before)
-	remedy := "Choose another VLAN, or correct the other interface."
-	if len(all) == 0 {
-		left := guestBridges(before, guests)
-		after = after.With(left).With(guestBridges(after, guests))
-		all = after.BlockedSince(before.With(left))
-		remedy = "That bridge stays until the node reboots, so give these guests a VLAN-aware bridge, and reboot the node before it uses that VLAN."
-	}
-	for _, blocked := range all {
-		vital, _ := netmodel.VitalAddresses(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
-		link, isVital := netmodel.LinkOn(after[blocked.Name], vital)
-		cause := "No traffic reaches " + blocked.Name + " from the switch, because " + blocked.Obstacle + ". " + remedy
-		switch {
-		case !isVital && e.data.Run().Await(ctx, func() bool { return e.isUnblockedByOthers(after, blocked.Name) }):
-		case !isVital:
-			e.diags.AddWarning("An address of a node does not reach the switch", "On node "+e.node+": "+cause)
-		case e.allowsLockout:
-			e.warnOfLoss(link, cause)
-		default:
-			e.diags.AddError(riskOf(link, e.node), blocked.Name+" has "+link.Why+". "+cause+"\n\nIf the node does not need the address, set allow_lockout = true.")
-		}
-	}
-}
-
-// isUnblockedByOthers reports whether the run's other resources delete a blocked interface, or let its VLAN through.
-func (e *networkEdit) isUnblockedByOthers(after netmodel.Network, name string) bool {
-	isDeleted := !e.planned[name].Exists() && e.data.Run().IsDestroyed(e.idOf(name))
-	others := netmodel.Network(e.data.Client.View.PlannedInterfaces(e.node))
-	return isDeleted || others.With(after).PathOf(name).Obstacle == ""
 }
 
 // warnOfTypos warns of the new settings that PVE accepts although they can hardly work.
@@ -182,49 +162,9 @@ func (e *networkEdit) warnOfTypos(current, changes layout) {
 	}
 }
 
-// checkNewAddresses reports a new address that takes the node's route to its gateway.
-func (e *networkEdit) checkNewAddresses(current, changes layout) {
-	final := current.with(changes)
-	for _, name := range changes.names() {
-		for _, suffix := range []string{"", "6"} {
-			cidr := changes[name]["cidr"+suffix]
-			subnet, _ := netip.ParsePrefix(cidr)
-			uplink, gateway := final.gateway("gateway" + suffix)
-			isNew := cidr != current[name]["cidr"+suffix] || changes[name]["gateway"+suffix] != current[name]["gateway"+suffix]
-			if !isNew || !subnet.Contains(gateway) || gateway.IsLinkLocalUnicast() {
-				continue
-			}
-			const summary = "A new address may cut a node off from its gateway"
-			detail := fmt.Sprintf("%s of node %s gets the address %s, but the node reaches its gateway %s through %s. ", name, e.node, cidr, gateway, uplink)
-			switch {
-			case subnet.Addr() == gateway && !e.allowsLockout:
-				e.diags.AddAttributeError(e.pathOf(name), summary, detail+"Choose another address, or set allow_lockout = true.")
-			case subnet.Addr() == gateway:
-				e.diags.AddAttributeWarning(e.pathOf(name), summary, detail+"Choose another address.")
-			case uplink != name:
-				e.diags.AddAttributeWarning(e.pathOf(name), summary, detail+"Linux may send the traffic for that subnet through either interface. Give each interface its own subnet.")
-			}
-		}
-	}
-}
-
-// gateway returns the interface that has a default gateway under one of [gatewayKeys], and that gateway.
-func (l layout) gateway(key string) (string, netip.Addr) {
-	for _, name := range l.names() {
-		if address, err := netip.ParseAddr(l[name][key]); err == nil {
-			return name, address
-		}
-	}
-	return "", netip.Addr{}
-}
-
 // hasGatewayFor reports whether the node has a default gateway for the IP version of an address.
 func (l layout) hasGatewayFor(address netip.Addr) bool {
-	key := "gateway"
-	if address.Is6() {
-		key = "gateway6"
-	}
-	uplink, _ := l.gateway(key)
+	uplink, _ := l.model().Gateway(address)
 	return uplink != ""
 }
 

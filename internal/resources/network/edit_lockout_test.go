@@ -60,7 +60,8 @@ func TestOnlyEditsThatAffectTheNodesTrafficAreRefused(t *testing.T) {
 		},
 		"the address of another node": func(t *testing.T, op *operation) {
 			config := op.installed.With(t, `interfaces["vmbr5"]`, o{"bridge": o{}, "ipv4": o{"address": "10.99.0.2/32"}})
-			wantRun(t, op.object, config)
+			wantRefusal(t, op.object, config, "off from its cluster", "corosync link 0 of node pve2")
+			op.object.Run(t, protocol.Step{Config: allowed(config)}).Planning.Single(t, "WARNING", "off from its cluster")
 			wantRun(t, op.object, op.installed)
 		},
 		"the links of corosync cannot be read": func(t *testing.T, op *operation) {

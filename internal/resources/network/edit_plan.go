@@ -48,13 +48,13 @@ func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkC
 		return
 	}
 	e.warnOfTypos(current, changes)
-	e.checkNewAddresses(current, changes)
 	e.warnOfSecondStanzas(current)
-	e.warnOfDeletedLines(current, changes)
+	e.refuseDeletedLines(current, changes)
 	guests := e.readGuests(ctx, current, final)
-	e.checkBlockedAddresses(ctx, current.model(), final.model(), guests)
-	e.refuseUntaggedGuests(ctx, current.model(), final.model(), guests)
-	e.warnOfGuests(ctx, current.model(), final.model(), guests)
+	e.checkAddresses(ctx, current, final, guests)
+	before, after := e.modelOf(ctx, current), e.modelOf(ctx, final)
+	e.refuseUntaggedGuests(ctx, before, after, guests)
+	e.warnOfGuests(ctx, before, after, guests)
 }
 
 func (e *networkEdit) isKnown() bool {

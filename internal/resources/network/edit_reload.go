@@ -14,13 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-const (
-	// defaultOutageLimit applies unless the resource has its own timeout. A bond or the spanning tree needs less than a minute.
-	defaultOutageLimit = 150 * time.Second
-	// probeTimeout limits the read that tells a slow reload from a lockout.
-	probeTimeout = 10 * time.Second
-)
-
 // upTimeout is how long an interface may take to come up after the node has applied it.
 const upTimeout = 20 * time.Second
 
@@ -38,41 +31,20 @@ func notActiveError(now, staged proxmox.NetworkConfig, node, name string) error 
 	return nil
 }
 
-// activate reloads the network, and waits until the interfaces with autostart are up. A node that responds may take
-// as long as the context lasts.
+// activate reloads the network, and waits until the interfaces with autostart are up.
 func (s *staging) activate(ctx context.Context, names []string) error {
-	staged := s.last
-	s.staged = &staged
-	var running *apierrors.InterruptedError
-	for {
-		limited, cancel := context.WithTimeout(ctx, s.outageLimit)
-		err := s.reload(limited, running)
-		if err == nil {
-			err = s.confirm(limited, names)
-		}
-		hasExpired := limited.Err() != nil
-		cancel()
-		if err == nil || !hasExpired {
-			return err
-		}
-		if cause := s.probe(ctx); cause != nil {
-			return s.lockedOut(cause)
-		}
-		if ctx.Err() != nil || !errors.As(err, &running) || running.UPID.IsZero() {
-			return err
-		}
-	}
-}
-
-// reload starts the reload and waits for it, or goes on waiting for one that is running.
-func (s *staging) reload(ctx context.Context, running *apierrors.InterruptedError) error {
-	if running != nil {
-		_, err := s.client.Tasks.Wait(ctx, running.UPID, proxmox.WaitOptions{})
-		return err
-	}
-	task := reloadOf(s.node)
+	staged, task := s.last, reloadOf(s.node)
 	task.CausesOutage = true
-	return s.client.Objects.RunTask(ctx, task)
+	s.staged, s.reload = &staged, netreload.Reload{
+		OutageLimit: s.outageLimit, Probe: s.read,
+		Start:   func(ctx context.Context) error { return s.client.Objects.RunTask(ctx, task) },
+		Confirm: func(ctx context.Context) error { return s.confirm(ctx, names) },
+	}
+	err := s.reload.Run(ctx, s.client)
+	if errors.As(err, new(netreload.LockoutError)) {
+		return s.lockedOut(err)
+	}
+	return err
 }
 
 // confirm waits until the node responds, and the interfaces are active.
@@ -95,13 +67,6 @@ func (s *staging) confirm(ctx context.Context, names []string) error {
 	})
 }
 
-// probe reads the network, also after a timeout or an interrupt.
-func (s *staging) probe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
-	defer cancel()
-	return s.read(ctx)
-}
-
 // lockedOut returns the error for a node that has not responded since the reload. It has only the text of its cause,
 // whose usual advice is to wait longer.
 func (s *staging) lockedOut(cause error) error {
@@ -114,7 +79,14 @@ func (s *staging) lockedOut(cause error) error {
 			}
 		}
 	}
-	parts := []string{"The node has not responded since the reload of its network, which has probably cut it off. Nothing was reverted, and a reboot keeps the new network."}
+	situation := "The node has not responded since the reload of its network, which has probably cut it off. Nothing was reverted, and a reboot keeps the new network."
+	result := "The reload has started with these changes"
+	if !s.reload.HasStarted {
+		situation = "The node does not respond, and has not confirmed the request to reload its network. If the request has arrived, the reload has probably cut it off. " +
+			"Otherwise the changes are pending, and a reboot activates them: click Revert under System > Network, or apply again."
+		result = "These changes are either active or pending"
+	}
+	parts := []string{situation}
 	if len(added) > 0 {
 		parts = append(parts, "Its new address is "+strings.Join(added, " and ")+". If it responds there, set that address as the provider's endpoint, and plan again. "+
 			"The node's certificate lacks the new address, so set tls_fingerprint too.")
@@ -122,6 +94,6 @@ func (s *staging) lockedOut(cause error) error {
 	parts = append(parts,
 		"To repair the network, log in at its console, correct /etc/network/interfaces, and run `ifreload -a`. Then correct the configuration, and plan again. "+
 			"If the node only needs longer, for example for its switch, set the resource's timeouts.",
-		"The last request failed with: "+cause.Error()+"\n\nThe reload has activated these changes:\n"+cmp.Or(netreload.Hunks(*s.staged), "none"))
+		"The last request failed with: "+cause.Error()+"\n\n"+result+":\n"+cmp.Or(netreload.Hunks(*s.staged), "none"))
 	return remainsError{errors.New(strings.Join(parts, "\n\n"))}
 }

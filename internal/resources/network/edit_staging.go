@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -35,6 +36,7 @@ type staging struct {
 	foreign []string
 	// staged is the network right before the reload, and nil until then.
 	staged *proxmox.NetworkConfig
+	reload netreload.Reload
 	// outageLimit is how long the node may be unreachable after a reload.
 	outageLimit time.Duration
 }

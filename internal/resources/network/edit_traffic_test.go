@@ -131,6 +131,7 @@ func TestGuestThatTakesAManagementAddressOfAHiddenCluster(t *testing.T) {
 	for name, ipv4 := range map[string]o{
 		"the endpoint's": {"address": "127.0.0.1/8"},
 		"with a gateway": {"address": "10.20.0.11/24", "gateway": "10.20.0.1"},
+		"a guess":        {"address": "127.7.0.1/8", "gateway": "127.7.0.254"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -142,7 +143,7 @@ func TestGuestThatTakesAManagementAddressOfAHiddenCluster(t *testing.T) {
 			for kind, config := range taggedGuests("vmbr5") {
 				refusal := planOf(t, lab, lab.Manage(t, kind), config).Errors()
 				refusal.Single(t, "would cut node pve1 off", "address on eth1.20")
-				if isGuess := ipv4["gateway"] != nil; refusal.Contains("Sys.Audit") != isGuess {
+				if isGuess := name == "a guess"; refusal.Contains("Sys.Audit") != isGuess {
 					t.Errorf("only a guess has to name the missing privilege: %s", refusal)
 				}
 			}
@@ -237,7 +238,7 @@ func TestTyposUnderAllowLockout(t *testing.T) {
 	planOf(t, m.lab, m.object, with("bridge.ports", []any{"eth1"})).WantContains(t, "stanza for eth1, but no such network card", "removes a management address")
 	planOf(t, m.lab, m.object, allowed(m.bonded)).Single(t, "stanza for eth1")
 	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.98.0.254")).Single(t, "outside its subnet")
-	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.99.0.1")).Single(t, "off from its gateway")
+	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.99.0.1")).Single(t, cutsOff, "10.99.0.1, the node's default gateway")
 	planOf(t, m.lab, m.object, with("ipv4.gateway", nil)).Single(t, "without a gateway")
 	wantRun(t, m.object, with("ipv6", o{"address": "fd00::1/64", "gateway": "fe80::1"}))
 }
@@ -258,8 +259,8 @@ func TestAddressThatTakesTheGateway(t *testing.T) {
 	with := func(address string) o {
 		return m.installed.With(t, `interfaces["vmbr5"]`, o{"bridge": o{}, "ipv4": o{"address": address}})
 	}
-	wantRefusal(t, m.object, with("10.99.0.254/24"), "off from its gateway", "10.99.0.254 through vmbr0", "allow_lockout")
-	planOf(t, m.lab, m.object, allowed(with("10.99.0.254/24"))).Warnings().Single(t, "off from its gateway")
+	wantRefusal(t, m.object, with("10.99.0.254/24"), cutsOff, "10.99.0.254, the node's default gateway", "allow_lockout")
+	planOf(t, m.lab, m.object, allowed(with("10.99.0.254/24"))).Warnings().Single(t, cutsOff)
 	planOf(t, m.lab, m.object, with("10.99.0.77/16")).Warnings().Single(t, "its own subnet")
 	wantRun(t, m.object, with("10.99.0.77/32"))
 	wantRun(t, m.object, with("10.98.0.1/24"))

@@ -111,14 +111,15 @@ var interfaceSettings = settings.Group{
 			},
 		},
 		{
-			Name: "bond", Doc: "A Linux bond.",
+			Name: "bond", Doc: "A Linux bond.", Arrange: arrangeBond,
 			Settings: []settings.Setting{
 				portsSetting("slaves", "slaves", "The bond's member interfaces."),
 				{
 					Name: "mode", Key: "bond_mode", Place: settings.Whole{}, Absent: types.StringValue("balance-rr"),
 					Form: settings.Choice("balance-rr", "active-backup", "balance-xor", "broadcast", "802.3ad", "balance-tlb", "balance-alb"),
 					Doc: "The bonding mode: `balance-rr`, `active-backup`, `balance-xor`, `broadcast`, `802.3ad` (LACP), " +
-						"`balance-tlb` or `balance-alb`.",
+						"`balance-tlb` or `balance-alb`. An existing bond in `balance-rr`, which is Proxmox VE's default, keeps that mode until you set another.",
+					Default: "`active-backup`, which works on any switch",
 				},
 				{
 					Name: "hash_policy", Key: "bond_xmit_hash_policy", Place: settings.Whole{}, Form: settings.Choice("layer2", "layer2+3", "layer3+4"),
@@ -176,6 +177,14 @@ var interfaceSettings = settings.Group{
 	},
 	// An apply always activates the configuration.
 	Arrange: func(_, planned, _ map[string]attr.Value) { planned["applied"] = types.BoolValue(true) },
+}
+
+// arrangeBond plans the mode of a bond that has none configured. A null mode in the state is balance-rr.
+func arrangeBond(config, planned, prior map[string]attr.Value) {
+	isRoundRobin := prior != nil && (settings.IsNull(prior["mode"]) || settings.TextOf(prior["mode"]) == "balance-rr")
+	if settings.IsNull(config["mode"]) && !isRoundRobin {
+		planned["mode"] = types.StringValue("active-backup")
+	}
 }
 
 // interfaceName matches the names that both Proxmox VE and Linux accept.
@@ -315,8 +324,12 @@ func decodeInterface(network proxmox.NetworkConfig, pending []pendingChange, eac
 	return seen
 }
 
-// isDown reports whether an interface with autostart is not up.
-func isDown(each proxmox.Object) bool { return each["autostart"] == "1" && each["active"] != "1" }
+// isDown reports whether an interface with autostart is not up. PVE never reports a card as active under an alternative
+// name, and does not tell which of its names that is.
+func isDown(each proxmox.Object) bool {
+	mayHaveAlternativeName := each["altnames"] != "" && each["exists"] == "1"
+	return each["autostart"] == "1" && each["active"] != "1" && !mayHaveAlternativeName
+}
 
 // isOVSBondOrPort reports whether an interface is an Open vSwitch bond or internal port, which names
 // its bridge itself. PVE gives physical ports the key ovs_bridge too.

@@ -73,14 +73,14 @@ func TestFailedActivationLeavesTheNodeAsBefore(t *testing.T) {
 func TestFailedDestroyNamesTheLostLines(t *testing.T) {
 	t.Parallel()
 	lab := labWithCards(t)
-	config := named("vmbr5", o{"bridge": o{"ports": []any{"eth1"}}})
+	config := allowed(named("vmbr5", o{"bridge": o{"ports": []any{"eth1"}}}))
 	object := newInterface(t, lab, config)
-	protocol.Must(t, lab.Faults().AddInterfaceLines("pve1", "vmbr5", "post-up true", "bridge-ageing 77"))
+	lab.Faults().ByDHCP("pve1", "vmbr5")
 	breakReloads(t, lab)
 	object.Run(t, protocol.Step{}).Applying.Single(t, "The changes were reverted", "fails without the change too", "bridge port eth2 does not exist",
-		`on the node: "post-up true" for vmbr5; "bridge-ageing 77" for vmbr5`)
-	if bridge := interfacesOf(t, lab)["vmbr5"]; bridge["active"] == nil || bridge["options"] != nil {
-		t.Errorf("want the bridge up and without the lines, got %v", bridge)
+		`on the node: "iface vmbr5 inet dhcp" for vmbr5`)
+	if bridge := interfacesOf(t, lab)["vmbr5"]; bridge["active"] == nil || bridge["method"] != "manual" {
+		t.Errorf("want the bridge up and without DHCP, got %v", bridge)
 	}
 	object.WantSettled(t, protocol.Step{Config: config})
 	protocol.Must(t, lab.Faults().PlugNIC("pve1", "eth2"))

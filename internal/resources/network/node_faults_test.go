@@ -350,14 +350,16 @@ func (op *operation) cutOff(t *testing.T, from string, duration time.Duration) *
 // TestNodeNetworkThatStaysUnreachable expects the new bond in the state, so that the next apply needs no adoption.
 func TestNodeNetworkThatStaysUnreachable(t *testing.T) {
 	t.Parallel()
-	for _, from := range []string{"the reload", "its task", "the confirmation"} {
+	for from, result := range map[string]string{
+		"the reload": "either active or pending", "its task": "has not responded since the reload", "the confirmation": "has not responded since the reload",
+	} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			op := newOperation(t, "into a bond")
 			op.to = op.to.With(t, `interfaces["vmbr0"].ipv6`, o{"address": "fd00::7/64"})
 			saved := op.save(t)
 			op.cutOff(t, from, 3*time.Minute)
 			said := saved.Apply(t)
-			if said.Single(t, "has not responded since the reload", "at its console", "fd00::7 on vmbr0", "tls_fingerprint"); said.Contains("Nothing is lost") {
+			if said.Single(t, result, "at its console", "fd00::7 on vmbr0", "tls_fingerprint"); said.Contains("Nothing is lost") {
 				t.Error(said)
 			}
 			op.hook.Store(nil)

@@ -176,8 +176,13 @@ func TestNodeNetworkOrdersItsWrites(t *testing.T) {
 			t.Parallel()
 			lab := labWithCards(t)
 			before, object := settingsOf(t, lab), lab.Manage(t, nodeNetwork)
-			for _, config := range []o{networkOf(pair[0]), networkOf(pair[1]), networkOf(pair[0]), nil} {
-				wantReloads(t, lab, object, config, 1)
+			for _, config := range []o{allowed(networkOf(pair[0])), allowed(networkOf(pair[1])), allowed(networkOf(pair[0])), nil} {
+				var failed protocol.Diagnostics // Deleting the gateway has a warning.
+				reloads := reloadsDuring(lab, func() { failed = object.Run(t, protocol.Step{Config: config}).Diagnostics().Errors() })
+				if reloads != 1 || len(failed) != 0 {
+					t.Errorf("%v took %d reloads: %s", config, reloads, failed)
+				}
+				object.WantSettled(t, protocol.Step{Config: config})
 			}
 			if after := settingsOf(t, lab); !reflect.DeepEqual(after, before) {
 				t.Errorf("the node has %v after the destroy, want %v", after, before)

@@ -173,7 +173,7 @@ func (e *networkEdit) checkForcedReplacement(ctx context.Context, network proxmo
 	for _, name := range old.names() {
 		e.data.Run().RecordDestroyed(e.idOf(name))
 		if link, is := vital[name]; is && !e.diags.HasError() {
-			e.diags.AddAttributeError(entryPath(name), riskOf(link, e.node), link.Why+", and a replacement deletes the interfaces in a reload of its own. "+
+			e.diags.AddAttributeError(entryPath(name), link.Risk(e.node), link.Why+", and a replacement deletes the interfaces in a reload of its own. "+
 				"Change the resource without replacing it, or run `terraform untaint <address>`. If another proxmox_node_network lists "+name+", remove it here.")
 		}
 	}

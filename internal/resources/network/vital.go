@@ -10,25 +10,25 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// riskOf returns the summary of an error about a link.
-func riskOf(link netmodel.VitalLink, node string) string {
-	if link.IsCorosync {
-		return "This network change may cut node " + node + " off from its cluster"
-	}
-	return "This network change may cut the provider off from node " + node
+// modelOf returns the interfaces with the devices of the VNets that are applied, or that the run has planned. It adds an
+// error if it cannot read them.
+func (e *networkEdit) modelOf(ctx context.Context, l layout) netmodel.Network {
+	sdn, _, err := netmodel.ReadSDN(ctx, e.data.Client)
+	explain.AddError(e.diags, "read the SDN configuration", err)
+	return l.model().WithSDN(sdn.Planned(e.data.Client), e.node)
 }
 
-// vitalInterfaces returns the interfaces with an address through which the provider, its endpoint or corosync reaches
-// a node, and the interfaces below them. It adds an error if it cannot find out.
+// vitalInterfaces returns the interfaces with an address or a gateway through which the provider, its endpoint or
+// corosync reaches a node, and the interfaces below them. It adds an error if it cannot find out.
 func (e *networkEdit) vitalInterfaces(ctx context.Context, network proxmox.NetworkConfig) map[string]netmodel.VitalLink {
-	addresses, err := netmodel.VitalAddresses(ctx, e.data.Client, e.node)
+	vitals, err := netmodel.ReadVitals(ctx, e.data.Client, e.node)
 	if err != nil {
 		explain.AddError(e.diags, "find out how the provider and the cluster reach node "+e.node, err)
 		return nil
 	}
-	found, model := map[string]netmodel.VitalLink{}, netmodel.Of(network)
+	found, model := map[string]netmodel.VitalLink{}, e.modelOf(ctx, layoutOf(network))
 	for _, each := range withActiveAddresses(network) {
-		own, isVital := netmodel.LinkOn(each, addresses)
+		own, isVital := vitals.LinkOn(model, each)
 		if !isVital {
 			continue
 		}
@@ -38,7 +38,7 @@ func (e *networkEdit) vitalInterfaces(ctx context.Context, network proxmox.Netwo
 			if name != each["iface"] {
 				link.Why += ", and depends on " + name
 			}
-			found[name] = link
+			found[name] = found[name].And(link)
 		}
 	}
 	return found

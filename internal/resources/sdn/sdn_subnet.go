@@ -25,7 +25,7 @@ var sdnSubnet = objects.Kind{
 	Doc:  "Manages a subnet of an SDN VNet." + pendingDoc,
 	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest, Staged: true,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},
-	Validate: validateSubnet, Check: checkSubnet, Deletion: subnetDeletion,
+	Validate: validateSubnet, Planned: objects.PlannedKeys("gateway"), Check: checkSubnet, Deletion: subnetDeletion,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{Name: "vnet", Key: "vnet", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{Validators: []validator.String{shortName}}, Doc: "The `proxmox_sdn_vnet` that the subnet belongs to."},
 		{Name: "cidr", Key: "cidr", Place: settings.Whole{}, Source: settings.Required, Fixed: true, Form: settings.Text{}, Doc: "The subnet in CIDR notation, such as `10.10.0.0/24`."},

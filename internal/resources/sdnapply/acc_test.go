@@ -19,14 +19,12 @@ func TestAccSDNApply_savedPlan(t *testing.T) {
 	workspace := target.Workspace(t)
 	example := target.Provider() + objecttest.Examples(t, "", []string{"sdn_apply"})
 	for _, each := range []struct{ zone, configuration, refusal string }{
-		{"create", example, "pending_at_creation"},
+		{"create", example, "pending changes of others"},
 		{"update", strings.Replace(example, "tag  = 20", "tag  = 30", 1), "did not show"},
 		{"destroy", target.Provider(), "did not show"},
 	} {
 		acctest.Must(t, workspace.Write(each.configuration))
-		if output := acctest.MustRun(t, workspace, "plan", "-out=saved"); strings.Contains(output, "Warning: The apply activates") {
-			t.Errorf("%s: the plan names its own changes:\n%s", each.zone, output)
-		}
+		acctest.MustRun(t, workspace, "plan", "-out=saved")
 		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": each.zone, "type": "simple"}, nil))
 		output, err := workspace.Run(t.Context(), "apply", "saved")
 		if words := strings.Join(strings.Fields(output), " "); err == nil || !strings.Contains(words, each.refusal) || !strings.Contains(words, "zone "+each.zone+": new") {
@@ -39,11 +37,47 @@ func TestAccSDNApply_savedPlan(t *testing.T) {
 				t.Errorf("%s: the late zone was activated", each.zone)
 			}
 		}
-		if output := acctest.MustRun(t, workspace, "plan", "-out=saved"); !strings.Contains(output, "zone "+each.zone+": new") {
-			t.Errorf("%s: the plan does not name the zone:\n%s", each.zone, output)
+		if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, "zone "+each.zone+": new") {
+			t.Errorf("%s: the plan does not fail for the zone:\n%s", each.zone, output)
 		}
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodDelete, "/cluster/sdn/zones/"+each.zone, nil, nil))
+		acctest.MustRun(t, workspace, "plan", "-out=saved")
 		acctest.MustRun(t, workspace, "apply", "saved")
 		acctest.EmptyPlan(t, workspace)
+		wantNothingPending(t, target)
+	}
+}
+
+func wantNothingPending(t *testing.T, target *acctest.Target) {
+	t.Helper()
+	for _, list := range []string{"/cluster/sdn/zones", "/cluster/sdn/vnets"} {
+		var all []struct{ Zone, VNet, State string }
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, list, byhand.Params{"pending": 1}, &all))
+		for _, each := range all {
+			if each.State != "" {
+				t.Errorf("%+v is pending", each)
+			}
+		}
+	}
+}
+
+// TestAccSDNApply_earlierRun has objects that an earlier run has left pending, which the apply of a saved plan does not plan again.
+func TestAccSDNApply_earlierRun(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "it reloads the network of all nodes")
+	workspace := target.Workspace(t)
+	example := strings.Replace(target.Provider()+objecttest.Examples(t, "", []string{"sdn_apply"}), "depends_on =", "lifecycle { create_before_destroy = true }\ndepends_on =", 1)
+	acctest.Must(t, workspace.Write(example))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-target=proxmox_sdn_vnet.web")
+	// The old zone is deleted after the SDN was applied.
+	for _, configuration := range []string{example, strings.Replace(example, `name = "lab"`, `name = "lab2"`, 1)} {
+		acctest.Must(t, workspace.Write(configuration))
+		for range 2 {
+			acctest.MustRun(t, workspace, "plan", "-out=saved")
+			acctest.MustRun(t, workspace, "apply", "saved")
+		}
+		acctest.EmptyPlan(t, workspace)
+		wantNothingPending(t, target)
 	}
 }
 

@@ -2,7 +2,6 @@ package sdnapply
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -16,67 +15,120 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// apply applies the pending changes, if there are any, and reports whether it succeeded.
-func apply(ctx context.Context, client *proxmox.Client, own tfbase.TimeoutFunc, otherwise time.Duration, diags *diag.Diagnostics) bool {
-	shown := privateShown.Get(ctx, handover.PlannedPrivate(ctx), diags)
-	ctx, cancel := tfbase.WithTimeout(ctx, own, otherwise, diags)
+// activation is the creation, update or destroy of the resource.
+type activation struct {
+	owner
+	diags *diag.Diagnostics
+	// shown has the pending changes that the plan has seen.
+	shown                                   []change
+	isDestroy, acceptsOthers, allowsLockout bool
+	outageLimit                             time.Duration
+	// own has this configuration's pending changes, once they are read.
+	own []change
+}
+
+// operation has what differs between a creation, an update and a destroy.
+type operation struct {
+	timeout        tfbase.TimeoutFunc
+	defaultTimeout time.Duration
+	isDestroy      bool
+}
+
+// apply applies this configuration's pending changes, if there are any, and reports whether it succeeded. It
+// records their objects, because a deleted one has no resource that could tell the next run.
+func (r *Resource) apply(ctx context.Context, m model, op operation, private tfbase.PrivateWriter, diags *diag.Diagnostics) bool {
+	known := privateObjects.Get(ctx, handover.PlannedPrivate(ctx), diags)
+	a := &activation{
+		owner: r.ownerOf(ctx, known, m.Triggers), diags: diags, shown: privateShown.Get(ctx, handover.PlannedPrivate(ctx), diags),
+		isDestroy: op.isDestroy, acceptsOthers: m.ApplyWaiting.ValueBool(), allowsLockout: m.AllowLockout.ValueBool(),
+	}
+	a.outageLimit, _ = op.timeout(ctx, netreload.DefaultOutageLimit) // The next line reports an invalid one.
+	ctx, cancel := tfbase.WithTimeout(ctx, op.timeout, op.defaultTimeout, diags)
 	defer cancel()
 	if !diags.HasError() {
-		explain.AddError(diags, "apply the SDN configuration", activate(ctx, client, shown, diags))
+		explain.AddError(diags, "apply the SDN configuration", a.run(ctx))
 	}
+	privateObjects.Set(ctx, private, known.with(a.own), diags)
 	return !diags.HasError()
 }
 
-// activate applies the SDN, unless that would activate a change of others that the plan has not shown.
-func activate(ctx context.Context, client *proxmox.Client, shown []change, diags *diag.Diagnostics) error {
-	nodes, err := onlineNodes(ctx, client)
+func (a *activation) run(ctx context.Context) error {
+	nodes, err := onlineNodes(ctx, a.client)
 	if err != nil {
 		return err
 	}
 	for _, node := range nodes { // The reload must not activate half of an interface's change.
-		unlock, err := netreload.Lock(ctx, client, node)
+		unlock, err := netreload.Lock(ctx, a.client, node)
 		if err != nil {
 			return err
 		}
 		defer unlock()
 	}
-	now, err := readStatus(ctx, client, nodes, func(ctx context.Context, client *proxmox.Client, node string) (proxmox.NetworkConfig, error) {
+	var lockouts diag.Diagnostics // The check may read all guests, which must not delay what follows the next read.
+	lockoutCheck{client: a.client, diags: &lockouts, allowsLockout: a.allowsLockout}.run(ctx, nodes)
+	now, err := readStatus(ctx, a.client, nodes, func(ctx context.Context, client *proxmox.Client, node string) (proxmox.NetworkConfig, error) {
 		return client.Nodes.NetworkConfig(ctx, node)
 	})
-	if err != nil || !now.needsApply {
+	if err != nil {
 		return err
 	}
-	others := ofOthers(client, now.pending)
-	if late := slices.DeleteFunc(slices.Clone(others), func(each change) bool { return slices.Contains(shown, each) }); len(late) > 0 {
-		diags.AddError("Cannot apply the SDN configuration: it has pending changes that the plan did not show",
-			"Nothing was activated, and the SDN changes of this run stay pending. Plan again, without -refresh=false or -minimal-refresh, to review and apply "+
-				"all of them, or first take back these:\n  "+strings.Join(textsOf(late), "\n  "))
+	var others []change
+	a.own, others = a.split(now.pending)
+	if !a.isNeeded(now, others) {
 		return nil
 	}
-	earlier, _ := activatedEarlier.Get(client.Facts, struct{}{})
-	activatedEarlier.Put(client.Facts, struct{}{}, slices.Concat(earlier, others))
-	if _, err := client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil); err != nil {
+	if a.refuseOthers(now.pending, others); a.diags.HasError() {
+		return nil
+	}
+	if a.diags.Append(lockouts.Errors()...); a.diags.HasError() {
+		return nil
+	}
+	earlier, _ := activatedEarlier.Get(a.client.Facts, struct{}{})
+	activatedEarlier.Put(a.client.Facts, struct{}{}, slices.Concat(earlier, others))
+	if err := reload(ctx, a.client, now.responding, now.pending, a.outageLimit); err != nil {
 		return err
 	}
-	zones, err := unavailableZones(ctx, client, nodes) // PVE's task succeeds even if a node's reload fails.
-	explain.AddWarning(diags, "check the SDN status of the nodes", err)
-	warnOfZones(ctx, client, zones, diags)
+	after, err := readZones(ctx, a.client, nodes) // PVE's task succeeds even if a node's reload fails.
+	explain.AddWarning(a.diags, "check the SDN status of the nodes", err)
+	warnOfZones(ctx, a.client, after.unavailable, a.diags)
 	return nil
+}
+
+// isNeeded reports whether there is something to activate. A destroy is only there for deletions.
+func (a *activation) isNeeded(now status, others []change) bool {
+	wanted := a.own
+	if a.acceptsOthers {
+		wanted = slices.Concat(wanted, slices.DeleteFunc(slices.Clone(others), change.isOfNode))
+	}
+	return now.hasUnloadedNode() || slices.ContainsFunc(wanted, func(each change) bool { return !a.isDestroy || each.is(deleted) })
+}
+
+// refuseOthers fails for a change that somebody has made since the plan, and without apply_waiting for any of others.
+func (a *activation) refuseOthers(pending, others []change) {
+	isLate := func(each change) bool { return !each.isOfRun(a.client) && !slices.Contains(a.shown, each) }
+	late := slices.DeleteFunc(slices.Clone(pending), func(each change) bool { return !isLate(each) })
+	switch {
+	case len(late) > 0:
+		a.diags.AddError("Cannot apply the SDN configuration: it has pending changes that the plan did not show",
+			"Nothing was activated, and the SDN changes of this run stay pending. Take back these changes, or wait until their author has applied them. "+
+				"Then plan again, without -refresh=false or -minimal-refresh.\n  "+strings.Join(textsOf(late), "\n  "))
+	case len(others) > 0 && !a.acceptsOthers:
+		refuseOthers(others, a.diags)
+	}
 }
 
 // status is what is left to apply.
 type status struct {
+	zoneStatus
+	// objects names all SDN objects, also those whose deletion is pending.
+	objects []string
 	// pending has the changes that an apply would activate.
 	pending []change
-	// unavailable has the zones that do not work on a node.
-	unavailable []nodeZone
-	// needsApply is set if an SDN change is pending, or has not reached a node.
-	needsApply bool
 }
 
 // readStatus reads the pending SDN changes last, so that as little time as possible passes before their apply.
 func readStatus(ctx context.Context, client *proxmox.Client, nodes []string, read readNetwork) (status, error) {
-	zones, err := unavailableZones(ctx, client, nodes)
+	zones, err := readZones(ctx, client, nodes)
 	if err != nil && !isOutOfReach(err) {
 		return status{}, err
 	}
@@ -85,8 +137,5 @@ func readStatus(ctx context.Context, client *proxmox.Client, nodes []string, rea
 		return status{}, err
 	}
 	staged, err := pendingObjects(ctx, client)
-	return status{
-		pending: slices.Concat(staged, interfaces), unavailable: zones,
-		needsApply: len(staged) > 0 || slices.ContainsFunc(zones, nodeZone.isNotLoaded),
-	}, err
+	return status{zoneStatus: zones, objects: staged.objects, pending: slices.Concat(staged.changes, interfaces)}, err
 }

@@ -28,6 +28,6 @@ func TestNodesOfTheirFabric(t *testing.T) {
 		{objecttest.Call{Method: http.MethodDelete, Path: objecttest.FabricsPath + "/mesh"}, "SDN fabric mesh: deleted"},
 	} {
 		theirs.call.Send(t, w.Lab)
-		w.settle(example()).WantContains(t, theirs.words)
+		w.settle(example().accepting(theirs.words)).WantContains(t, theirs.words)
 	}
 }

@@ -13,7 +13,7 @@ func TestLockOfAnotherToolIsExplained(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	objecttest.After(objecttest.VnetCourse.Before...)(t, lab)
-	for kind, config := range map[string]protocol.Object{"proxmox_sdn_vnet": objecttest.VnetCourse.Config, "proxmox_sdn_apply": {}} {
+	for kind, config := range map[string]protocol.Object{"proxmox_sdn_vnet": objecttest.VnetCourse.Config, "proxmox_sdn_apply": {"apply_waiting": true}} {
 		objecttest.Post(t, lab, "/cluster/sdn/zones", byhand.Params{"zone": kind[len("proxmox_sdn_"):], "type": "simple"})
 		objecttest.Post(t, lab, "/cluster/sdn/lock", byhand.Params{"allow-pending": 1})
 		lab.NextRun(t)

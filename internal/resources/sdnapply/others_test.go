@@ -57,6 +57,12 @@ func (c configuration) triggered() configuration {
 	return c
 }
 
+// accepting sets apply_waiting in both resources that apply the SDN, and gives one of them a further trigger.
+func (c configuration) accepting(trigger string) configuration {
+	c[last], c[networks] = waiting(nil), waiting(fmt.Sprint(c[networks]["triggers"], trigger))
+	return c
+}
+
 func (c configuration) with(resource int, change o) configuration {
 	c[resource] = objecttest.With(objecttest.With(o{}, c[resource]), change)
 	return c.triggered()
@@ -69,6 +75,9 @@ func (w *workspace) plan(config configuration) (planning protocol.Diagnostics, a
 	order, plans := []int{bridge, last, zone, vnet, subnet, networks}, make([]*protocol.Saved, len(w.resources))
 	if config[zone] == nil { // The CLI plans a destroy after those of its dependents.
 		order[zone], order[vnet] = vnet, zone
+	}
+	if config[last] == nil && config[zone] == nil {
+		order = []int{networks, subnet, vnet, zone, last, bridge}
 	}
 	for _, i := range order {
 		plans[i] = w.resources[i].Save(w.t, protocol.Step{Config: config[i]})
@@ -168,25 +177,79 @@ func TestOwnChangesAreQuiet(t *testing.T) {
 	}
 }
 
-func TestPlanNamesChangesOfOthers(t *testing.T) {
-	tier.Long(t)
+// wantRefusal expects a plan whose errors have some words.
+func (w *workspace) wantRefusal(config configuration, words ...string) protocol.Diagnostics {
+	w.t.Helper()
+	planning, _ := w.plan(config)
+	planning.Errors().WantContains(w.t, words...)
+	return planning
+}
+
+func (w *workspace) applyByHand() {
+	w.t.Helper()
+	protocol.Must(w.t, w.Hand.Task(w.t.Context(), http.MethodPut, "/cluster/sdn", nil))
+}
+
+func TestChangesOfOthersFailThePlan(t *testing.T) {
 	t.Parallel()
 	for words, theirs := range theirChanges {
 		for verb, each := range map[string]struct{ from, to configuration }{
 			"create": {to: example()}, "update": {example(), example().with(vnet, o{"tag": 30})}, "destroy": {from: example()},
 		} {
 			t.Run(verb+"/"+words, func(t *testing.T) {
-				t.Parallel()
-				w := newWorkspace(t)
-				w.addTheirVNet()
-				w.settleQuietly(each.from)
-				theirs.Send(t, w.Lab)
-				planning := w.settle(each.to)
-				if planning.WantContains(t, words); planning.Contains("web") && theirs.Path != objecttest.NetworkPath {
-					t.Errorf("the plan names its own change: %s", planning)
+				if verb != "update" {
+					tier.Long(t)
 				}
+				t.Parallel()
+				protocol.OnFakeClock(t, func(t *testing.T) {
+					w := newWorkspace(t)
+					w.addTheirVNet()
+					w.settleQuietly(each.from)
+					theirs.Send(t, w.Lab)
+					before := w.applies()
+					if w.settleQuietly(each.from); w.applies() != before {
+						t.Error("an unchanged configuration has applied the SDN")
+					}
+					if refusal := w.wantRefusal(each.to, words, "apply_waiting = true"); refusal.Contains("VNet web") {
+						t.Errorf("the plan names its own change: %s", refusal)
+					}
+					if verb == "destroy" {
+						w.applyByHand()
+						w.settleQuietly(each.to)
+						return
+					}
+					w.settle(each.to.accepting("")).WantContains(t, "Because of apply_waiting", words)
+				})
 			})
 		}
+	}
+}
+
+// TestChangesOfAnEarlierRunAreItsOwn applies each saved plan on another machine, which does not plan the objects again.
+func TestChangesOfAnEarlierRunAreItsOwn(t *testing.T) {
+	t.Parallel()
+	w, config := newWorkspace(t), example()
+	config[networks] = o{}
+	w.settleQuietly(config)
+
+	// The CLI deletes a deposed object after this resource has run, and a failed run does not get to it.
+	w.resources[subnet].Run(t, protocol.Step{})
+	w.resources[vnet].Run(t, protocol.Step{Config: config.with(vnet, o{"tag": 30})[vnet]})
+	config[subnet], config[vnet] = nil, config.with(vnet, o{"tag": 30})[vnet]
+	if w.settleQuietly(config); w.applies() != 2 || !strings.Contains(w.running(), "tag:30") {
+		t.Errorf("the cluster runs %s after %d applies", w.running(), w.applies())
+	}
+}
+
+func TestFailedDestroyKnowsItsDeletions(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	w.settleQuietly(example())
+	w.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: "/cluster/sdn", Status: 500, Text: "failed on purpose"})
+	_, apply := w.plan(configuration{})
+	apply().Single(t, "failed on purpose")
+	if w.settleQuietly(configuration{}); w.running() != "[][][]" {
+		t.Errorf("the destroy has left %s", w.running())
 	}
 }
 
@@ -206,7 +269,9 @@ func TestChangeAfterThePlanIsRefused(t *testing.T) {
 				if apply().Errors().Single(t, "that the plan did not show", words); w.applies() != before {
 					t.Error("the SDN was applied")
 				}
-				w.settle(config).WantContains(t, words)
+				w.wantRefusal(config, words)
+				w.applyByHand()
+				w.settleQuietly(config)
 			})
 		}
 	}
@@ -223,18 +288,19 @@ func TestLateChangeOfAnObjectOfTheRunIsRefused(t *testing.T) {
 	if failed.Single(t, "did not show", "SDN zone lab: bridge-disable-mac-learning = 1"); failed.Contains("mtu") {
 		t.Errorf("the error names the run's own change: %s", failed)
 	}
-	w.settle(config).WantContains(t, "bridge-disable-mac-learning")
+	w.wantRefusal(config, "bridge-disable-mac-learning")
+	w.settle(config.accepting("")).WantContains(t, "bridge-disable-mac-learning")
 }
 
 func TestChangeAfterTheRepeatedPlanOfACreateIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newWorkspace(t)
-	plan, _ := w.resources[networks].Plan(t, o{})
+	plan, _ := w.resources[networks].Plan(t, waiting(nil))
 	theirChanges["SDN zone late: new"].Send(t, w.Lab)
 	if plan.Apply(t).Single(t, "did not show", "SDN zone late: new"); w.applies() != 0 {
 		t.Error("the SDN was applied")
 	}
-	w.settle(configuration{networks: {}}).Single(t, "SDN zone late: new")
+	w.settle(configuration{networks: waiting(nil)}).Single(t, "SDN zone late: new")
 }
 
 func TestCreateAfterAnInterfaceHasActivatedTheChangesOfOthers(t *testing.T) {
@@ -249,7 +315,7 @@ func TestPlanWithoutARefreshShowsNoChangeOfOthers(t *testing.T) {
 	w := newWorkspace(t)
 	w.settleQuietly(configuration{networks: {}})
 	theirChanges["SDN zone late: new"].Send(t, w.Lab)
-	config := o{"triggers": "another"}
+	config := waiting("another")
 	w.resources[networks].Run(t, protocol.Step{Config: config, NoRefresh: true}).Diagnostics().Single(t, "without -refresh=false", "SDN zone late: new")
 	w.settle(configuration{networks: config}).Single(t, "SDN zone late: new")
 }
@@ -259,11 +325,11 @@ func TestReplacementActivatesWhatItsPlanShowed(t *testing.T) {
 	w := newWorkspace(t)
 	w.settleQuietly(configuration{networks: {}})
 	theirChanges["SDN zone late: new"].Send(t, w.Lab)
-	run := w.resources[networks].Run(t, protocol.Step{Config: o{}, Replace: true})
+	run := w.resources[networks].Run(t, protocol.Step{Config: waiting(nil), Replace: true})
 	if shown := fmt.Sprint(run.After["pending_at_creation"]); shown != "[SDN zone late: new]" || len(run.Applying.Errors()) != 0 {
 		t.Errorf("the plan shows %s: %s", shown, run.Applying)
 	}
-	w.settleQuietly(configuration{networks: {}})
+	w.settleQuietly(configuration{networks: waiting(nil)})
 }
 
 func TestFailedZoneWarnsAtEachRefresh(t *testing.T) {
@@ -323,5 +389,8 @@ func TestDestroyWithAPendingChangeOfItsVNet(t *testing.T) {
 	w := newWorkspace(t)
 	w.settleQuietly(configuration{zone: example()[zone], vnet: example()[vnet], networks: {}})
 	objecttest.Put(t, w.Lab, "/cluster/sdn/vnets/web", byhand.Params{"tag": 30})
-	w.settle(configuration{}).Single(t, "VNet web: tag = 30")
+	before := w.applies()
+	if w.settleQuietly(configuration{}); w.applies() != before {
+		t.Error("the destroy has activated the change")
+	}
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -29,7 +27,7 @@ type change struct {
 
 func (c change) String() string {
 	switch {
-	case c.Node != "":
+	case c.isOfNode():
 		return "interfaces of node " + c.Node + ":\n" + c.Value
 	case c.Key != "":
 		return c.Object + ": " + c.Key + " = " + c.Value
@@ -46,14 +44,30 @@ func textsOf(changes []change) []string {
 	return slices.Compact(texts)
 }
 
-// ofOthers returns the changes that no resource of this run makes.
-func ofOthers(client *proxmox.Client, changes []change) []change {
-	return slices.DeleteFunc(slices.Clone(changes), func(each change) bool { return objects.IsOwnChange(client, each.Object, each.Key) })
+// The states of a whole object.
+const created, deleted = "new", "deleted"
+
+func (c change) is(state string) bool { return c.Key == "" && c.Value == state }
+
+func (c change) isOfNode() bool { return c.Node != "" }
+
+// isOfRun reports whether a resource of this run makes the change.
+func (c change) isOfRun(client *proxmox.Client) bool {
+	return !c.isOfNode() && objects.IsOwnChange(client, c.Object, c.Key)
 }
 
-// pendingObjects returns the pending changes of zones, VNets, subnets, controllers and fabrics.
-func pendingObjects(ctx context.Context, client *proxmox.Client) ([]change, error) {
-	var changes []change
+// stagedObjects has the names of the SDN's objects, and their pending changes.
+type stagedObjects struct {
+	objects []string
+	changes []change
+}
+
+func (s *stagedObjects) add(name string, object proxmox.Object) {
+	s.objects, s.changes = append(s.objects, name), append(s.changes, changesOf(name, object)...)
+}
+
+// pendingObjects reads the zones, VNets, subnets, controllers and fabrics.
+func pendingObjects(ctx context.Context, client *proxmox.Client) (s stagedObjects, _ error) {
 	query := url.Values{"pending": {"1"}}
 	for _, list := range []struct {
 		path      proxmox.ObjectPath
@@ -61,70 +75,66 @@ func pendingObjects(ctx context.Context, client *proxmox.Client) ([]change, erro
 	}{{"/cluster/sdn/zones", "SDN zone", "zone"}, {"/cluster/sdn/vnets", "VNet", "vnet"}, {"/cluster/sdn/controllers", "SDN controller", "controller"}} {
 		all, err := client.Objects.Read(ctx, list.path, nil, query)
 		if err != nil {
-			return nil, err
+			return s, err
 		}
 		for _, each := range all {
-			changes = append(changes, changesOf(list.noun+" "+each[list.key], each)...)
-			if list.key != "vnet" || each["state"] == "deleted" { // PVE does not list the subnets of a deleted VNet.
+			s.add(list.noun+" "+each[list.key], each)
+			if list.key != "vnet" || each["state"] == deleted { // PVE does not list the subnets of a deleted VNet.
 				continue
 			}
 			subnets, err := client.Objects.Read(ctx, "/cluster/sdn/vnets/{vnet}/subnets", map[string]string{"vnet": each["vnet"]}, query)
 			if err != nil && !apierrors.IsNotFound(err) {
-				return nil, err
+				return s, err
 			}
 			for _, subnet := range subnets {
-				changes = append(changes, changesOf("SDN subnet "+each["vnet"]+"/"+subnet["cidr"], subnet)...)
+				s.add("SDN subnet "+each["vnet"]+"/"+subnet["cidr"], subnet)
 			}
 		}
 	}
-	fabrics, err := pendingFabrics(ctx, client)
-	return append(changes, fabrics...), err
+	err := s.addFabrics(ctx, client)
+	return s, err
 }
 
-// pendingFabrics returns the pending changes of fabrics and their nodes, which PVE 8 does not have.
-func pendingFabrics(ctx context.Context, client *proxmox.Client) ([]change, error) {
+// addFabrics reads the fabrics and their nodes, which PVE 8 does not have.
+func (s *stagedObjects) addFabrics(ctx context.Context, client *proxmox.Client) error {
 	if version, err := client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {
-		return nil, err
+		return err
 	}
 	fabrics, err := client.Objects.Read(ctx, "/cluster/sdn/fabrics/fabric", nil, url.Values{"pending": {"1"}})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var changes []change
 	for _, fabric := range fabrics {
 		name := nameIn(fabric, "id")
-		changes = append(changes, changesOf("SDN fabric "+name, fabric)...)
-		nodes, err := pendingNodes(ctx, client, name, fabric["state"])
-		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsPermission(err) {
-			return nil, err
+		s.add("SDN fabric "+name, fabric)
+		if err := s.addNodes(ctx, client, name, fabric["state"]); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsPermission(err) {
+			return err
 		}
-		changes = append(changes, nodes...)
 	}
-	return changes, nil
+	return nil
 }
 
-// pendingNodes returns the pending changes of a fabric's nodes. PVE lists them only for a fabric that is both applied
-// and configured. Those of a deleted fabric go with it, and those of a new one are all new.
-func pendingNodes(ctx context.Context, client *proxmox.Client, fabric, state string) ([]change, error) {
+// addNodes reads a fabric's nodes. PVE lists their pending changes only for a fabric that is both applied and
+// configured. Those of a deleted fabric go with it, and those of a new one are all new.
+func (s *stagedObjects) addNodes(ctx context.Context, client *proxmox.Client, fabric, state string) error {
 	query := url.Values{"pending": {"1"}}
 	switch state {
-	case "deleted":
-		return nil, nil
-	case "new":
+	case deleted:
+		return nil
+	case created:
 		query = nil
 	}
 	nodes, err := client.Objects.Read(ctx, "/cluster/sdn/fabrics/node/{fabric_id}", map[string]string{"fabric_id": fabric}, query)
-	var changes []change
 	for _, node := range nodes {
 		name := "SDN fabric node " + fabric + "/" + nameIn(node, "node_id")
-		if state == "new" {
+		if state == created {
 			delete(node, "digest")
-			changes = append(changes, keysOf(name, node)...)
+			s.changes = append(s.changes, keysOf(name, node)...)
 			node["state"] = state
 		}
-		changes = append(changes, changesOf(name, node)...)
+		s.add(name, node)
 	}
-	return changes, err
+	return err
 }
 
 // nameIn returns the name of a fabric or its node, which a new one has only among its pending keys.
@@ -196,25 +206,5 @@ func pendingBeforeRun(ctx context.Context, client *proxmox.Client) ([]change, er
 		}
 	}
 	earlier, _ := activatedEarlier.Get(client.Facts, struct{}{})
-	return slices.Concat(staged, interfaces, earlier), err
-}
-
-// warnOfOthers names the changes of others that the apply activates.
-func warnOfOthers(client *proxmox.Client, changes []change, diags *diag.Diagnostics) {
-	var staged []change
-	for _, each := range changes {
-		if each.Node == "" {
-			staged = append(staged, each)
-			continue
-		}
-		netreload.Accept(client, each.Node)
-		diags.AddWarning("Pending interface changes of a node are applied with the SDN",
-			"Applying the SDN reloads the network of node "+each.Node+", which activates its pending interface changes. To avoid that, revert them "+
-				"in the web interface under System > Network of the node. The pending changes are:\n"+each.Value)
-	}
-	if len(staged) > 0 {
-		diags.AddWarning("The apply activates pending SDN changes that this plan does not make",
-			"Somebody else, or an earlier run, has left the changes below pending, and Proxmox VE applies all at once. To avoid that, take them "+
-				"back under Datacenter > SDN, and plan again.\n  "+strings.Join(textsOf(staged), "\n  "))
-	}
+	return slices.Concat(staged.changes, interfaces, earlier), err
 }

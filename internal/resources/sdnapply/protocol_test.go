@@ -11,8 +11,13 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestApply applies pending changes exactly once: existing ones, later manual ones, and deletions.
-func TestApply(t *testing.T) {
+// waiting has apply_waiting, which lets the resource activate what was done by hand.
+func waiting(triggers any) protocol.Object {
+	return protocol.Object{"apply_waiting": true, "triggers": triggers}
+}
+
+// TestApplyWaiting applies the pending changes of others exactly once, and only when the resource runs.
+func TestApplyWaiting(t *testing.T) {
 	t.Parallel()
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		t.Helper()
@@ -32,12 +37,13 @@ func TestApply(t *testing.T) {
 				t.Errorf("%s: applied %d times, want %d", why, got, want)
 			}
 		}
-		step(protocol.Object{}, 0, "nothing is pending")
+		step(waiting(nil), 0, "nothing is pending")
 		change(http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "vlan", "bridge": "vmbr0"})
-		step(protocol.Object{"triggers": "a zone"}, 1, "another trigger")
-		step(protocol.Object{"triggers": "a zone"}, 1, "nothing has changed")
+		step(waiting("a zone"), 1, "another trigger")
+		step(waiting("a zone"), 1, "nothing has changed")
 		change(http.MethodPost, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lab", "tag": 20})
-		step(protocol.Object{"triggers": "a zone"}, 2, "a VNet was created manually")
+		step(waiting("a zone"), 1, "a VNet was created manually")
+		step(waiting("a VNet"), 2, "a third trigger")
 		change(http.MethodDelete, "/cluster/sdn/vnets/web", nil)
 		change(http.MethodDelete, "/cluster/sdn/zones/lab", nil)
 		step(nil, 3, "everything was deleted")
@@ -50,29 +56,21 @@ func TestFailedNodeReloadWarns(t *testing.T) {
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
-	plan, _ := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{})
+	plan, _ := lab.Manage(t, "proxmox_sdn_apply").Plan(t, waiting(nil))
 	plan.Apply(t).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
-}
-
-// TestPendingInterfaceChangesWarn expects a warning that pending interface changes are applied with the SDN.
-func TestPendingInterfaceChangesWarn(t *testing.T) {
-	t.Parallel()
-	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
-	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/nodes/pve1/network", byhand.Params{"iface": "vmbr9", "type": "bridge"}, nil))
-	_, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{})
-	diagnostics.Single(t, "are applied with the SDN", "node pve1", "vmbr9")
 }
 
 // TestUnfinishedApplyIsRepeated fails an apply after PVE has marked the changes as applied.
 func TestUnfinishedApplyIsRepeated(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
-	networks, step := lab.Manage(t, "proxmox_sdn_apply"), protocol.Step{Config: protocol.Object{}}
+	networks := lab.Manage(t, "proxmox_sdn_apply")
 	for _, each := range []struct{ zone, task, words string }{
 		{"created", "reloadnetworkall", "reload failed"}, {"updated", "reloadnetworkall", "reload failed"}, {"onenode", "srvreload", "not available on all nodes"},
 	} {
 		protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": each.zone, "type": "simple"}, nil))
 		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: each.task, Exit: "reload failed"})
+		step := protocol.Step{Config: waiting(each.zone)}
 		networks.Run(t, step).Applying.WantContains(t, each.words)
 		before := lab.Counters().Snapshot()
 		next := networks.Run(t, step)

@@ -36,19 +36,35 @@ type nodeZone struct{ node, zone, status string }
 // before it reloads the nodes, so only they show that this failed.
 func (z nodeZone) isNotLoaded() bool { return z.status == "pending" }
 
-// unavailableZones returns the zones that are not available on the nodes, and the first error of a node
-// that could not be read.
-func unavailableZones(ctx context.Context, client *proxmox.Client, nodes []string) (unavailable []nodeZone, unread error) {
+// zoneStatus is what the nodes report of their zones.
+type zoneStatus struct {
+	responding []string
+	// unavailable has the zones that do not work on a node.
+	unavailable []nodeZone
+}
+
+func (s zoneStatus) hasUnloadedNode() bool {
+	return slices.ContainsFunc(s.unavailable, nodeZone.isNotLoaded)
+}
+
+func zonesOn(ctx context.Context, client *proxmox.Client, node string) ([]proxmox.Object, error) {
+	return client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node}, nil)
+}
+
+// readZones returns the status of the nodes, and the first error of a node that could not be read.
+func readZones(ctx context.Context, client *proxmox.Client, nodes []string) (s zoneStatus, unread error) {
 	for _, node := range nodes {
-		zones, err := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node}, nil)
-		unread = cmp.Or(unread, err)
+		zones, err := zonesOn(ctx, client, node)
+		if unread = cmp.Or(unread, err); err == nil {
+			s.responding = append(s.responding, node)
+		}
 		for _, zone := range zones {
 			if zone["status"] != "available" {
-				unavailable = append(unavailable, nodeZone{node, zone["zone"], zone["status"]})
+				s.unavailable = append(s.unavailable, nodeZone{node, zone["zone"], zone["status"]})
 			}
 		}
 	}
-	return unavailable, unread
+	return s, unread
 }
 
 // warnOfZones warns of zones that are not available, with the status messages of their VNets.

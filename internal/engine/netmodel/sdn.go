@@ -1,0 +1,208 @@
+package netmodel
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+)
+
+const (
+	zonesPath   proxmox.ObjectPath = "/cluster/sdn/zones"
+	subnetsPath                    = proxmox.VNetsPath + "/{vnet}/subnets"
+)
+
+// SDN has the zones, VNets and subnets of a cluster by the ids of their resources, as far as the token sees them.
+type SDN struct{ zones, vnets, subnets sdnList }
+
+type sdnList map[string]proxmox.Object
+
+// ReadSDN returns the SDN that the nodes run, and the one that they get when it is applied.
+func ReadSDN(ctx context.Context, client *proxmox.Client) (applied, configured SDN, err error) {
+	applied.zones, configured.zones, err = readSDNList(ctx, client, zonesPath, nil, func(zone proxmox.Object) string { return zone["zone"] })
+	if err != nil || len(applied.zones)+len(configured.zones) == 0 {
+		return applied, configured, err
+	}
+	applied.vnets, configured.vnets, err = readSDNList(ctx, client, proxmox.VNetsPath, nil, func(vnet proxmox.Object) string { return vnet["vnet"] })
+	return applied, configured, err
+}
+
+// ReadSDNWithSubnets is [ReadSDN] with the subnets of simple zones, which take a call for each VNet.
+func ReadSDNWithSubnets(ctx context.Context, client *proxmox.Client) (applied, configured SDN, err error) {
+	applied, configured, err = ReadSDN(ctx, client)
+	applied.subnets, configured.subnets = sdnList{}, sdnList{}
+	for name, vnet := range configured.vnets {
+		if err != nil || configured.zones[vnet["zone"]]["type"] != "simple" {
+			continue
+		}
+		was, is, readErr := readSDNList(ctx, client, subnetsPath, map[string]string{"vnet": name}, func(subnet proxmox.Object) string { return name + "/" + subnet["cidr"] })
+		maps.Copy(applied.subnets, was)
+		maps.Copy(configured.subnets, is)
+		if !apierrors.IsNotFound(readErr) {
+			err = readErr
+		}
+	}
+	return applied, configured, err
+}
+
+// readSDNList reads a list with its pending changes, and returns it without them and with them.
+func readSDNList(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, names map[string]string, idOf func(proxmox.Object) string) (applied, configured sdnList, _ error) {
+	all, err := client.View.List(ctx, at, names, url.Values{"pending": {"1"}})
+	applied, configured = sdnList{}, sdnList{}
+	for _, each := range all {
+		changed := maps.Clone(each)
+		for _, pending := range proxmox.NestedObjects(each["pending"]) {
+			maps.Copy(changed, pending)
+			maps.DeleteFunc(changed, func(key, _ string) bool { return pending[key] == "deleted" })
+		}
+		if each["state"] != "new" {
+			applied[idOf(each)] = each
+		}
+		if each["state"] != "deleted" {
+			configured[idOf(each)] = changed
+		}
+	}
+	return applied, configured, err
+}
+
+// Planned returns the SDN with the changes and deletions that the run has planned so far.
+func (s SDN) Planned(client *proxmox.Client) SDN {
+	return SDN{s.zones.planned(client, zonesPath, "SDN zone"), s.vnets.planned(client, proxmox.VNetsPath, "VNet"), s.subnets.planned(client, subnetsPath, "SDN subnet")}
+}
+
+func (l sdnList) planned(client *proxmox.Client, at proxmox.ObjectPath, noun string) sdnList {
+	planned, all := client.Facts.Objects(string(at)), sdnList{}
+	for id, each := range l {
+		if isDeleted := len(planned[id].Values) == 0 && objects.IsOwnChange(client, noun+" "+id, ""); !isDeleted {
+			all[id] = each
+		}
+	}
+	for id, each := range planned {
+		if each.IsOwn && len(each.Values) > 0 {
+			changed := proxmox.Object{}
+			maps.Copy(changed, l[id])
+			maps.Copy(changed, each.Values)
+			all[id] = changed
+		}
+	}
+	return all
+}
+
+// The extra keys that the SDN gives an interface.
+const (
+	// gatewaysKey has the addresses of a VNet in a simple zone.
+	gatewaysKey = "subnet-gateways"
+	// serviceTagsKey names the zone that makes a bridge filter by the tags of 802.1ad.
+	serviceTagsKey = "service-tags-of"
+)
+
+// WithSDN returns the network of a node with the devices that PVE creates there for the VNets. It leaves out those that
+// can take nothing from the node: of VXLAN, of Open vSwitch, and in a VRF. A value that is unknown creates no device.
+func (n Network) WithSDN(sdn SDN, node string) Network {
+	all, gateways := n.With(nil), sdn.gateways()
+	for _, name := range slices.Sorted(maps.Keys(sdn.vnets)) {
+		vnet := sdn.vnets[name]
+		zone := sdn.zones[vnet["zone"]]
+		if nodes := codec.SplitList(zone["nodes"]); len(nodes) > 0 && !slices.Contains(nodes, node) {
+			continue
+		}
+		device := createdBridge(name, "a VNet of SDN zone "+vnet["zone"])
+		switch {
+		case zone["type"] == "simple" && zone["dedicated-vrf"] != "1":
+			device[gatewaysKey] = strings.Join(gateways[name], " ")
+		case n[zone["bridge"]]["type"] != "bridge":
+			continue
+		case zone["type"] == "vlan":
+			device["bridge_ports"] = all.addVLAN(name, zone["bridge"], vnet["tag"])
+		case zone["type"] == "qinq":
+			device["bridge_ports"] = all.addServiceVLAN(vnet["zone"], zone)
+		}
+		device["mtu"], device["bridge_vlan_aware"] = zone["mtu"], vnet["vlanaware"]
+		all.merge(device)
+	}
+	return all
+}
+
+// gateways returns the addresses that the subnets give each VNet.
+func (s SDN) gateways() map[string][]string {
+	all := map[string][]string{}
+	for _, id := range slices.Sorted(maps.Keys(s.subnets)) {
+		vnet, cidr, _ := strings.Cut(id, "/")
+		if subnet, err := netip.ParsePrefix(cidr); err == nil {
+			all[vnet] = append(all[vnet], s.subnets[id]["gateway"]+"/"+strconv.Itoa(subnet.Bits()))
+		}
+	}
+	return all
+}
+
+// merge adds an interface. If the interfaces file has a stanza with its name, ifupdown2 combines the two.
+func (n Network) merge(device proxmox.Object) {
+	merged := proxmox.Object{}
+	maps.Copy(merged, n[device["iface"]])
+	maps.Copy(merged, device)
+	n[device["iface"]] = merged
+}
+
+// addVLAN adds what connects a VNet to a VLAN of a bridge, and returns the VNet's port.
+func (n Network) addVLAN(vnet, bridge, tag string) (port string) {
+	vlan, err := strconv.Atoi(tag)
+	switch {
+	case err != nil:
+		return ""
+	case n.IsVLANAware(bridge):
+		return bridge + "." + tag
+	}
+	devices := n.Ports(bridge)
+	for i := range devices {
+		devices[i] += "." + tag
+	}
+	n.merge(createdBridge(secondBridge(bridge, vlan), "which Proxmox VE creates for VNet "+vnet, devices...))
+	return secondBridge(bridge, vlan)
+}
+
+// addServiceVLAN adds the bridge of a QinQ zone on its outer VLAN, and returns it.
+func (n Network) addServiceVLAN(id string, zone proxmox.Object) string {
+	bridge, tag, is8021ad := zone["bridge"], zone["tag"], zone["vlan-protocol"] == "802.1ad"
+	if _, err := strconv.Atoi(tag); err != nil {
+		return ""
+	}
+	var port string
+	switch ports := n.Ports(bridge); {
+	case n.IsVLANAware(bridge):
+		port = bridge + "." + tag
+		if is8021ad {
+			n.merge(proxmox.Object{"iface": bridge, serviceTagsKey: id})
+		}
+	case len(ports) > 0 && !is8021ad: // A device for 802.1ad takes no frame with an ordinary tag.
+		port = "sv_" + id
+		n.merge(proxmox.Object{"iface": port, "type": "vlan", "vlan-raw-device": ports[0], "vlan-id": tag})
+	}
+	n.merge(createdBridge("z_"+id, "the bridge of SDN zone "+id, port))
+	return "z_" + id
+}
+
+// QinQBridges returns the bridges of the QinQ zones. Only such a zone can take a VLAN from the guests on its bridge.
+func (s SDN) QinQBridges() (bridges []string) {
+	for _, zone := range s.zones {
+		if zone["type"] == "qinq" {
+			bridges = append(bridges, zone["bridge"])
+		}
+	}
+	return bridges
+}
+
+// TakenAddressError returns the summary and the detail of the error for an address that a device of the SDN blocks.
+func TakenAddressError(node string, blocked Blocked) (summary, detail string) {
+	return "The SDN and an address of node " + node + " need the same VLAN",
+		"The address on " + blocked.Name + " would not work, because " + blocked.Obstacle + ". If the node needs that address, it is cut off. " +
+			"Give the VNet or its zone another tag or bridge, or put the address into another VLAN. " +
+			"For a guest in that VLAN, use a VLAN-aware bridge and the vlan of its network device."
+}

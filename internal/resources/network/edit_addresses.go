@@ -1,0 +1,93 @@
+package network
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/netmodel"
+)
+
+// checkAddresses reports the addresses that stop working, or that keep others from working. The cause may be an
+// interface that is not below them.
+func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout, guests []guestDevice) {
+	vitals, _ := netmodel.ReadVitals(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
+	e.refuseTakenAddresses(ctx, current, final)
+	e.checkBlockedAddresses(ctx, vitals, current.model(), final.model(), guests)
+	cuts := vitals.Diversions(e.modelOf(ctx, current), e.modelOf(ctx, final))
+	for _, cut := range cuts {
+		detail := "On node " + e.node + ", " + cut.Cause + " Correct the address or its prefix length"
+		if e.allowsLockout {
+			e.diags.AddAttributeWarning(e.pathOf(cut.Interface), cut.Link.Risk(e.node), detail+". The provider cannot revert a change that cuts it off.")
+		} else {
+			e.diags.AddAttributeError(e.pathOf(cut.Interface), cut.Link.Risk(e.node), detail+". If it is intended, set allow_lockout = true.")
+		}
+	}
+	if len(cuts) == 0 {
+		e.warnOfSharedSubnets(current, final)
+	}
+}
+
+// refuseTakenAddresses rejects an address whose VLAN a VNet has. Nobody can mean that, so allow_lockout does not lift it.
+func (e *networkEdit) refuseTakenAddresses(ctx context.Context, current, final layout) {
+	var taken []netmodel.Blocked
+	isFree := e.data.Run().Await(ctx, func() bool { // The run may delete the VNet.
+		taken = slices.DeleteFunc(e.modelOf(ctx, final).BlockedSince(e.modelOf(ctx, current)), func(each netmodel.Blocked) bool {
+			return final.model().PathOf(each.Name).Obstacle != ""
+		})
+		return len(taken) == 0
+	})
+	if !isFree {
+		e.diags.AddError(netmodel.TakenAddressError(e.node, taken[0]))
+	}
+}
+
+// checkBlockedAddresses reports the addresses whose VLAN no longer arrives.
+func (e *networkEdit) checkBlockedAddresses(ctx context.Context, vitals netmodel.Vitals, before, after netmodel.Network, guests []guestDevice) {
+	all := after.BlockedSince(before)
+	remedy := "Choose another VLAN, or correct the other interface."
+	if len(all) == 0 {
+		left := guestBridges(before, guests)
+		after = after.With(left).With(guestBridges(after, guests))
+		all = after.BlockedSince(before.With(left))
+		remedy = "That bridge stays until the node reboots, so give these guests a VLAN-aware bridge, and reboot the node before it uses that VLAN."
+	}
+	for _, blocked := range all {
+		link, isVital := vitals.LinkOn(after, after[blocked.Name])
+		cause := "No traffic reaches " + blocked.Name + " from the switch, because " + blocked.Obstacle + ". " + remedy
+		switch {
+		case !isVital && e.data.Run().Await(ctx, func() bool { return e.isUnblockedByOthers(after, blocked.Name) }):
+		case !isVital:
+			e.diags.AddWarning("An address of a node does not reach the switch", "On node "+e.node+": "+cause)
+		case e.allowsLockout:
+			e.warnOfLoss(link, cause)
+		default:
+			e.diags.AddError(link.Risk(e.node), blocked.Name+" has "+link.Why+". "+cause+"\n\nIf the node does not need the address, set allow_lockout = true.")
+		}
+	}
+}
+
+// isUnblockedByOthers reports whether the run's other resources delete a blocked interface, or let its VLAN through.
+func (e *networkEdit) isUnblockedByOthers(after netmodel.Network, name string) bool {
+	isDeleted := !e.planned[name].Exists() && e.data.Run().IsDestroyed(e.idOf(name))
+	others := netmodel.Network(e.data.Client.View.PlannedInterfaces(e.node))
+	return isDeleted || others.With(after).PathOf(name).Obstacle == ""
+}
+
+// warnOfSharedSubnets warns of a new address in the subnet of the gateway that another interface has.
+func (e *networkEdit) warnOfSharedSubnets(current, final layout) {
+	for _, name := range e.edited() {
+		for _, suffix := range []string{"", "6"} {
+			cidr := final[name]["cidr"+suffix]
+			subnet, _ := netip.ParsePrefix(cidr)
+			uplink, gateway := final.model().Gateway(subnet.Addr())
+			isShared := uplink != name && subnet.Contains(gateway) && !gateway.IsLinkLocalUnicast()
+			if isShared && cidr != current[name]["cidr"+suffix] {
+				e.diags.AddAttributeWarning(e.pathOf(name), "A new address may cut a node off from its gateway",
+					fmt.Sprintf("%s of node %s gets the address %s, but the node reaches its gateway %s through %s. Linux may send the traffic for that subnet "+
+						"through either interface. Give each interface its own subnet.", name, e.node, cidr, gateway, uplink))
+			}
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package sdnapply_test
+
+import (
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
+)
+
+// withManagementVLAN moves a node's address to vmbr0.10, and puts the clients behind its gateway.
+func (w *workspace) withManagementVLAN(node, address string, isVLANAware bool) {
+	w.t.Helper()
+	at, bridge := "/nodes/"+node+"/network", byhand.Params{"type": "bridge", "delete": "cidr"}
+	if isVLANAware {
+		bridge["bridge_vlan_aware"] = 1
+	}
+	objecttest.Put(w.t, w.Lab, at+"/vmbr0", bridge)
+	objecttest.Post(w.t, w.Lab, at, byhand.Params{"iface": "vmbr0.10", "type": "vlan", "autostart": 1, "cidr": address + "/24", "gateway": "10.99.0.254"})
+	protocol.Must(w.t, w.Hand.Task(w.t.Context(), http.MethodPut, at, nil))
+	protocol.Must(w.t, w.Faults().RouteClients(node))
+}
+
+func (c configuration) allowingLockout() configuration {
+	c[networks] = objecttest.With(c[networks], o{"allow_lockout": true})
+	return c
+}
+
+func simpleSubnet(cidr, gateway string) configuration {
+	return example().with(zone, o{"vlan": nil, "simple": o{}}).with(vnet, o{"tag": nil}).with(subnet, o{"cidr": cidr, "gateway": gateway})
+}
+
+func qinq(tag int, protocol string) configuration {
+	return example().with(zone, o{"vlan": nil, "qinq": o{"bridge": "vmbr0", "tag": tag, "protocol": protocol}})
+}
+
+func TestVNetInTheVLANOfAnAddress(t *testing.T) {
+	t.Parallel()
+	for _, isVLANAware := range []bool{true, false} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			const taken = "an address of node pve2 need the same VLAN"
+			w := newWorkspace(t)
+			w.withManagementVLAN("pve2", "10.99.0.2", isVLANAware)
+			w.wantRefusal(qinq(10, "802.1q"), taken, "the bridge of SDN zone lab")
+			inVLAN := example().with(vnet, o{"tag": 10})
+			w.wantRefusal(inVLAN.allowingLockout(), taken, "vmbr0.10")
+			w.settleQuietly(example())
+			w.wantRefusal(inVLAN, taken)
+			elsewhere := inVLAN.with(zone, o{"nodes": []any{"pve1"}})
+			w.settleQuietly(elsewhere)
+			w.wantRefusal(inVLAN, taken)
+			w.settleQuietly(configuration{})
+		})
+	}
+}
+
+func TestAddressThatMovesAfterThePlan(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	w.settleQuietly(example())
+	_, apply := w.plan(example().with(vnet, o{"tag": 10}))
+	w.withManagementVLAN("pve2", "10.99.0.2", true)
+	before := w.applies()
+	if apply().Single(t, "need the same VLAN"); w.applies() != before {
+		t.Error("the SDN was applied")
+	}
+	w.settleQuietly(example())
+}
+
+func TestSubnetThatCutsANodeOff(t *testing.T) {
+	t.Parallel()
+	for node, address := range map[string]string{"pve1": "10.99.0.1", "pve2": "10.99.0.2"} {
+		for words, config := range map[string]configuration{
+			"10.99.0.254, the node's default gateway": simpleSubnet("10.99.0.0/24", "10.99.0.254"),
+			"127.0.0.1, the provider's own address":   simpleSubnet("127.0.0.0/8", "127.7.0.1"),
+		} {
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				w := newWorkspace(t)
+				w.withManagementVLAN(node, address, true)
+				config := config.with(zone, o{"nodes": []any{node}})
+				w.wantRefusal(config, "may cut the provider off from node "+node, words, "allow_lockout = true")
+				planning, apply := w.plan(config.allowingLockout())
+				planning.Single(t, "WARNING", words)
+				failed := apply().Errors()
+				if failed.Single(t, "has probably cut a node off", node, "interfaces.d/sdn", "VNet web: new"); failed.Contains("Nothing is lost") {
+					t.Error(failed)
+				}
+				protocol.Must(t, w.Faults().NodeOnline(node))
+				w.settleQuietly(simpleSubnet("10.7.0.0/24", "10.7.0.1").with(zone, o{"nodes": []any{node}}))
+			})
+		}
+	}
+}
+
+func TestLockoutDoesNotClaimAnUnconfirmedApply(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		w := newWorkspace(t)
+		_, apply := w.plan(example())
+		w.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: "/cluster/sdn", Drop: pvelab.DropAfter})
+		w.InjectFault(t, pvelab.Fault{Path: "/nodes/pve2/sdn/zones", Status: 595, Skip: 2, Times: -1})
+		apply().Single(t, "no response has come from pve2", "either applied or still pending")
+	})
+}
+
+func TestQinQUnderGuestsWithAVLAN(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	w.withManagementVLAN("pve1", "10.99.0.1", true)
+	protocol.Must(t, w.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=vmbr0,tag=30"}))
+	protocol.Must(t, w.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/status/start", nil))
+	wantConnected := func(want bool) {
+		t.Helper()
+		if _, isConnected := w.SwitchVLAN(101, "net0"); isConnected != want {
+			t.Errorf("the guest is connected: %t", isConnected)
+		}
+	}
+	w.settleQuietly(qinq(50, "802.1q"))
+	wantConnected(true)
+	w.wantRefusal(qinq(50, "802.1ad"), "cut guests of node pve1 off", "VLAN protocol of vmbr0 to 802.1ad", "101", "allow_lockout")
+	w.settle(qinq(50, "802.1ad").allowingLockout()).Single(t, "WARNING", "101")
+	wantConnected(false)
+	w.settleQuietly(qinq(50, "802.1ad"))
+}

@@ -1,0 +1,67 @@
+package sdnapply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"terraform-provider-proxmox/internal/engine/netreload"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
+
+// reload applies the SDN, and waits until the nodes respond again. PVE's task succeeds even if it has cut one off.
+func reload(ctx context.Context, client *proxmox.Client, nodes []string, changes []change, outageLimit time.Duration) error {
+	var silent []string
+	probe := func(ctx context.Context) (err error) {
+		silent, err = silentNodes(ctx, client, nodes)
+		return err
+	}
+	r := netreload.Reload{
+		OutageLimit: outageLimit, Probe: probe,
+		Start: func(ctx context.Context) error {
+			_, err := client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
+			return err
+		},
+		Confirm: func(ctx context.Context) error {
+			return client.Retry(ctx, func() (again bool, err error) {
+				err = probe(ctx)
+				return err != nil, err
+			})
+		},
+	}
+	err := r.Run(ctx, client)
+	if !errors.As(err, new(netreload.LockoutError)) {
+		return err
+	}
+	result := "Proxmox VE has applied these changes, and has begun to reload the nodes"
+	if !r.HasStarted {
+		result = "No response has confirmed the request, so these changes are either applied or still pending"
+	}
+	return fmt.Errorf("the SDN has probably cut a node off: no response has come from %s since it was applied. Nothing was reverted, and a reboot keeps the new network.\n\n"+
+		"To repair a node, log in at its console, delete the stanzas of the changed VNets from /etc/network/interfaces.d/sdn, and run `ifreload -a`. "+
+		"Then correct the configuration, and apply it before any other change of the node's network, which would write those stanzas again. "+
+		"If the nodes only need longer, set the resource's timeouts.\n\nThe last request failed with: %s\n\n%s:\n  %s",
+		strings.Join(silent, ", "), err.Error(), result, strings.Join(textsOf(changes), "\n  "))
+}
+
+// silentNodes returns the nodes that do not respond, and the error of the first.
+func silentNodes(ctx context.Context, client *proxmox.Client, nodes []string) (silent []string, cause error) {
+	errs := make([]error, len(nodes))
+	var reads sync.WaitGroup
+	for i, node := range nodes {
+		reads.Go(func() { _, errs[i] = zonesOn(ctx, client, node) })
+	}
+	reads.Wait()
+	for i, err := range slices.Backward(errs) {
+		if apierrors.CanKeepPolling(err) || (err != nil && ctx.Err() != nil) {
+			silent, cause = slices.Insert(silent, 0, nodes[i]), err
+		}
+	}
+	return silent, cause
+}
