@@ -111,7 +111,7 @@ func (n Network) WithSDN(sdn SDN, node string) Network {
 	for _, name := range slices.Sorted(maps.Keys(sdn.vnets)) {
 		vnet := sdn.vnets[name]
 		zone := sdn.zones[vnet["zone"]]
-		if nodes := codec.SplitList(zone["nodes"]); len(nodes) > 0 && !slices.Contains(nodes, node) {
+		if !isOnNode(zone, node) {
 			continue
 		}
 		device := createdBridge(name, "a VNet of SDN zone "+vnet["zone"])
@@ -129,6 +129,21 @@ func (n Network) WithSDN(sdn SDN, node string) Network {
 		all.merge(device)
 	}
 	return all
+}
+
+func isOnNode(zone proxmox.Object, node string) bool {
+	nodes := codec.SplitList(zone["nodes"])
+	return len(nodes) == 0 || slices.Contains(nodes, node)
+}
+
+// VNetsOn returns the VNets whose zone needs a bridge of a node.
+func (s SDN) VNetsOn(node, bridge string) (names []string) {
+	for name, vnet := range s.vnets {
+		if zone := s.zones[vnet["zone"]]; zone["bridge"] == bridge && isOnNode(zone, node) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // gateways returns the addresses that the subnets give each VNet.

@@ -31,12 +31,16 @@ func IsOwnChange(client *proxmox.Client, object, key string) bool {
 	return runfacts.StagedWrites.Has(client.Facts, object+" ") || runfacts.StagedWrites.Has(client.Facts, object+" "+key)
 }
 
-// PlansStagedChanges reports whether this provider process has planned a change of any [Kind.Staged] object so far.
-func PlansStagedChanges(client *proxmox.Client) bool {
-	return stagesChanges.Has(client.Facts, struct{}{})
+// plannedStaged has the [Kind.Staged] objects that this provider process has planned to change, and "" if there is any.
+var plannedStaged runfacts.Set[string]
+
+// PlansChangeOf reports whether this provider process has planned a change of a [Kind.Staged] object so far.
+func PlansChangeOf(client *proxmox.Client, object string) bool {
+	return plannedStaged.Has(client.Facts, object)
 }
 
-var stagesChanges runfacts.Set[struct{}]
+// PlansStagedChanges is [PlansChangeOf] for any object.
+func PlansStagedChanges(client *proxmox.Client) bool { return PlansChangeOf(client, "") }
 
 // refreshedStaged has the [Kind.Staged] objects that this provider process has refreshed, by their names in messages.
 var refreshedStaged runfacts.Set[string]
@@ -82,7 +86,7 @@ func (k *Kind) recordStagedPlan(c *Change) {
 	if !k.Staged {
 		return
 	}
-	stagesChanges.Add(c.Client.Facts, struct{}{})
+	plannedStaged.Add(c.Client.Facts, "")
 	keys := []string{""}
 	if c.State.Exists() && !c.Deletes {
 		keys = changedKeys(&k.Settings, c.State.Values, c.Plan.Values)
@@ -91,6 +95,7 @@ func (k *Kind) recordStagedPlan(c *Change) {
 		if !object.Exists() {
 			continue
 		}
+		plannedStaged.Add(c.Client.Facts, k.describe(object))
 		for _, key := range keys {
 			plannedKeys.Add(c.Client.Facts, stagedKey{k.describe(object), key})
 		}

@@ -6,16 +6,21 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// guestsOnBridge returns the guests that keep a bridge from being deleted. One that is replaced under its name is back
-// before a stopped guest needs it.
+// guestsOnBridge returns the guests on a bridge or on its VNets, which keep it from being deleted. One that is replaced
+// under its name is back before a stopped guest needs it.
 func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]objects.User, objects.Effect) {
-	use := inuse.AttachedTo(b.name)
+	sdn, _, err := netmodel.ReadSDN(ctx, c.Client)
+	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which VNets use "+b.String(), err)
+	vnets := sdn.VNetsOn(b.node, b.name)
+	use := inuse.AttachedTo(append(vnets, b.name)...)
 	use.OnNode, use.IsOfNode = func(node string) bool { return node == b.node }, true
 	isRunning := func(config *guestconfig.Config) bool { // The cluster's list is too old right after a stop.
 		status, err := c.Client.Guests(config.Kind).Status(ctx, b.node, config.VMID)
@@ -33,7 +38,11 @@ func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]obj
 		running.Warn(ctx, c, "Guests lose their network on a changed bridge", b.String(),
 			"The node keeps a bridge and its ports while a guest is connected. Another interface gets one of these ports, so stop the guests in an earlier apply.")
 	}
-	return use.Blockers(ctx, c, b.String(), "Without it, they would lose their network and could not start. Give their network devices another bridge.")
+	advice := "Without it, they would lose their network and could not start. Give their network devices another bridge."
+	if len(vnets) > 0 {
+		advice += " For a guest on a VNet, give the VNet's zone another bridge in an earlier apply."
+	}
+	return use.Blockers(ctx, c, b.String(), advice)
 }
 
 // givesPortAway reports whether an interface that the run has planned gets a port of the deleted bridge.

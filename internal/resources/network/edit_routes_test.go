@@ -90,6 +90,11 @@ func TestPlanOfABridgeNamesTheGuestsOnItsVNets(t *testing.T) {
 	wantVLAN(t, lab, 30)
 	object.Run(t, protocol.Step{Config: trunk("20")}).Planning.Single(t, "guests on web of node pve1", "vlans of vmbr5 lack VLAN 30", "101")
 	wantVLAN(t, lab, -1)
+
+	planOf(t, lab, object, nil).Errors().Single(t, "101 (db)", "give the VNet's zone another bridge")
+	objecttest.Put(t, lab, "/cluster/sdn/zones/lan", byhand.Params{"bridge": "vmbr0"})
+	applySDN(t, lab)
+	wantRun(t, object, nil)
 }
 
 func TestRefusalsNameCorosyncAndTheSafeWayOut(t *testing.T) {

@@ -91,4 +91,10 @@ func TestAccSDNApply_replace(t *testing.T) {
 	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/cluster/sdn/vnets/web", byhand.Params{"tag": 30}, nil))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-replace=proxmox_sdn_apply.networks")
 	acctest.EmptyPlan(t, workspace)
+
+	// Drift that was applied returns the VNet to the value that the triggers have.
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/cluster/sdn/vnets/web", byhand.Params{"tag": 30}, nil))
+	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPut, "/cluster/sdn", nil))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
 }

@@ -35,6 +35,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 			plan.Triggers = state.Triggers
 		}
 		isTriggered = !plan.Triggers.Equal(state.Triggers) || !state.Applied.ValueBool()
+		if !isTriggered && r.changesTriggers(ctx, plan.Triggers) {
+			plan.Applied, isTriggered = types.BoolUnknown(), true
+		}
 	}
 	diags.Append(resp.Plan.Set(ctx, &plan)...)
 	if !r.Ready() || resp.Plan.Raw.Equal(req.State.Raw) || !r.MayChange(ctx, req, resp) {
@@ -60,6 +63,12 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		plan.PendingAtCreation = pendingAtCreation(ctx, plan, others)
 		diags.Append(resp.Plan.Set(ctx, &plan)...)
 	}
+}
+
+// changesTriggers reports whether the run changes an object in triggers. Its planned value is the one in the state of this
+// resource if the run corrects drift, or reverts a change whose apply has failed.
+func (r *Resource) changesTriggers(ctx context.Context, triggers types.Dynamic) bool {
+	return r.Ready() && slices.ContainsFunc(r.objectsIn(ctx, triggers), func(object string) bool { return objects.PlansChangeOf(r.Data.Client, object) })
 }
 
 // mayBeSet is true for an unknown value too, because the apply repeats the plan with it.

@@ -123,6 +123,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && r.apply(ctx, plan, operation{timeout: plan.Timeouts.Update, defaultTimeout: r.Data.Timeouts.Update}, resp.Private, &resp.Diagnostics) {
 		privateShown.Drop(ctx, resp.Private, &resp.Diagnostics)
+		plan.Applied = types.BoolValue(true)
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
