@@ -134,7 +134,7 @@ func TestLUNHasOneUser(t *testing.T) {
 	lvm := block{"name": "thick", "lvm": block{"volume_group": "vg0", "base": firstLUN}}
 	d.lab.Manage(t, "proxmox_storage").Run(t, protocol.Step{Config: lvm}).Planning.Errors().Single(t, "would overwrite it")
 	san, _ := d.lab.Import(t, "proxmox_storage", "san", nil)
-	san.Save(t, protocol.Step{}).Planning.Warnings().Single(t, "have volumes on storage san: 20000")
+	san.Run(t, protocol.Step{}).Diagnostics().Single(t, "Cannot delete storage san: it is in use", "20000", "its LUNs")
 
 	d.Run(t, protocol.Step{Config: first, Replace: true, CreateFirst: true}).Applying.Errors().Single(t, "remove create_before_destroy")
 	d.settleWithLUN(t, protocol.Step{Config: first, Replace: true}, firstLUN)

@@ -309,6 +309,7 @@ func TestSharedSeedIsEjectedBeforeDeletion(t *testing.T) {
 			volid, _ := seed.State["volume_id"].(string)
 			protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{test.slot: volid + ",media=cdrom"}))
 			d.lab.Faults().HoldMedia(20000, test.held)
+			d.Save(t, protocol.Step{}) // The run destroys the VM too, but later.
 			said := destroy(t, seed)
 			if test.held {
 				if text := said.String(); !strings.Contains(text, "from VM 20000") || !strings.Contains(text, "(at ide2)") || !strings.Contains(text, "eject") {
