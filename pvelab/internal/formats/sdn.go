@@ -14,6 +14,7 @@ func registerSDNFormats() {
 	registerSDNID("zone", 8)
 	registerSDNID("vnet", 8)
 	registerSDNID("controller", 64)
+	registerPattern("pve-sdn-ipam-id", `(?i)[a-z][a-z0-9]*[a-z0-9]`, "ipam ID '%s' contains illegal characters")
 	registerPattern("pve-sdn-dns-id", `(?i)[a-z][a-z0-9]*[a-z0-9]`, "dns ID '%s' contains illegal characters")
 	registerPattern("pve-sdn-fabric-id", `[a-zA-Z0-9][a-zA-Z0-9-]{0,6}[a-zA-Z0-9]?`, "Fabric ID '%s' contains illegal characters")
 	registerPattern("pve-sdn-bgp-rt", `\d{1,10}:\d{1,10}`, "value does not look like a valid bgp route-target")
