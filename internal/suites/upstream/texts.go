@@ -139,6 +139,8 @@ var watched = map[string][]text{
 	},
 	"pve-manager": {
 		{"actions/guest/backup_check.go", `"There is a max backup limit of $backup_limit enforced by the target storage "`},
+		{"textWithoutCeph", `"binary not installed: $ceph_service->{$service}\n"`},
+		{"textWithoutCeph", `'pveceph configuration not initialized - '`},
 		// The response of nextid for a taken VMID must never match: only its text distinguishes it from that for a forbidden one.
 		{"textVMIDForbidden", `"guest ID $vmid is already in use"`},
 		{"textNotFound", `"ACME account config file '${account_name}' does not exist.\n"`},
