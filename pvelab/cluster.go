@@ -53,6 +53,7 @@ func (l *Lab) routeCluster() {
 	l.handle("GET", "/cluster", clusterIndex)
 	l.handle("GET", "/cluster/status", clusterStatus)
 	l.handle("GET", "/cluster/config/nodes", corosyncNodes)
+	l.handle("GET", "/cluster/config/totem", corosyncTotem)
 	l.handle("GET", "/cluster/config/qdevice", func(*call) (any, error) { return struct{}{}, nil }) // The lab has none.
 	l.handle("GET", "/cluster/resources", clusterResources)
 	l.handle("GET", "/cluster/nextid", nextID)

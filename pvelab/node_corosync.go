@@ -71,6 +71,14 @@ func corosyncNodes(c *call) (any, error) {
 	return out, nil
 }
 
+// corosyncTotem returns the section totem of corosync.conf, which has corosync's default timeouts.
+func corosyncTotem(c *call) (any, error) {
+	if c.lab.clusterName == "" {
+		return nullResponse(c)
+	}
+	return map[string]any{"cluster_name": c.lab.clusterName, "version": "2", "secauth": "on", "ip_version": "ipv4-6", "link_mode": "passive"}, nil
+}
+
 // AddCorosyncLink adds a corosync link with an IP address or hostname to the named node. It appears
 // in /cluster/config/nodes.
 func (f *Faults) AddCorosyncLink(name, address string) error {

@@ -17,9 +17,14 @@ const consentRemedy = "To keep all backups, set retention = { keep_all = true },
 	"To let the job delete backups, set its own retention, or prune = true for the storage's."
 
 // GuardBackups rejects a job without a retention if the one that it inherits would delete existing backups of its guests.
-// Each limited retention does that sooner or later.
-func GuardBackups(ctx context.Context, client *proxmox.Client, job Job, diags *diag.Diagnostics) {
-	backups, retention, err := job.prunedBackups(ctx, client)
+// Each limited retention does that sooner or later. It skips the guests to which the job applies that retention already,
+// and returns the value for [Job.NeedsConsent].
+func GuardBackups(ctx context.Context, client *proxmox.Client, job Job, diags *diag.Diagnostics) (isNew bool) {
+	prior := job.predecessor(ctx, client)
+	if prior.Protected = job.Protected; job.isWithin(prior) {
+		return false
+	}
+	backups, retention, err := job.prunedBackups(ctx, client, prior)
 	switch {
 	case len(backups) > 0:
 		diags.AddError("A backup job would delete existing backups: "+job.ID,
@@ -29,10 +34,12 @@ func GuardBackups(ctx context.Context, client *proxmox.Client, job Job, diags *d
 		diags.AddError("Cannot tell whether a backup job would delete existing backups: "+job.ID,
 			fmt.Sprintf("The job has no retention, so it applies that of storage %s, whose backups cannot be listed. Plan again once they can. %s\n\n%v", job.Storage, consentRemedy, err))
 	}
+	return prior.ID == ""
 }
 
-// prunedBackups returns the backups to which the job applies an inherited, limited retention, and that retention.
-func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client) (volids []string, inherited proxmox.Retention, _ error) {
+// prunedBackups returns the backups to which the job applies an inherited, limited retention, and that retention. It
+// leaves out the guests of the prior job.
+func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client, prior Job) (volids []string, inherited proxmox.Retention, _ error) {
 	storage, exists, err := client.View.StorageConfig(ctx, j.Storage)
 	if err != nil || !exists {
 		return nil, "", err
@@ -44,10 +51,10 @@ func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client) (volids 
 	}
 	covered, unread := map[int]bool{}, error(nil)
 	for _, vmid := range j.Guests { // The run may create a guest that the job lists.
-		covered[vmid] = true
+		covered[vmid] = !prior.covers(proxmox.Resource{VMID: vmid})
 	}
 	for _, guest := range guests {
-		covered[guest.VMID] = j.covers(guest)
+		covered[guest.VMID] = j.covers(guest) && !prior.covers(guest)
 		hasLocalBackups := !bool(storage.Shared) && storage.HasBackupsOn(guest.Node) && storage.Retention.Limit() > 0
 		if absence := proxmox.AbsenceOf(nodes, guest.Node); covered[guest.VMID] && hasLocalBackups && absence != "" {
 			unread = fmt.Errorf("node %s %s", guest.Node, absence)

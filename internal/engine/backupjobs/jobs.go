@@ -30,7 +30,7 @@ type Job struct {
 	Excluded []int
 	// Retention is "" if the job uses the retention of its storage.
 	Retention proxmox.Retention
-	// NeedsConsent is set if the job starts to use its storage, and sets neither a retention nor whether it prunes.
+	// NeedsConsent is set if the job starts to use its storage's retention, and sets neither a retention nor whether it prunes.
 	NeedsConsent bool
 	// isListed is set if the job was read from the cluster rather than planned. The run may still plan a change of it.
 	isListed bool
@@ -127,9 +127,15 @@ func listJobs(ctx context.Context, client *proxmox.Client) []proxmox.Object {
 	return listed
 }
 
-// Exists reports whether the cluster has a job with this ID and storage.
-func Exists(ctx context.Context, client *proxmox.Client, id, storage string) bool {
-	return slices.ContainsFunc(listJobs(ctx, client), func(job proxmox.Object) bool { return job["id"] == id && job["storage"] == storage })
+// predecessor returns the cluster's job with the same ID, if it already applies the retention of the same storage. It is
+// the zero value otherwise.
+func (j Job) predecessor(ctx context.Context, client *proxmox.Client) Job {
+	for _, listed := range listJobs(ctx, client) {
+		if job := parse(listed); job.ID == j.ID && job.Storage == j.Storage && job.Retention == "" && listed["remove"] != "0" {
+			return job
+		}
+	}
+	return Job{}
 }
 
 // enabled returns the enabled backup jobs, sorted by ID, with the changes that the run has planned so far.

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// The kinds of devices that refer to an object. All but Drive are the prefix of their PVE keys.
+// The kinds of devices that refer to an object. All but the last two are the prefix of their PVE keys.
 const (
 	Network   = "net"
 	USB       = "usb"
@@ -19,6 +19,8 @@ const (
 	CPU       = "cpu"
 	// Drive is any slot with a volume, and refers to the volume's ID.
 	Drive = "drive"
+	// Snippets is a setting that names snippets, and refers to its whole value.
+	Snippets = "snippets"
 )
 
 // properties has the property by which a kind of device refers to an object.
@@ -31,6 +33,9 @@ func referenceIn(key string, value predict.Value) (_ run.Reference, isKnown bool
 	if guestconfig.IsDrive(key) || guestconfig.UnusedSlots.Has(key) {
 		// The ID of a new image is unknown until its upload, and is not that of a deleted one.
 		return run.Reference{Device: Drive, Name: value.Volume()}, true
+	}
+	if key == "cicustom" || key == "hookscript" {
+		return run.Reference{Device: Snippets, Name: value.Text}, true
 	}
 	device := strings.TrimRight(key, "0123456789")
 	property, refers := properties[device]

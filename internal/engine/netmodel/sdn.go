@@ -81,7 +81,7 @@ func (s SDN) Planned(client *proxmox.Client) SDN {
 func (l sdnList) planned(client *proxmox.Client, at proxmox.ObjectPath, noun string) sdnList {
 	planned, all := client.Facts.Objects(string(at)), sdnList{}
 	for id, each := range l {
-		if isDeleted := len(planned[id].Values) == 0 && objects.IsOwnChange(client, noun+" "+id, ""); !isDeleted {
+		if isDeleted := len(planned[id].Values) == 0 && objects.PlansChangeOf(client, noun+" "+id); !isDeleted {
 			all[id] = each
 		}
 	}
@@ -100,6 +100,10 @@ func (l sdnList) planned(client *proxmox.Client, at proxmox.ObjectPath, noun str
 const (
 	// gatewaysKey has the addresses of a VNet in a simple zone.
 	gatewaysKey = "subnet-gateways"
+	// namesakeKey marks a VNet that has the name of one of the node's own interfaces.
+	namesakeKey = "has-namesake"
+	// serviceVLANsKey describes the QinQ zones on a bridge. Only they can take a VLAN from its guests.
+	serviceVLANsKey = "service-vlans"
 	// serviceTagsKey names the zone that makes a bridge filter by the tags of 802.1ad.
 	serviceTagsKey = "service-tags-of"
 )
@@ -118,6 +122,7 @@ func (n Network) WithSDN(sdn SDN, node string) Network {
 		switch {
 		case zone["type"] == "simple" && zone["dedicated-vrf"] != "1":
 			device[gatewaysKey] = strings.Join(gateways[name], " ")
+		case zone["bridge"] != "" && n[zone["bridge"]] == nil: // Its guests reach nothing.
 		case n[zone["bridge"]]["type"] != "bridge":
 			continue
 		case zone["type"] == "vlan":
@@ -126,6 +131,9 @@ func (n Network) WithSDN(sdn SDN, node string) Network {
 			device["bridge_ports"] = all.addServiceVLAN(vnet["zone"], zone)
 		}
 		device["mtu"], device["bridge_vlan_aware"] = zone["mtu"], vnet["vlanaware"]
+		if kind := n[name]["type"]; kind != "" && kind != "unknown" {
+			device[namesakeKey] = "1"
+		}
 		all.merge(device)
 	}
 	return all
@@ -189,6 +197,9 @@ func (n Network) addServiceVLAN(id string, zone proxmox.Object) string {
 	if _, err := strconv.Atoi(tag); err != nil {
 		return ""
 	}
+	if use := id + ":" + tag + ":" + zone["vlan-protocol"] + " "; !strings.Contains(n[bridge][serviceVLANsKey], use) {
+		n.merge(proxmox.Object{"iface": bridge, serviceVLANsKey: n[bridge][serviceVLANsKey] + use})
+	}
 	var port string
 	switch ports := n.Ports(bridge); {
 	case n.IsVLANAware(bridge):
@@ -197,27 +208,27 @@ func (n Network) addServiceVLAN(id string, zone proxmox.Object) string {
 			n.merge(proxmox.Object{"iface": bridge, serviceTagsKey: id})
 		}
 	case len(ports) > 0 && !is8021ad: // A device for 802.1ad takes no frame with an ordinary tag.
-		port = "sv_" + id
-		n.merge(proxmox.Object{"iface": port, "type": "vlan", "vlan-raw-device": ports[0], "vlan-id": tag})
+		port = ports[0] + "." + tag // PVE gives it another name, but Linux has only one device for a VLAN.
 	}
 	n.merge(createdBridge("z_"+id, "the bridge of SDN zone "+id, port))
 	return "z_" + id
 }
 
-// QinQBridges returns the bridges of the QinQ zones. Only such a zone can take a VLAN from the guests on its bridge.
-func (s SDN) QinQBridges() (bridges []string) {
+// Bridges returns the bridges of the zones.
+func (s SDN) Bridges() (bridges []string) {
 	for _, zone := range s.zones {
-		if zone["type"] == "qinq" {
-			bridges = append(bridges, zone["bridge"])
-		}
+		bridges = append(bridges, zone["bridge"])
 	}
 	return bridges
 }
 
-// TakenAddressError returns the summary and the detail of the error for an address that a device of the SDN blocks.
-func TakenAddressError(node string, blocked Blocked) (summary, detail string) {
-	return "The SDN and an address of node " + node + " need the same VLAN",
-		"The address on " + blocked.Name + " would not work, because " + blocked.Obstacle + ". If the node needs that address, it is cut off. " +
-			"Give the VNet or its zone another tag or bridge, or put the address into another VLAN. " +
-			"For a guest in that VLAN, use a VLAN-aware bridge and the vlan of its network device."
+// GuestsAtRisk returns the bridges and VNets whose guests may lose their way to the switch with a change of the SDN.
+func GuestsAtRisk(before, after Network) (bridges []string) {
+	for _, name := range after.names() {
+		isCutVNet := after[name][roleKey] != "" && before[name] != nil && before.GuestPath(name, 0).IsOpen() && !after.GuestPath(name, 0).IsOpen()
+		if isCutVNet || after[name][serviceVLANsKey] != before[name][serviceVLANsKey] {
+			bridges = append(bridges, name)
+		}
+	}
+	return bridges
 }

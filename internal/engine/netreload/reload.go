@@ -3,17 +3,19 @@ package netreload
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 const (
 	// DefaultOutageLimit applies unless the resource has its own timeout. A bond or the spanning tree needs less than a minute.
 	DefaultOutageLimit = 150 * time.Second
-	// probeTimeout limits the read that tells a slow reload from a lockout.
-	probeTimeout = 10 * time.Second
+	// probeInterval is the time between two probes. Most reloads end before the first.
+	probeInterval = 30 * time.Second
+	// lastProbeTimeout limits the read that tells a lockout from a timeout or an interrupt.
+	lastProbeTimeout = 10 * time.Second
 )
 
 // Reload is a task that reloads the network of one node or of all.
@@ -24,7 +26,7 @@ type Reload struct {
 	Start func(context.Context) error
 	// Confirm waits until the nodes respond and have the intended result.
 	Confirm func(context.Context) error
-	// Probe reads the nodes once.
+	// Probe reads the nodes once. It runs beside the other two.
 	Probe func(context.Context) error
 	// HasStarted is set once PVE has confirmed that the task runs.
 	HasStarted bool
@@ -37,38 +39,50 @@ type LockoutError struct{ Cause error }
 func (e LockoutError) Error() string { return e.Cause.Error() }
 
 // Run reloads and confirms. Nodes that respond may take as long as the context lasts.
-func (r *Reload) Run(ctx context.Context, client *proxmox.Client) error {
-	wait := r.Start
-	for {
-		limited, cancel := context.WithTimeout(ctx, r.OutageLimit)
-		err := wait(limited)
-		running, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
-		isRunning := isInterrupted && !running.UPID.IsZero()
-		r.HasStarted = r.HasStarted || err == nil || isRunning || errors.As(err, new(*apierrors.TaskError))
-		if err == nil || apierrors.IsLostResponse(err) {
-			err = errors.Join(err, r.Confirm(limited))
-		}
-		hasExpired := limited.Err() != nil
-		cancel()
-		if err == nil || !hasExpired {
-			return err
-		}
-		if cause := r.probe(ctx); cause != nil {
-			return LockoutError{cause}
-		}
-		if ctx.Err() != nil || !isRunning {
-			return err
-		}
-		wait = func(ctx context.Context) error {
-			_, err := client.Tasks.Wait(ctx, running.UPID, proxmox.WaitOptions{})
-			return err
-		}
+func (r *Reload) Run(ctx context.Context) error {
+	watched, stop := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { stop(r.watch(watched)) })
+	err := r.Start(watched)
+	running, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
+	isRunning := isInterrupted && !running.UPID.IsZero()
+	r.HasStarted = err == nil || isRunning || errors.As(err, new(*apierrors.TaskError))
+	if err == nil || apierrors.IsLostResponse(err) {
+		err = errors.Join(err, r.Confirm(watched))
 	}
+	stop(nil)
+	watcher.Wait()
+	if lockout, is := errors.AsType[LockoutError](context.Cause(watched)); is && err != nil {
+		return lockout
+	}
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastProbeTimeout)
+	defer cancel()
+	if cause := r.Probe(last); cause != nil {
+		return LockoutError{cause}
+	}
+	return err
 }
 
-// probe also works after a timeout or an interrupt.
-func (r *Reload) probe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
-	defer cancel()
-	return r.Probe(ctx)
+// watch returns a [LockoutError] once no probe has succeeded for the limit, or nil when the context ends.
+func (r *Reload) watch(ctx context.Context) error {
+	deadline := time.Now().Add(r.OutageLimit)
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(min(probeInterval, time.Until(deadline))):
+		}
+		limited, cancel := context.WithTimeout(ctx, max(time.Until(deadline), lastProbeTimeout))
+		err := r.Probe(limited)
+		cancel()
+		switch {
+		case err == nil:
+			deadline = time.Now().Add(r.OutageLimit)
+		case ctx.Err() == nil && !time.Now().Before(deadline):
+			return LockoutError{err}
+		}
+	}
 }

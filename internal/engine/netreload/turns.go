@@ -3,7 +3,6 @@ package netreload
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,12 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
-const (
-	// endpointDelay is how long the endpoint's node waits for other nodes, whose changes the CLI starts at about the same time.
-	endpointDelay = 3 * time.Second
-	// corosyncDelay is how long the cluster may need to notice that a node has lost its links.
-	corosyncDelay = 15 * time.Second
-)
+// endpointDelay is how long the endpoint's node waits for other nodes, whose changes the CLI starts at about the same time.
+const endpointDelay = 3 * time.Second
 
 // Risk is a change that may cut a node off.
 type Risk struct {
@@ -31,12 +26,10 @@ type Risk struct {
 // riskyChanges lets one such change of a run happen at a time.
 type riskyChanges struct {
 	once sync.Once
-	// turn has an element while a change has its turn. That change owns the fields below waiting.
+	// turn has an element while a change has its turn. That change owns halt.
 	turn chan struct{}
 	// waiting counts the changes of other nodes than the endpoint's.
 	waiting atomic.Int32
-	last    Risk
-	endedAt time.Time
 	// halt is the error of all later changes.
 	halt error
 }
@@ -49,14 +42,14 @@ func TakeTurn(ctx context.Context, client *proxmox.Client, risk Risk) (end func(
 	if err := r.acquire(ctx, client.Clock, risk); err != nil {
 		return nil, stoppedWaiting(err)
 	}
-	if err := r.checkEarlierChanges(ctx, client, risk.Node); err != nil {
+	if err := r.halt; err != nil {
 		<-r.turn
 		return nil, err
 	}
 	return func(isInDoubt bool) {
-		r.last, r.endedAt = risk, client.Clock.Now()
 		if isInDoubt {
-			r.halt = haltedBy(risk.Node, "may have cut that node off")
+			r.halt = fmt.Errorf("nothing was changed on this node, because the change of node %s may have cut that node off. "+
+				"Repair node %[1]s, correct the configuration, and apply again", risk.Node)
 		}
 		<-r.turn
 	}, nil
@@ -83,29 +76,6 @@ func (r *riskyChanges) acquire(ctx context.Context, clock proxmox.Clock, risk Ri
 		}
 		<-r.turn
 	}
-}
-
-// checkEarlierChanges fails after a lockout. A node that has lost corosync still responds, so it asks the cluster too.
-func (r *riskyChanges) checkEarlierChanges(ctx context.Context, client *proxmox.Client, node string) error {
-	if r.halt != nil || !r.last.HasCorosync || r.last.Node == node {
-		return r.halt
-	}
-	if err := client.Clock.Sleep(ctx, r.endedAt.Add(corosyncDelay).Sub(client.Clock.Now())); err != nil {
-		return stoppedWaiting(err)
-	}
-	status, err := client.Cluster.Status(ctx)
-	if err != nil {
-		return fmt.Errorf("nothing was changed, because it is unknown whether node %s is still in the cluster after the change of its network: %w", r.last.Node, err)
-	}
-	isMember := slices.ContainsFunc(status.Nodes, func(each proxmox.ClusterNode) bool { return each.Name == r.last.Node && each.Online })
-	if !isMember || !status.Quorate {
-		r.halt = haltedBy(r.last.Node, "has cut that node off from its cluster")
-	}
-	return r.halt
-}
-
-func haltedBy(node, result string) error {
-	return fmt.Errorf("nothing was changed on this node, because the change of node %s %s. Repair node %[1]s, correct the configuration, and apply again", node, result)
 }
 
 // stoppedWaiting has only the text of its cause, whose usual advice is about a running task.

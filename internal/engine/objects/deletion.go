@@ -32,7 +32,7 @@ type Deletion struct {
 	// Users has the functions that find the guests and objects which depend on the object. The plan fails for a
 	// [Blocker] that stays, and warns about the other dependents. The apply looks for them again before the deletion, where [Change.Plan] is empty.
 	Users []Use
-	// GuardsTainted is set if guests can block a replacement under the same name, which is all that a tainted object gets.
+	// GuardsTainted is set if guests can block a replacement under the same name, so that a tainted object is checked then too.
 	GuardsTainted bool
 	// Options returns the PVE keys that may have been set outside Terraform, because the provider does not manage
 	// them unless they are configured. The plan of a replacement warns about the values that would be lost.

@@ -42,6 +42,6 @@ func (c *Change) AnnounceDeletion(ctx context.Context, isRecreated bool) ShownUs
 // RefuseLateUsers adds an error if a guest blocks the deletion, or if a guest or object has started to use the object since
 // the plan. The argument announced is the result of [Change.AnnounceDeletion], or empty for a tainted resource.
 func (c *Change) RefuseLateUsers(ctx context.Context, announced ShownUsers) {
-	c.Rechecks = true
+	c.Rechecks, announced.Recreated = true, announced.Recreated || announced.Of == ""
 	deletionCheck{c}.compareUsers(ctx, announced)
 }

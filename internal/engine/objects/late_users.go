@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // plannedUsers carries data from the plan of a destroy or replacement to Delete: the dependent guests and objects that
@@ -70,24 +71,24 @@ func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) 
 	}
 }
 
-// recheckUsers runs right before a deletion. The deletion of a tainted object is part of a replacement, and receives no
-// data from the plan.
+// recheckUsers runs right before a deletion. The deletion of a tainted object receives no data from the plan, except
+// the promise that it is replaced under its name.
 func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateReader) {
 	shown := plannedUsers.Get(ctx, private, d.Diags)
 	if shown.Of != d.kind.id(d.State) {
-		shown = ShownUsers{}
+		shown = ShownUsers{Recreated: handover.PromiseFor(ctx, d.kind.claimFor(d.kind.id(d.State))) != nil}
 	}
 	d.compareUsers(ctx, shown)
 }
 
 // compareUsers looks up the guests and objects that use the object again. It adds an error if any of them blocks the
-// deletion, or is new since the plan. Without the plan's data, it looks only for the guests that block a replacement.
+// deletion, or is new since the plan. Without the plan's data, it looks only for the guests that block it.
 func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 	isPlanned := shown.Of != ""
-	if !isPlanned && !d.kind.Deletion.GuardsTainted {
+	if !isPlanned && shown.Recreated && !d.kind.Deletion.GuardsTainted {
 		return
 	}
-	d.users = &ShownUsers{Recreated: shown.Recreated || !isPlanned}
+	d.users = &ShownUsers{Recreated: shown.Recreated}
 	slices.Sort(shown.Names)
 	blocked, late := d.findAgain(ctx, shown)
 	if AwaitBlockers(ctx, d.data, blocked.Users) {

@@ -145,6 +145,7 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	// An error is ignored here, because Delete checks again and reports it.
 	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true)
 	if there {
+		handover.PlanOf(ctx).Promise = &handover.Promise{Thing: r.Kind.claimFor(r.Kind.id(change.Plan)), Content: []byte("true")}
 		old := *change
 		old.State, old.found, old.Deletes, old.isForced = r.Kind.read(change.Plan, found, false, change.Diags), found, true, true
 		deletionCheck{&old}.inPlan(ctx)

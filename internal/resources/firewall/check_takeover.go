@@ -49,7 +49,7 @@ func (c *check) takeover(ctx context.Context) {
 		return
 	}
 	lost := t.lost(parts, has)
-	c.sharesRules = len(has.rules) > 0 && !slices.ContainsFunc(lost, entry.isRule)
+	c.sharesRules = len(has.rules) > 0 && !hasUnknown(c.planned.Rules) && !slices.ContainsFunc(lost, entry.isRule)
 	switch {
 	case !t.isAllowed(ctx, parts, lost):
 		c.diags.AddError(takeoverSummary, t.refusal(lost))

@@ -29,6 +29,7 @@ type networkEdit struct {
 	// isUnfinished is set if the refresh has found pending changes, a failed reload or an interface that is down.
 	isUnfinished  bool
 	allowsLockout bool
+	isApplying    bool
 	// isSingle is set for a proxmox_network_interface, and acceptsForeign if it has apply_waiting.
 	isSingle, acceptsForeign bool
 	// timeout returns the resource's own timeout.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"slices"
 
 	"terraform-provider-proxmox/internal/engine/netmodel"
 )
@@ -13,7 +12,7 @@ import (
 // interface that is not below them.
 func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout, guests []guestDevice) {
 	vitals, _ := netmodel.ReadVitals(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
-	e.refuseTakenAddresses(ctx, current, final)
+	e.refuseConflictsWithSDN(ctx, current, final)
 	e.checkBlockedAddresses(ctx, vitals, current.model(), final.model(), guests)
 	cuts := vitals.Diversions(e.modelOf(ctx, current), e.modelOf(ctx, final))
 	for _, cut := range cuts {
@@ -29,17 +28,15 @@ func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout,
 	}
 }
 
-// refuseTakenAddresses rejects an address whose VLAN a VNet has. Nobody can mean that, so allow_lockout does not lift it.
-func (e *networkEdit) refuseTakenAddresses(ctx context.Context, current, final layout) {
-	var taken []netmodel.Blocked
+// refuseConflictsWithSDN rejects an interface that needs the name, a port or the VLAN of a VNet, also with allow_lockout.
+func (e *networkEdit) refuseConflictsWithSDN(ctx context.Context, current, final layout) {
+	var conflicts []string
 	isFree := e.data.Run().Await(ctx, func() bool { // The run may delete the VNet.
-		taken = slices.DeleteFunc(e.modelOf(ctx, final).BlockedSince(e.modelOf(ctx, current)), func(each netmodel.Blocked) bool {
-			return final.model().PathOf(each.Name).Obstacle != ""
-		})
-		return len(taken) == 0
+		conflicts = e.modelOf(ctx, final).ConflictsSince(e.modelOf(ctx, current))
+		return len(conflicts) == 0
 	})
 	if !isFree {
-		e.diags.AddError(netmodel.TakenAddressError(e.node, taken[0]))
+		e.diags.AddError(netmodel.ConflictSummary(e.node), conflicts[0])
 	}
 }
 

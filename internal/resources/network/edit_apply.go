@@ -20,6 +20,7 @@ func (e *networkEdit) apply(ctx context.Context, announced map[string]objects.Sh
 	if e.refuseLateUsers(ctx, announced); e.diags.HasError() { // It may wait for guests, so it runs without the lock.
 		return nil
 	}
+	e.isApplying = true
 	return e.inTurn(ctx, func() error { return e.writeAndReload(ctx) })
 }
 
@@ -123,7 +124,7 @@ func (e *networkEdit) recheckTraffic(ctx context.Context, active proxmox.Network
 	if !e.allowsLockout {
 		e.refuseLockout(ctx, active)
 	}
-	e.refuseTakenAddresses(ctx, layoutOf(active), final)
+	e.refuseConflictsWithSDN(ctx, layoutOf(active), final)
 	e.checkEndOfFiltering(ctx, layoutOf(active), final)
 }
 

@@ -36,11 +36,15 @@ func (s *staging) activate(ctx context.Context, names []string) error {
 	staged, task := s.last, reloadOf(s.node)
 	task.CausesOutage = true
 	s.staged, s.reload = &staged, netreload.Reload{
-		OutageLimit: s.outageLimit, Probe: s.read,
+		OutageLimit: s.outageLimit,
+		Probe: func(ctx context.Context) error {
+			_, err := s.client.Nodes.Version(ctx, s.node)
+			return err
+		},
 		Start:   func(ctx context.Context) error { return s.client.Objects.RunTask(ctx, task) },
 		Confirm: func(ctx context.Context) error { return s.confirm(ctx, names) },
 	}
-	err := s.reload.Run(ctx, s.client)
+	err := s.reload.Run(ctx)
 	if errors.As(err, new(netreload.LockoutError)) {
 		return s.lockedOut(err)
 	}

@@ -61,7 +61,7 @@ func applySDN(t *testing.T, lab *protocol.Lab) {
 func TestAddressInTheVLANOfAVNet(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
-		const taken = "need the same VLAN"
+		const taken = "conflict on node pve1"
 		m := managementOn(t, objecttest.NewLab(t))
 		saved := m.object.Save(t, protocol.Step{Config: allowed(m.tagged)})
 		applyVNet(t, m.lab, "vmbr0", 10)
@@ -69,6 +69,7 @@ func TestAddressInTheVLANOfAVNet(t *testing.T) {
 		wantRefusal(t, m.object, allowed(m.tagged), taken, "vmbr0.10 is a port of web, a VNet of SDN zone lan")
 		second := o{"vlan": o{"interface": "eth0", "id": 10}, "ipv4": o{"address": "10.10.0.1/24"}}
 		wantRefusal(t, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named("eth0.10", second), taken, "creates for VNet web")
+		wantRefusal(t, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named("web", o{"vlan": o{"interface": "eth1", "id": 30}}), taken, "the name of both")
 
 		objecttest.Put(t, m.lab, "/cluster/sdn/vnets/web", byhand.Params{"tag": 20})
 		wantRefusal(t, m.object, allowed(m.tagged), taken) // That change is only pending.

@@ -21,6 +21,11 @@ func (e *networkEdit) inTurn(ctx context.Context, edit func() error) error {
 		return err
 	}
 	err = edit()
+	if isApplied := err == nil && !e.diags.HasError(); isApplied && risk.HasCorosync {
+		if err = netreload.ConfirmMembership(ctx, e.data.Client, e.node); err != nil {
+			err = remainsError{err}
+		}
+	}
 	end(errors.As(err, new(remainsError)))
 	return err
 }

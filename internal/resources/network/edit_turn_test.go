@@ -20,7 +20,7 @@ type cluster struct {
 	next    http.RoundTripper
 	mu      sync.Mutex
 	written []string
-	// leaving, if set, names a node that goes offline right after its apply.
+	// leaving, if set, names a node that goes offline once it has confirmed its reload.
 	leaving string
 }
 
@@ -33,6 +33,11 @@ func (c *cluster) RoundTrip(req *http.Request) (*http.Response, error) {
 		c.mu.Lock()
 		c.written = slices.Compact(append(c.written, node))
 		c.mu.Unlock()
+	}
+	if c.leaving != "" && strings.HasSuffix(req.URL.Path, "/totem") {
+		if err := c.lab.Faults().NodeOffline(c.leaving); err != nil {
+			return nil, err
+		}
 	}
 	return c.next.RoundTrip(req)
 }
@@ -65,9 +70,6 @@ func (c *cluster) moveAll(t *testing.T, subnet string) map[string]protocol.Diagn
 	for _, node := range clusterNodes {
 		applies.Go(func() {
 			errs := plans[node].Apply(t).Errors()
-			if node == c.leaving {
-				protocol.Must(t, c.lab.Faults().NodeOffline(node))
-			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			failed[node] = errs
@@ -114,7 +116,8 @@ func TestNodeThatLeavesTheClusterStopsTheOthers(t *testing.T) {
 		c := newCluster(t)
 		c.leaving = "pve2"
 		failed := c.moveAll(t, "10.99.0")
-		if failed["pve3"].Single(t, "node pve2 has cut that node off from its cluster"); !slices.Equal(c.written, []string{"pve2"}) {
+		failed["pve2"].Single(t, "node pve2 has left its cluster")
+		if failed["pve3"].Single(t, "nothing was changed on this node"); !slices.Equal(c.written, []string{"pve2"}) {
 			t.Errorf("the writes went to %v, want only pve2", c.written)
 		}
 	})

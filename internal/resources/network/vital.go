@@ -10,12 +10,15 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// modelOf returns the interfaces with the devices of the VNets that are applied, or that the run has planned. It adds an
-// error if it cannot read them.
+// modelOf returns the interfaces with the devices of the VNets that are applied, and in a plan those that the run has
+// planned. It adds an error if it cannot read them.
 func (e *networkEdit) modelOf(ctx context.Context, l layout) netmodel.Network {
 	sdn, _, err := netmodel.ReadSDN(ctx, e.data.Client)
 	explain.AddError(e.diags, "read the SDN configuration", err)
-	return l.model().WithSDN(sdn.Planned(e.data.Client), e.node)
+	if !e.isApplying {
+		sdn = sdn.Planned(e.data.Client)
+	}
+	return l.model().WithSDN(sdn, e.node)
 }
 
 // vitalInterfaces returns the interfaces with an address or a gateway through which the provider, its endpoint or

@@ -1,6 +1,7 @@
 package sdnapply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -40,29 +41,36 @@ func (c lockoutCheck) run(ctx context.Context, nodes []string) {
 		if c.diags.HasError() {
 			return
 		}
-		network, err := c.networkOf(ctx, node)
+		network, err := c.networkOf(ctx, node, configured)
 		if err != nil && !isOutOfReach(err) {
 			explain.AddError(c.diags, "read the network of node "+node, err)
 		}
 		before, after := network.WithSDN(applied, node), network.WithSDN(configured, node)
 		if err == nil && !reflect.DeepEqual(before, after) {
 			c.checkNode(ctx, node, before, after)
-			c.checkGuests(ctx, node, before, after, configured.QinQBridges())
+			c.checkGuests(ctx, node, before, after)
 		}
 	}
 }
 
-func (c lockoutCheck) networkOf(ctx context.Context, node string) (netmodel.Network, error) {
-	if c.isPlan {
-		return netmodel.ReadPlanned(ctx, c.client, node)
+func (c lockoutCheck) networkOf(ctx context.Context, node string, sdn netmodel.SDN) (netmodel.Network, error) {
+	if !c.isPlan {
+		config, err := c.client.View.NetworkConfig(ctx, node)
+		return netmodel.Of(config), err
 	}
-	config, err := c.client.View.NetworkConfig(ctx, node)
-	return netmodel.Of(config), err
+	network, err := netmodel.ReadPlanned(ctx, c.client, node)
+	for _, bridge := range sdn.Bridges() {
+		isUnknown := bridge == proxmox.UnknownValue || c.client.View.ChangesInterface(node, bridge)
+		if err == nil && isUnknown && network[bridge] == nil {
+			network[bridge] = proxmox.Object{"iface": bridge} // The apply judges its VNets.
+		}
+	}
+	return network, err
 }
 
 func (c lockoutCheck) checkNode(ctx context.Context, node string, before, after netmodel.Network) {
-	if blocked := after.BlockedSince(before); len(blocked) > 0 {
-		c.diags.AddError(netmodel.TakenAddressError(node, blocked[0]))
+	if conflicts := after.ConflictsSince(before); len(conflicts) > 0 {
+		c.diags.AddError(netmodel.ConflictSummary(node), conflicts[0])
 		return
 	}
 	vitals, _ := netmodel.ReadVitals(ctx, c.client, node) // The SDN needs no privilege to read the cluster's addresses.
@@ -71,8 +79,9 @@ func (c lockoutCheck) checkNode(ctx context.Context, node string, before, after 
 	}
 }
 
-// checkGuests reports the guests on some bridges whose VLAN no longer reaches the switch.
-func (c lockoutCheck) checkGuests(ctx context.Context, node string, before, after netmodel.Network, bridges []string) {
+// checkGuests reports the guests whose VLAN or VNet no longer reaches the switch.
+func (c lockoutCheck) checkGuests(ctx context.Context, node string, before, after netmodel.Network) {
+	bridges := netmodel.GuestsAtRisk(before, after)
 	if len(bridges) == 0 || c.diags.HasError() {
 		return
 	}
@@ -88,8 +97,8 @@ func (c lockoutCheck) checkGuests(ctx context.Context, node string, before, afte
 		}
 	}
 	for _, obstacle := range slices.Sorted(maps.Keys(cutOff)) {
-		c.report("The SDN would cut guests of node "+node+" off from their VLAN",
-			fmt.Sprintf("These guests no longer reach the switch, because %s: %s. Give the QinQ zone a bridge of its own, or another tag or protocol, "+
+		c.report("The SDN would cut guests of node "+node+" off from their network",
+			fmt.Sprintf("These guests no longer reach the switch, because %s: %s. Correct the bridge, tag or protocol of the zone, "+
 				"or move these guests in an earlier apply.", obstacle, objects.JoinNames(cutOff[obstacle])))
 	}
 }
@@ -103,8 +112,8 @@ func newObstacle(guest *guestconfig.Config, before, after netmodel.Network) stri
 		port := guestnet.PortOf(guest.Current[slot])
 		vlan, _ := strconv.Atoi(port.VLAN)
 		for _, each := range append(netmodel.VLANsIn(port.Trunks), vlan) {
-			if obstacle := after.GuestPath(port.Bridge, each).Obstacle; obstacle != "" && before.GuestPath(port.Bridge, each).IsOpen() {
-				return obstacle
+			if is := after.GuestPath(port.Bridge, each); !is.IsOpen() && before.GuestPath(port.Bridge, each).IsOpen() {
+				return cmp.Or(is.Obstacle, port.Bridge+" is connected to no network card")
 			}
 		}
 	}

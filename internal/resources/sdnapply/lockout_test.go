@@ -3,6 +3,7 @@ package sdnapply_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
@@ -40,7 +41,7 @@ func TestVNetInTheVLANOfAnAddress(t *testing.T) {
 	t.Parallel()
 	for _, isVLANAware := range []bool{true, false} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
-			const taken = "an address of node pve2 need the same VLAN"
+			const taken = "conflict on node pve2"
 			w := newWorkspace(t)
 			w.withManagementVLAN("pve2", "10.99.0.2", isVLANAware)
 			w.wantRefusal(qinq(10, "802.1q"), taken, "the bridge of SDN zone lab")
@@ -63,7 +64,7 @@ func TestAddressThatMovesAfterThePlan(t *testing.T) {
 	_, apply := w.plan(example().with(vnet, o{"tag": 10}))
 	w.withManagementVLAN("pve2", "10.99.0.2", true)
 	before := w.applies()
-	if apply().Single(t, "need the same VLAN"); w.applies() != before {
+	if apply().Single(t, "vmbr0.10 would not work"); w.applies() != before {
 		t.Error("the SDN was applied")
 	}
 	w.settleQuietly(example())
@@ -100,7 +101,7 @@ func TestLockoutDoesNotClaimAnUnconfirmedApply(t *testing.T) {
 		w := newWorkspace(t)
 		_, apply := w.plan(example())
 		w.InjectFault(t, pvelab.Fault{Method: http.MethodPut, Path: "/cluster/sdn", Drop: pvelab.DropAfter})
-		w.InjectFault(t, pvelab.Fault{Path: "/nodes/pve2/sdn/zones", Status: 595, Skip: 2, Times: -1})
+		w.InjectFault(t, pvelab.Fault{Path: "/nodes/pve2/version", Status: 595, Times: -1})
 		apply().Single(t, "no response has come from pve2", "either applied or still pending")
 	})
 }
@@ -123,4 +124,47 @@ func TestQinQUnderGuestsWithAVLAN(t *testing.T) {
 	w.settle(qinq(50, "802.1ad").allowingLockout()).Single(t, "WARNING", "101")
 	wantConnected(false)
 	w.settleQuietly(qinq(50, "802.1ad"))
+}
+
+// TestSlowApplyIsNoLockout has a task that outlasts the limit of an outage, and a node that is slow at that moment.
+func TestSlowApplyIsNoLockout(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		w := newWorkspace(t)
+		_, apply := w.plan(example())
+		held := w.Hold(t, pvelab.TaskFault{Type: "reloadnetworkall"})
+		time.AfterFunc(140*time.Second, func() {
+			time.AfterFunc(time.Minute, w.InjectFault(t, pvelab.Fault{Path: "/nodes/pve2/.*", Status: 595, Times: -1}))
+		})
+		time.AfterFunc(5*time.Minute, func() { w.Faults().Release(held) })
+		if said := apply(); len(said) != 0 {
+			t.Error(said)
+		}
+	})
+}
+
+func TestVNetsThatNeedTheSameDevice(t *testing.T) {
+	t.Parallel()
+	for _, isVLANAware := range []bool{true, false} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			w := newWorkspace(t)
+			w.withManagementVLAN("pve1", "10.99.0.1", isVLANAware)
+			objecttest.Post(t, w.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "other", "type": "vlan", "bridge": "vmbr0"})
+			objecttest.Post(t, w.Lab, "/cluster/sdn/vnets", byhand.Params{"vnet": "other1", "zone": "other", "tag": 20})
+			w.applyByHand()
+			w.wantRefusal(example().allowingLockout(), "conflict on node pve1", "other1", "web")
+			w.wantRefusal(qinq(20, "802.1q"), "conflict on node pve1", "z_lab")
+			w.wantRefusal(example().with(vnet, o{"name": "vmbr1", "tag": 30}).with(subnet, o{"vnet": "vmbr1"}), "vmbr1 is the name of both")
+			w.settleQuietly(example().with(vnet, o{"tag": 30}))
+		})
+	}
+}
+
+func TestZoneOnAMissingBridgeUnderItsGuests(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	w.settleQuietly(example())
+	protocol.Must(t, w.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=web"}))
+	w.wantRefusal(example().with(zone, o{"vlan": o{"bridge": "vmbr11"}}), "cut guests of node pve1 off", "web is connected to no network card", "101")
+	w.settleQuietly(example().with(zone, o{"vlan": o{"bridge": "vmbr1"}}))
 }

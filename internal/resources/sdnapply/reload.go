@@ -1,11 +1,11 @@
 package sdnapply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,11 +17,7 @@ import (
 
 // reload applies the SDN, and waits until the nodes respond again. PVE's task succeeds even if it has cut one off.
 func reload(ctx context.Context, client *proxmox.Client, nodes []string, changes []change, outageLimit time.Duration) error {
-	var silent []string
-	probe := func(ctx context.Context) (err error) {
-		silent, err = silentNodes(ctx, client, nodes)
-		return err
-	}
+	probe := func(ctx context.Context) error { return probeNodes(ctx, client, nodes) }
 	r := netreload.Reload{
 		OutageLimit: outageLimit, Probe: probe,
 		Start: func(ctx context.Context) error {
@@ -35,10 +31,12 @@ func reload(ctx context.Context, client *proxmox.Client, nodes []string, changes
 			})
 		},
 	}
-	err := r.Run(ctx, client)
-	if !errors.As(err, new(netreload.LockoutError)) {
+	err := r.Run(ctx)
+	lockout, isLockout := errors.AsType[netreload.LockoutError](err)
+	if !isLockout {
 		return err
 	}
+	silence, _ := errors.AsType[silenceError](lockout.Cause)
 	result := "Proxmox VE has applied these changes, and has begun to reload the nodes"
 	if !r.HasStarted {
 		result = "No response has confirmed the request, so these changes are either applied or still pending"
@@ -47,21 +45,31 @@ func reload(ctx context.Context, client *proxmox.Client, nodes []string, changes
 		"To repair a node, log in at its console, delete the stanzas of the changed VNets from /etc/network/interfaces.d/sdn, and run `ifreload -a`. "+
 		"Then correct the configuration, and apply it before any other change of the node's network, which would write those stanzas again. "+
 		"If the nodes only need longer, set the resource's timeouts.\n\nThe last request failed with: %s\n\n%s:\n  %s",
-		strings.Join(silent, ", "), err.Error(), result, strings.Join(textsOf(changes), "\n  "))
+		strings.Join(silence.nodes, ", "), err.Error(), result, strings.Join(textsOf(changes), "\n  "))
 }
 
-// silentNodes returns the nodes that do not respond, and the error of the first.
-func silentNodes(ctx context.Context, client *proxmox.Client, nodes []string) (silent []string, cause error) {
+// silenceError has the nodes that do not respond, and the error of the first.
+type silenceError struct {
+	error
+	nodes []string
+}
+
+// probeNodes returns a [silenceError], or nil if all nodes respond.
+func probeNodes(ctx context.Context, client *proxmox.Client, nodes []string) error {
 	errs := make([]error, len(nodes))
 	var reads sync.WaitGroup
 	for i, node := range nodes {
-		reads.Go(func() { _, errs[i] = zonesOn(ctx, client, node) })
+		reads.Go(func() { _, errs[i] = client.Nodes.Version(ctx, node) })
 	}
 	reads.Wait()
-	for i, err := range slices.Backward(errs) {
+	var silence silenceError
+	for i, err := range errs {
 		if apierrors.CanKeepPolling(err) || (err != nil && ctx.Err() != nil) {
-			silent, cause = slices.Insert(silent, 0, nodes[i]), err
+			silence = silenceError{cmp.Or(silence.error, err), append(silence.nodes, nodes[i])}
 		}
 	}
-	return silent, cause
+	if silence.error == nil {
+		return nil
+	}
+	return silence
 }

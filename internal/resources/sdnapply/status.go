@@ -47,14 +47,10 @@ func (s zoneStatus) hasUnloadedNode() bool {
 	return slices.ContainsFunc(s.unavailable, nodeZone.isNotLoaded)
 }
 
-func zonesOn(ctx context.Context, client *proxmox.Client, node string) ([]proxmox.Object, error) {
-	return client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node}, nil)
-}
-
 // readZones returns the status of the nodes, and the first error of a node that could not be read.
 func readZones(ctx context.Context, client *proxmox.Client, nodes []string) (s zoneStatus, unread error) {
 	for _, node := range nodes {
-		zones, err := zonesOn(ctx, client, node)
+		zones, err := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node}, nil)
 		if unread = cmp.Or(unread, err); err == nil {
 			s.responding = append(s.responding, node)
 		}

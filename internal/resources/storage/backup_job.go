@@ -215,26 +215,21 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 		announceJob(ctx, c)
 	}
 	job := plannedJob(c.Plan)
-	if job.NeedsConsent = needsConsent(ctx, c); job.NeedsConsent && !c.Diags.HasError() {
-		backupjobs.GuardBackups(ctx, c.Client, job, c.Diags)
+	if inheritsRetention(c) && !c.Diags.HasError() { //nolint:contextcheck // It makes no call.
+		job.NeedsConsent = backupjobs.GuardBackups(ctx, c.Client, job, c.Diags)
 	}
 	if !c.Diags.HasError() && isComparable {
 		backupjobs.Plan(ctx, c.Client, job, priorJob(c), c.Diags)
 	}
 }
 
-// needsConsent reports whether a job starts to back up to a storage, and its configuration does not say what it may
-// delete there. A job that is recreated under its id only continues.
-func needsConsent(ctx context.Context, c *objects.Change) bool {
-	id, storage := c.Plan.Text("id"), c.Plan.Text("storage")
-	isWritten := retentionOf(c.Plan) != "" || !settings.IsFullyKnown(c.Plan.Values["retention"]) || !settings.IsNull(c.Plan.Values["prune"]) //nolint:contextcheck // It makes no call.
-	switch {
-	case isWritten, storage == "", c.Data().Command.Destroys:
-		return false
-	case c.State.Exists():
-		return storage != c.State.Text("storage")
-	}
-	return !c.Data().Run().IsDestroyed(run.ResourceID{Type: "backup_job", ID: id}) && !backupjobs.Exists(ctx, c.Client, id, storage)
+// inheritsRetention reports whether a job's configuration does not say what it may delete. The first plan of a
+// replacement has decided for a job that the apply has deleted.
+func inheritsRetention(c *objects.Change) bool {
+	isWritten := retentionOf(c.Plan) != "" || !settings.IsFullyKnown(c.Plan.Values["retention"]) || !settings.IsNull(c.Plan.Values["prune"])
+	isRecreated := c.Data().Run().IsDestroyed(run.ResourceID{Type: "backup_job", ID: c.Plan.Text("id")})
+	isExempt := isRecreated || c.Data().Command.Destroys
+	return !isWritten && !isExempt && c.Plan.Text("storage") != ""
 }
 
 // priorJob returns the job before the change, or the zero value if it only starts to run or to prune.

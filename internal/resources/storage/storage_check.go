@@ -265,7 +265,7 @@ func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 
 var storageDeletion = objects.Deletion{
 	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Options: storageOptions,
-	Users: []objects.Use{{Find: ownersOfVolumes}, {Find: usersOfISOImages}, {Find: aclEntriesOfStorage}, {Find: poolsOfStorage}, {Find: jobsOfStorage}, objects.GuardedByPVE(storagesOn)},
+	Users: []objects.Use{{Find: ownersOfVolumes}, {Find: usersOfISOImages}, {Find: borrowersOfFiles}, {Find: aclEntriesOfStorage}, {Find: poolsOfStorage}, {Find: jobsOfStorage}, objects.GuardedByPVE(storagesOn)},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		warnOfErasedSecret(c)
 		warnOfErasedKey(ctx, c)

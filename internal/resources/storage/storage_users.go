@@ -71,6 +71,27 @@ func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, o
 	return use.Blockers(ctx, c, "ISO images on storage "+name, "Without its ISO images, they could not start. Eject those, and give a seed another seed.storage. "+giveUpStorage)
 }
 
+// borrowersOfFiles returns the guests that use a snippet of the storage, or a volume with another VMID in its name.
+func borrowersOfFiles(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	if !blocksDeletion(c) {
+		return nil, objects.Effect{}
+	}
+	name, use := c.State.Text("name"), volumeUse(c)
+	isVolume := use.Refers
+	hasSnippet := func(value string) bool { return strings.Contains("="+value, "="+name+":snippets/") }
+	use.Refers = func(each run.Reference) bool {
+		return isVolume(each) || (each.Device == inuse.Snippets && hasSnippet(each.Name))
+	}
+	use.Matches = func(config *guestconfig.Config) bool {
+		isBorrowed := func(volid string) bool {
+			return strings.HasPrefix(volid, name+":") && !codec.MayBelongTo(volid, config.VMID)
+		}
+		hasSnippets := hasSnippet(config.Current["cicustom"]) || hasSnippet(config.Current["hookscript"])
+		return hasSnippets || slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), isBorrowed)
+	}
+	return use.Blockers(ctx, c, "storage "+name, "Without its snippets or volumes, they could not start. Take those out of their configurations in an earlier apply. "+giveUpStorage)
+}
+
 func aclEntriesOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	return inuse.ACLEntriesOf(ctx, c, "storage", func(line proxmox.Object) bool { return line["path"] == "/storage/"+c.State.Text("name") })
 }

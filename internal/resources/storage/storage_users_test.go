@@ -117,6 +117,34 @@ func TestImageInAnUnmanagedVMBlocksAStorageDeletion(t *testing.T) {
 	storage.Run(t, protocol.Step{}).Planning.Single(t, "ERROR", "Without its ISO images", "101")
 }
 
+func TestBorrowedFileBlocksAStorageDeletion(t *testing.T) {
+	t.Parallel()
+	for key, value := range map[string]string{"cicustom": "user=local:snippets/a.yaml,network=extra:snippets/b.yaml", "scsi0": "extra:999/vm-999-disk-0.raw"} {
+		lab := objecttest.NewLab(t)
+		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+		objecttest.Post(t, lab, "/nodes/pve1/storage/extra/content", byhand.Params{"vmid": 999, "filename": "vm-999-disk-0.raw", "size": "1G"})
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{key: value}))
+		objecttest.PlanOf(t, lab, storage, nil).Errors().Single(t, "it is in use", "101")
+		protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/qemu/101", nil))
+		if failed := storage.Run(t, protocol.Step{}).Diagnostics().Errors(); len(failed) != 0 {
+			t.Errorf("%s: %s", key, failed)
+		}
+	}
+}
+
+func TestTaintedStorageKeepsItsNameUnderAGuest(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
+	storage.Tainted = true
+	storage.Run(t, protocol.Step{Config: storageOfFiles.With(t, "name", "other")}).Applying.Errors().Single(t, "it is in use", "101")
+	if failed := storage.Run(t, protocol.Step{Config: storageOfFiles}).Diagnostics().Errors(); len(failed) != 0 {
+		t.Error(failed)
+	}
+	storage.WantSettled(t, protocol.Step{Config: storageOfFiles})
+}
+
 func TestDeadStorageUnderAGuestIsDeletedOnlyIfItIsDisabled(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
