@@ -209,7 +209,10 @@ func (n *node) takePending() {
 // reaches goes offline.
 func (n *node) reload() {
 	n.bringUp()
-	n.sdnVersion, n.sdnDevices = n.lab.sdn.version, n.generateSDN()
+	// A device that leaves the SDN's file is deleted, even if guests use it too.
+	devices := n.generateSDN()
+	maps.DeleteFunc(n.guestVLANs, func(name, _ string) bool { return n.sdnDevices.ports[name] != "" && devices.ports[name] == "" })
+	n.sdnVersion, n.sdnDevices = n.lab.sdn.version, devices
 	if !n.hasAddress() {
 		n.lab.dropNode(n.name)
 	}

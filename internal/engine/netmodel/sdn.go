@@ -100,6 +100,8 @@ func (l sdnList) planned(client *proxmox.Client, at proxmox.ObjectPath, noun str
 const (
 	// gatewaysKey has the addresses of a VNet in a simple zone.
 	gatewaysKey = "subnet-gateways"
+	// guestsOfKey names the bridge whose guests with a VNet's VLAN share its second bridge.
+	guestsOfKey = "shared-with-guests-of"
 	// namesakeKey marks a VNet that has the name of one of the node's own interfaces.
 	namesakeKey = "has-namesake"
 	// serviceVLANsKey describes the QinQ zones on a bridge. Only they can take a VLAN from its guests.
@@ -187,8 +189,10 @@ func (n Network) addVLAN(vnet, bridge, tag string) (port string) {
 	for i := range devices {
 		devices[i] += "." + tag
 	}
-	n.merge(createdBridge(secondBridge(bridge, vlan), "which Proxmox VE creates for VNet "+vnet, devices...))
-	return secondBridge(bridge, vlan)
+	second := createdBridge(secondBridge(bridge, vlan), "which Proxmox VE creates for VNet "+vnet, devices...)
+	second[guestsOfKey] = bridge
+	n.merge(second)
+	return second["iface"]
 }
 
 // addServiceVLAN adds the bridge of a QinQ zone on its outer VLAN, and returns it.
@@ -230,5 +234,16 @@ func GuestsAtRisk(before, after Network) (bridges []string) {
 			bridges = append(bridges, name)
 		}
 	}
+	for name, each := range before {
+		if each[guestsOfKey] != "" && after[name] == nil {
+			bridges = append(bridges, each[guestsOfKey])
+		}
+	}
 	return bridges
+}
+
+// DeletesVLANDevices reports whether a VNet takes the devices with it on which the running guests with its VLAN depend.
+func DeletesVLANDevices(before, after Network, bridge string, vlan int) bool {
+	name := secondBridge(bridge, vlan)
+	return before[name][guestsOfKey] != "" && after[name] == nil
 }

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -65,10 +66,11 @@ func secretsIn(value string) []string {
 	return append(strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" \t,;=\"", r) }), value)
 }
 
-// spellings returns a secret with and without the encoding of a URL or a cookie.
+// spellings returns a secret with and without the encoding of a URL, a cookie or JSON. PHP escapes a slash there.
 func spellings(secret string) []string {
 	decoded, _ := url.PathUnescape(secret)
-	return []string{secret, url.QueryEscape(secret), cmp.Or(decoded, secret)}
+	quoted, _ := json.Marshal(secret)
+	return []string{secret, url.QueryEscape(secret), cmp.Or(decoded, secret), string(quoted[1 : len(quoted)-1]), strings.ReplaceAll(secret, "/", `\/`)}
 }
 
 // withoutEchoes returns an error of net/http, which quotes a malformed response, without the request's secrets.

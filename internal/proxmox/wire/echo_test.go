@@ -102,3 +102,13 @@ func TestShortHeadersLeaveTheMessagesOfPVEWhole(t *testing.T) {
 		t.Errorf("got %v, want %q", err, message)
 	}
 }
+
+func TestHeaderInAQuotedJSONTextIsHidden(t *testing.T) {
+	t.Parallel()
+	headers := http.Header{"X-Key": {"SECRET/a&b"}}
+	for _, echo := range []string{`SECRET\/a&b`, `SECRET/a\u0026b`} {
+		if text := withoutHeaders("denied: "+echo, headers, false); text != "denied: "+redacted {
+			t.Errorf("got %q", text)
+		}
+	}
+}

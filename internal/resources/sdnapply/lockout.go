@@ -92,25 +92,29 @@ func (c lockoutCheck) checkGuests(ctx context.Context, node string, before, afte
 	cutOff := map[string][]string{}
 	for _, guest := range guests {
 		isGone := guest.Current["template"] == "1" || run.Of(c.client.Facts).Guest(guest.VMID).IsDestroyed
-		if obstacle := newObstacle(guest, before, after); obstacle != "" && !isGone {
+		listed, _, _ := c.client.View.Guest(ctx, guest.VMID) // The list has just been read.
+		if obstacle := newObstacle(guest, listed.IsUp(), before, after); obstacle != "" && !isGone {
 			cutOff[obstacle] = append(cutOff[obstacle], inuse.UserOf(guest).Label)
 		}
 	}
 	for _, obstacle := range slices.Sorted(maps.Keys(cutOff)) {
 		c.report("The SDN would cut guests of node "+node+" off from their network",
 			fmt.Sprintf("These guests no longer reach the switch, because %s: %s. Correct the bridge, tag or protocol of the zone, "+
-				"or move these guests in an earlier apply.", obstacle, objects.JoinNames(cutOff[obstacle])))
+				"or move or stop these guests in an earlier apply.", obstacle, objects.JoinNames(cutOff[obstacle])))
 	}
 }
 
 // newObstacle returns what newly keeps one of a guest's VLANs from the switch, or "".
-func newObstacle(guest *guestconfig.Config, before, after netmodel.Network) string {
+func newObstacle(guest *guestconfig.Config, isRunning bool, before, after netmodel.Network) string {
 	for _, slot := range slices.Sorted(maps.Keys(guest.Current)) {
 		if !guestconfig.NetworkSlots.Has(slot) {
 			continue
 		}
 		port := guestnet.PortOf(guest.Current[slot])
 		vlan, _ := strconv.Atoi(port.VLAN)
+		if isRunning && netmodel.DeletesVLANDevices(before, after, port.Bridge, vlan) {
+			return fmt.Sprintf("the devices for VLAN %d on %s are deleted with their VNet, and return only when a guest starts", vlan, port.Bridge)
+		}
 		for _, each := range append(netmodel.VLANsIn(port.Trunks), vlan) {
 			if is := after.GuestPath(port.Bridge, each); !is.IsOpen() && before.GuestPath(port.Bridge, each).IsOpen() {
 				return cmp.Or(is.Obstacle, port.Bridge+" is connected to no network card")

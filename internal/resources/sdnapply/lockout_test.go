@@ -168,3 +168,23 @@ func TestZoneOnAMissingBridgeUnderItsGuests(t *testing.T) {
 	w.wantRefusal(example().with(zone, o{"vlan": o{"bridge": "vmbr11"}}), "cut guests of node pve1 off", "web is connected to no network card", "101")
 	w.settleQuietly(example().with(zone, o{"vlan": o{"bridge": "vmbr1"}}))
 }
+
+func TestVNetThatSharesItsVLANWithARunningGuest(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		w := newWorkspace(t)
+		protocol.Must(t, w.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=vmbr0,tag=20"}))
+		w.settleQuietly(example())
+		retagged := example().with(vnet, o{"tag": 30})
+		w.settleQuietly(retagged)
+		w.settleQuietly(example())
+		protocol.Must(t, w.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/status/start", nil))
+		time.Sleep(time.Minute)
+		w.wantRefusal(configuration{}, "the devices for VLAN 20 on vmbr0", "101")
+		w.wantRefusal(retagged, "the devices for VLAN 20 on vmbr0", "101")
+		w.settle(retagged.allowingLockout())
+		if _, isConnected := w.SwitchVLAN(101, "net0"); isConnected {
+			t.Error("the refusal was needless")
+		}
+	})
+}

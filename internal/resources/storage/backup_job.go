@@ -215,7 +215,7 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 		announceJob(ctx, c)
 	}
 	job := plannedJob(c.Plan)
-	if inheritsRetention(c) && !c.Diags.HasError() { //nolint:contextcheck // It makes no call.
+	if !c.Diags.HasError() && inheritsRetention(ctx, c) {
 		job.NeedsConsent = backupjobs.GuardBackups(ctx, c.Client, job, c.Diags)
 	}
 	if !c.Diags.HasError() && isComparable {
@@ -225,11 +225,21 @@ func checkBackupJob(ctx context.Context, c *objects.Change) {
 
 // inheritsRetention reports whether a job's configuration does not say what it may delete. The first plan of a
 // replacement has decided for a job that the apply has deleted.
-func inheritsRetention(c *objects.Change) bool {
-	isWritten := retentionOf(c.Plan) != "" || !settings.IsFullyKnown(c.Plan.Values["retention"]) || !settings.IsNull(c.Plan.Values["prune"])
+func inheritsRetention(ctx context.Context, c *objects.Change) bool {
+	isWritten := retentionOf(c.Plan) != "" || !settings.IsFullyKnown(c.Plan.Values["retention"]) || !settings.IsNull(c.Plan.Values["prune"]) //nolint:contextcheck // It makes no call.
 	isRecreated := c.Data().Run().IsDestroyed(run.ResourceID{Type: "backup_job", ID: c.Plan.Text("id")})
 	isExempt := isRecreated || c.Data().Command.Destroys
-	return !isWritten && !isExempt && c.Plan.Text("storage") != ""
+	return !isWritten && !isExempt && c.Plan.Text("storage") != "" && !keepsOwnRetention(ctx, c)
+}
+
+// keepsOwnRetention reports whether an update leaves a retention or a refusal to prune that was set outside Terraform.
+func keepsOwnRetention(ctx context.Context, c *objects.Change) bool {
+	if !c.State.Exists() || c.Deletes {
+		return false
+	}
+	found, _ := c.Current(ctx) // The refresh has reported an error.
+	keepsRetention := found["prune-backups"] != "" && retentionOf(c.State) == ""
+	return keepsRetention || (found["remove"] == "0" && settings.IsNull(c.State.Values["prune"]))
 }
 
 // priorJob returns the job before the change, or the zero value if it only starts to run or to prune.

@@ -111,6 +111,18 @@ func TestAnExistingJobGoesOnPruning(t *testing.T) {
 	job.WantSettled(t, step{Config: config})
 }
 
+func TestAJobThatStartsToPruneOtherBackups(t *testing.T) {
+	t.Parallel()
+	lab, config := withOldBackups(t, newLab(t, "full")), poolJob("nightly").With(t, "pool", nil).With(t, "guests", []any{20011})
+	job, both := create(t, lab, "backup_job", config), config.With(t, "guests", []any{20010, 20011})
+	wantRejected(t, job, step{Config: both}, deletesBackups)
+
+	do(t, lab, "PUT", "/cluster/backup/nightly", "prune-backups", "keep-daily=30")
+	wantQuiet(t, settle(t, job, protocol.Update, both).Planning)
+	wantRejected(t, job, step{Config: both, Replace: true}, deletesBackups)
+	wantQuiet(t, job.Run(t, step{Config: both.With(t, "retention.keep_daily", 30), Replace: true}).Diagnostics())
+}
+
 func TestANewJobNeedsAListOfTheBackups(t *testing.T) {
 	t.Parallel()
 	lab, config := withOldBackups(t, newLab(t, "full")), poolJob("nightly")
