@@ -18,6 +18,7 @@ func (c StorageConfig) after(planned runfacts.Object) StorageConfig {
 	if content, isSet := values["content"]; isSet {
 		c.Content = codec.SplitList(content)
 	}
+	c.Retention = cmp.Or(Retention(values["prune-backups"]), c.Retention)
 	for key, flag := range map[string]*codec.Bool{"shared": &c.Shared, "snapshot-as-volume-chain": &c.VolumeChains} {
 		if value, isSet := values[key]; isSet {
 			*flag = value == "1" || value == UnknownValue

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // consentRemedy names the ways out for a job that has [Job.NeedsConsent].
@@ -37,6 +38,20 @@ func GuardBackups(ctx context.Context, client *proxmox.Client, job Job, diags *d
 	return prior.ID == ""
 }
 
+// plannedPools has the new pool of each guest that the run moves, by VMID.
+var plannedPools runfacts.Map[int, string]
+
+// PlanPoolChange records a guest's new pool, and repeats [GuardBackups] for the new jobs of that pool that were planned earlier.
+func PlanPoolChange(ctx context.Context, client *proxmox.Client, guest proxmox.Resource, diags *diag.Diagnostics) {
+	plannedPools.Put(client.Facts, guest.VMID, guest.Pool)
+	for _, job := range plannedJobs(client) {
+		if job.NeedsConsent && job.Pool != "" && job.Pool == guest.Pool {
+			job.Pool, job.Guests = "", []int{guest.VMID}
+			GuardBackups(ctx, client, job, diags)
+		}
+	}
+}
+
 // prunedBackups returns the backups to which the job applies an inherited, limited retention, and that retention. It
 // leaves out the guests of the prior job.
 func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client, prior Job) (volids []string, inherited proxmox.Retention, _ error) {
@@ -44,6 +59,8 @@ func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client, prior Jo
 	if err != nil || !exists {
 		return nil, "", err
 	}
+	planned, _, _ := client.View.Planned().StorageConfig(ctx, j.Storage)
+	storage.Retention = planned.Retention
 	nodes, nodesErr := client.View.Nodes(ctx)
 	guests, guestsErr := client.View.Guests(ctx)
 	if err := cmp.Or(nodesErr, guestsErr); err != nil {
@@ -54,7 +71,11 @@ func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client, prior Jo
 		covered[vmid] = !prior.covers(proxmox.Resource{VMID: vmid})
 	}
 	for _, guest := range guests {
-		covered[guest.VMID] = j.covers(guest) && !prior.covers(guest)
+		isPruned := prior.covers(guest)
+		if pool, isPlanned := plannedPools.Get(client.Facts, guest.VMID); isPlanned {
+			guest.Pool = pool
+		}
+		covered[guest.VMID] = j.covers(guest) && !isPruned
 		hasLocalBackups := !bool(storage.Shared) && storage.HasBackupsOn(guest.Node) && storage.Retention.Limit() > 0
 		if absence := proxmox.AbsenceOf(nodes, guest.Node); covered[guest.VMID] && hasLocalBackups && absence != "" {
 			unread = fmt.Errorf("node %s %s", guest.Node, absence)

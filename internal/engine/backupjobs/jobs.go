@@ -138,20 +138,28 @@ func (j Job) predecessor(ctx context.Context, client *proxmox.Client) Job {
 	return Job{}
 }
 
+// plannedJobs returns the enabled jobs that the run has planned so far, in no order.
+func plannedJobs(client *proxmox.Client) (jobs []Job) {
+	run := runfacts.Of[plans](client.Facts)
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	for _, job := range run.jobs {
+		if job != nil {
+			jobs = append(jobs, *job)
+		}
+	}
+	return jobs
+}
+
 // enabled returns the enabled backup jobs, sorted by ID, with the changes that the run has planned so far.
-func enabled(ctx context.Context, client *proxmox.Client) (jobs []Job) {
-	listed := listJobs(ctx, client)
+func enabled(ctx context.Context, client *proxmox.Client) []Job {
+	listed, jobs := listJobs(ctx, client), plannedJobs(client)
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	for _, each := range listed {
 		if _, isPlanned := run.jobs[each["id"]]; !isPlanned && each["enabled"] != "0" {
 			jobs = append(jobs, parse(each))
-		}
-	}
-	for _, job := range run.jobs {
-		if job != nil {
-			jobs = append(jobs, *job)
 		}
 	}
 	slices.SortFunc(jobs, func(a, b Job) int { return cmp.Compare(a.ID, b.ID) })

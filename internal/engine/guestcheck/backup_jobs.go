@@ -46,6 +46,9 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if old.Pool != "" && old.Pool != planned.Pool && !handover.IsRepeated(ctx) {
 		backupjobs.WarnOfPoolChange(ctx, c.Client, old, planned, isPoolKnown, &f.Diagnostics)
 	}
+	if !isNew && isPoolKnown && old.Pool != planned.Pool {
+		backupjobs.PlanPoolChange(ctx, c.Client, planned.Resource, &f.Diagnostics)
+	}
 	if startsUnderHA(c) {
 		backupjobs.PlanHAGuest(ctx, c.Client, planned, &f.Diagnostics)
 	}

@@ -46,13 +46,26 @@ func RecordOutlook(ctx context.Context, data *tfbase.ProviderData, vmid int, out
 	}
 }
 
+// promisedOutlook returns what the guest's plan has promised. The zero value promises nothing.
+func (b *Blocker) promisedOutlook(ctx context.Context) (outlook run.Outlook) {
+	_ = json.Unmarshal(handover.PromiseFor(ctx, guestThing(b.VMID)), &outlook)
+	return outlook
+}
+
 // WillLeave reports whether the apply has yet to destroy the guest, or to take it off the object.
 func (b *Blocker) WillLeave(ctx context.Context, data *tfbase.ProviderData) bool {
-	var outlook run.Outlook
-	if json.Unmarshal(handover.PromiseFor(ctx, guestThing(b.VMID)), &outlook) != nil {
-		return false
+	return !b.MustLeaveFirst && b.promisedOutlook(ctx).Ends(b.Tie) && !data.Run().Guest(b.VMID).IsApplied
+}
+
+// awaitDestroys waits for the promised destroys of guests that are under way, because one may fail.
+func awaitDestroys(ctx context.Context, data *tfbase.ProviderData, users []User) {
+	var vmids []int
+	for _, user := range users {
+		if user.Blocker != nil && user.Blocker.promisedOutlook(ctx).IsDestroyed {
+			vmids = append(vmids, user.Blocker.VMID)
+		}
 	}
-	return !b.MustLeaveFirst && outlook.Ends(b.Tie) && !data.Run().Guest(b.VMID).IsApplied
+	data.Run().AwaitWork(ctx, vmids)
 }
 
 // AwaitBlockers waits for what the apply does with the guests that block a deletion. The CLI does not order a guest and an

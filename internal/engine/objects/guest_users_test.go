@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
@@ -124,6 +125,19 @@ func TestObjectIsKeptIfItsGuestMayNotLeave(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestObjectWaitsForADestroyThatFails(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, object, guest := tie{object: loneBridge, guest: configured{"vm", stoppedVM}, on: onBridge("vmbr7")}.create(t)
+		deletion, destroy := object.Save(t, protocol.Step{}), guest.Save(t, protocol.Step{})
+		lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/qemu/20000", Delay: time.Minute, Status: http.StatusInternalServerError, Text: "not now", Times: -1})
+		var applies sync.WaitGroup
+		applies.Go(func() { destroy.Apply(t).Errors().WantContains(t, "not now") })
+		deletion.Apply(t).Single(t, "it is in use", "guest 20000")
+		applies.Wait()
+	})
 }
 
 func TestPendingChangeKeepsTheMapping(t *testing.T) {

@@ -111,6 +111,7 @@ func (d deletionCheck) findAgain(ctx context.Context, shown ShownUsers) (blocked
 			continue
 		}
 		users, effect := use.Find(ctx, d.Change)
+		awaitDestroys(ctx, d.data, users)
 		users = slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil && user.Blocker.WillLeave(ctx, d.data) })
 		blocked.addBlockingUsers(use, users, effect)
 		if left := d.Staying(users); shown.IsReportDue && effect.Afterwards != "" && len(left) > 0 {

@@ -25,6 +25,9 @@ func plannedStorage(c *objects.Change) proxmox.Object {
 	if kind.shared {
 		planned["shared"] = "1"
 	}
+	if kept := retentionOf(c.Plan); kept != retentionOf(c.State) {
+		planned["prune-backups"] = string(cmp.Or(kept, proxmox.KeepAll)) // The apply checks a job against an unknown one.
+	}
 	if chains := settings.Field(c.Plan.Values[name], volumeChainsName); !settings.IsNull(chains) {
 		planned[volumeChainsKey] = codec.FormatBool(!settings.IsFalse(chains))
 	}

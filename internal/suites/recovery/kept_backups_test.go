@@ -120,7 +120,36 @@ func TestAJobThatStartsToPruneOtherBackups(t *testing.T) {
 	do(t, lab, "PUT", "/cluster/backup/nightly", "prune-backups", "keep-daily=30")
 	wantQuiet(t, settle(t, job, protocol.Update, both).Planning)
 	wantRejected(t, job, step{Config: both, Replace: true}, deletesBackups)
-	wantQuiet(t, job.Run(t, step{Config: both.With(t, "retention.keep_daily", 30), Replace: true}).Diagnostics())
+	wantQuiet(t, job.Run(t, step{Config: both.With(t, "retention.keep_daily", 30), Replace: true}).Diagnostics().Errors())
+}
+
+func TestAGuestThatJoinsThePoolOfANewJob(t *testing.T) {
+	t.Parallel()
+	lab, config := newLab(t, "full"), vmOn("local-lvm").With(t, "vmid", 20010)
+	do(t, lab, "POST", "/pools", "poolid", "other")
+	vm, job := create(t, lab, "vm", config), lab.Manage(t, "proxmox_backup_job")
+	do(t, lab, "PUT", "/storage/local", "prune-backups", "keep-last=2")
+	backUp(t, lab)
+	plans := []func() protocol.Diagnostics{
+		func() protocol.Diagnostics { return vm.Save(t, step{Config: config.With(t, "pool", "other")}).Planning },
+		func() protocol.Diagnostics {
+			return job.Save(t, step{Config: poolJob("nightly").With(t, "pool", "other")}).Planning
+		},
+	}
+	for first := range plans {
+		lab.NextRun(t)
+		wantQuiet(t, plans[first]().Errors())
+		plans[1-first]().Errors().Single(t, deletesBackups)
+	}
+}
+
+func TestANewJobSeesThePlannedRetentionOfItsStorage(t *testing.T) {
+	t.Parallel()
+	lab := withOldBackups(t, newLab(t, "full"))
+	storage, _ := lab.Import(t, "proxmox_storage", "local", nil)
+	config := object{"name": "local", "dir": object{"path": "/var/lib/vz"}, "content": storage.State["content"], "retention": object{"keep_all": true}}
+	wantQuiet(t, storage.Save(t, step{Config: config}).Planning.Errors())
+	wantQuiet(t, lab.Manage(t, "proxmox_backup_job").Save(t, step{Config: poolJob("nightly")}).Planning)
 }
 
 func TestANewJobNeedsAListOfTheBackups(t *testing.T) {

@@ -72,7 +72,7 @@ var Table = &settings.Group{
 			Name: "password_wo", Source: settings.Secret,
 			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(5), validators.Password()}},
 			Doc: "The root password inside the container. Write-only: it is never stored in the state or the plan. " +
-				"It is set only when the container is created or reinstalled.",
+				"It is set only when the container is created or reinstalled. It can be a hash from `openssl passwd -6`, but not one of yescrypt or `$2b$`.",
 		},
 		guestschema.WaitFor("container", "the addresses are then in the state after the first apply.", nil),
 		guestschema.OnWaitTimeout("container"),

@@ -139,7 +139,7 @@ var CloudInitGroup = &settings.Group{
 			Name: "password_wo", Source: settings.Secret,
 			Form:     settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password()}},
 			ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
-			Doc: "The user's password. Write-only: it is never stored in the state or plan. " +
+			Doc: "The user's password, or a hash from `openssl passwd -6`, but not one of yescrypt or `$2b$`. Write-only: it is never stored in the state or plan. " +
 				"If an imported VM already has a password, adding this attribute does not overwrite it. If you remove the attribute, the next change of `cloud_init`, such as of `password_wo_version`, deletes the password.",
 		},
 		{
