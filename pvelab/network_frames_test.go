@@ -61,7 +61,7 @@ func TestNodeIsCutOff(t *testing.T) {
 			l.locked(func() {
 				n.takePending()
 				l.commitSDN()
-				n.reload()
+				n.reload(n.network)
 				l.plug(&guest{node: "pve1", kind: kindQemu}, "net0", map[string]string{"bridge": "vmbr0", "tag": each.guestVLAN})
 			})
 			if l.responds("pve1") == each.isCutOff {

@@ -185,7 +185,7 @@ func (l *Lab) reloadNetwork(c *call, name string) (upid string) {
 		}
 		var failures []string
 		l.locked(func() {
-			n.reload()
+			n.reload(before)
 			failures = n.attachPorts()
 		})
 		for _, line := range failures {
@@ -207,10 +207,10 @@ func (n *node) takePending() {
 
 // reload brings up autostart interfaces and takes down deleted ones. A node whose address no frame
 // reaches goes offline.
-func (n *node) reload() {
+func (n *node) reload(before interfaces) {
 	n.bringUp()
 	// A device that leaves the SDN's file is deleted, even if guests use it too.
-	devices := n.generateSDN()
+	devices := n.generateSDN(before)
 	maps.DeleteFunc(n.guestVLANs, func(name, _ string) bool { return n.sdnDevices.ports[name] != "" && devices.ports[name] == "" })
 	n.sdnVersion, n.sdnDevices = n.lab.sdn.version, devices
 	if !n.hasAddress() {

@@ -20,12 +20,13 @@ type sdnDevices struct {
 	serviceBridges []string
 }
 
-// generateSDN returns the devices of a node's VNets. The lab has none for Open vSwitch, VXLAN and EVPN.
-func (n *node) generateSDN() sdnDevices {
+// generateSDN returns the devices of a node's VNets. PVE fits them to the bridges that the kernel has before the reload.
+// The lab has none for Open vSwitch, VXLAN and EVPN.
+func (n *node) generateSDN(kernel interfaces) sdnDevices {
 	d := sdnDevices{ports: map[string]string{}, uplinks: map[string]string{}}
 	for id, vnet := range n.lab.vnetsOn(n.name) {
 		zone := n.lab.runningSDN(zonesFile).byID[vnet.str("zone")]
-		bridge := n.network.byName[zone.str("bridge")]
+		bridge := kernel.byName[zone.str("bridge")]
 		switch {
 		case zone["type"] == "simple" && !zone.boolean("dedicated-vrf"):
 			d.addresses = append(d.addresses, n.lab.gatewaysOf(id)...)

@@ -130,7 +130,9 @@ func (s *settings) credentials() []*setting {
 const labVariable = "PVELAB_ALLOWED_ENDPOINTS"
 
 func (s *settings) readEndpoints(env lookup) {
-	s.labEndpoints, _ = env(labVariable)
+	if endpoints, isSet := env(labVariable); isSet {
+		s.labEndpoints = endpoints
+	}
 	if !s.endpoint.isSet() {
 		fill(env, s.fallbackEndpoints)
 	}

@@ -102,10 +102,25 @@ func (v Vitals) diversionsIn(n Network) (cuts []Cut) {
 			case attracted >= 0 && v.Own[prefix.Addr()].Why == "":
 				link := peers[sorted[attracted]]
 				cuts = append(cuts, Cut{link, name, cause + "all traffic for " + link.Why + "."})
+			case n[name][gatewaysKey] != "" && n.surrounding(prefix) != "":
+				cuts = append(cuts, Cut{VitalLink{}, name, cause + "traffic for the subnet of " + n.surrounding(prefix) + "."})
 			}
 		}
 	}
 	return cuts
+}
+
+// surrounding returns one of the node's own interfaces whose subnet contains that of a VNet, or "". A single address
+// is routed on purpose.
+func (n Network) surrounding(prefix netip.Prefix) (first string) {
+	contains := func(other netip.Prefix) bool { return other.Overlaps(prefix) && other.Bits() <= prefix.Bits() }
+	for name, each := range n {
+		isOuter := each[roleKey] == "" && !prefix.IsSingleIP() && slices.ContainsFunc(prefixesOf(each), contains)
+		if isOuter && (first == "" || name < first) {
+			first = name
+		}
+	}
+	return first
 }
 
 // hasOwn reports whether an interface has an address.

@@ -156,6 +156,20 @@ func (s SDN) VNetsOn(node, bridge string) (names []string) {
 	return names
 }
 
+// VNetsOfChangedBridges returns the sorted VNets whose devices depend on what a change does to their bridge.
+func (s SDN) VNetsOfChangedBridges(node string, before, after Network) (names []string) {
+	for name := range after {
+		staysAware := before.IsVLANAware(name) && after.IsVLANAware(name)
+		staysPlain := before.IsPlainBridge(name) && after.IsPlainBridge(name) && slices.Equal(before.Ports(name), after.Ports(name))
+		staysOVS := before[name]["type"] == after[name]["type"] && after[name]["type"] != "bridge"
+		if after.IsBridge(name) && !staysAware && !staysPlain && !staysOVS {
+			names = append(names, s.VNetsOn(node, name)...)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // gateways returns the addresses that the subnets give each VNet.
 func (s SDN) gateways() map[string][]string {
 	all := map[string][]string{}

@@ -30,6 +30,8 @@ func (l VitalLink) And(other VitalLink) VitalLink {
 // Risk returns the summary of an error about the link.
 func (l VitalLink) Risk(node string) string {
 	switch {
+	case l.Why == "":
+		return "This network change may cut an address of node " + node + " off from its subnet"
 	case !l.IsCorosync:
 		return "This network change may cut the provider off from node " + node
 	case l.IsProvider:

@@ -91,7 +91,7 @@ func TestPendingVNetNeedsSDNApply(t *testing.T) {
 	vm := protocol.Object{"name": "web", "template": 9000, "node": "pve1", "network": protocol.Object{"net0": protocol.Object{"bridge": "web"}}}
 	_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vm)
 	diagnostics.Errors().Single(t, `There is no bridge "web"`)
-	if plan, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{}); plan == nil {
+	if plan, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{"apply_waiting": true}); plan == nil {
 		t.Fatal(diagnostics)
 	}
 	if plan, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vm); plan == nil {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -78,7 +80,7 @@ func (e *networkEdit) writeAndReload(ctx context.Context) error {
 	}
 	if err == nil {
 		e.warnOfMovedLines(*s.staged)
-		err = e.reattachMovedPorts(ctx, s)
+		err = e.reloadAgain(ctx, s)
 	}
 	if err != nil && len(s.edited) > 0 && !errors.As(err, new(remainsError)) {
 		return s.takeBack(ctx, err)
@@ -86,16 +88,19 @@ func (e *networkEdit) writeAndReload(ctx context.Context) error {
 	return err
 }
 
-// reattachMovedPorts reloads once more after a port has moved. If ifupdown2 has come to the new bridge first, the old
-// one has released the port afterwards, which leaves it in neither.
-func (e *networkEdit) reattachMovedPorts(ctx context.Context, s *staging) error {
-	moved := layoutOf(s.last).model().PortsMovedSince(layoutOf(s.before).model())
+// reloadAgain reloads once more where one reload is not enough. If ifupdown2 has come to a moved port's new bridge first,
+// the old one has released the port afterwards, which leaves it in neither. And PVE builds the VNets for their bridge as
+// it was before the reload.
+func (e *networkEdit) reloadAgain(ctx context.Context, s *staging) error {
+	before, after := layoutOf(s.before).model(), layoutOf(s.last).model()
+	sdn, _, _ := netmodel.ReadSDN(ctx, s.client) // The checks have reported an error.
+	unfinished := slices.Concat(after.PortsMovedSince(before), sdn.VNetsOfChangedBridges(e.node, before, after))
 	switch {
-	case len(moved) == 0:
+	case len(unfinished) == 0:
 		return nil
 	case s.last.PendingDiff != "":
-		e.diags.AddWarning("A moved port may be in no bridge until the next reload",
-			"Node "+e.node+" needs a second reload for "+objects.JoinNames(moved)+", which would activate the pending changes of someone else. Review and apply them under System > Network of the node.")
+		e.diags.AddWarning("A moved port or a VNet may not work until the next reload",
+			"Node "+e.node+" needs a second reload for "+objects.JoinNames(unfinished)+", which would activate the pending changes of someone else. Review and apply them under System > Network of the node.")
 		return nil
 	}
 	return s.activate(ctx, e.edited())

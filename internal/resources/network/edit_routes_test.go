@@ -98,6 +98,22 @@ func TestPlanOfABridgeNamesTheGuestsOnItsVNets(t *testing.T) {
 	wantRun(t, object, nil)
 }
 
+func TestVNetsFollowTheirBridge(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	applyVNet(t, lab, "vmbr5", 20)
+	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
+	aware := o{"bridge": o{"ports": []any{"eth2"}, "vlan_aware": true}}
+	wantReloads(t, lab, object, named("vmbr5", bridgeOn("eth1")), 2)
+	runGuest(t, lab, 101, "bridge=web")
+	for _, entry := range []o{bridgeOn("eth2"), aware} {
+		wantVLAN(t, lab, 20)
+		wantReloads(t, lab, object, named("vmbr5", entry), 2)
+	}
+	wantReloads(t, lab, object, named("vmbr5", aware.With(t, "comment", "Guests")), 1)
+	wantVLAN(t, lab, 20)
+}
+
 func TestRefusalsNameCorosyncAndTheSafeWayOut(t *testing.T) {
 	t.Parallel()
 	m := managementOn(t, objecttest.NewLab(t))

@@ -188,3 +188,11 @@ func TestVNetThatSharesItsVLANWithARunningGuest(t *testing.T) {
 		}
 	})
 }
+
+func TestSubnetInThatOfAnotherAddress(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	storage := o{"node": "pve1", "name": "vmbr7", "bridge": o{}, "ipv4": o{"address": "10.7.0.200/24"}}
+	w.wantRefusal(simpleSubnet("10.7.0.0/25", "10.7.0.1").with(bridge, storage), "an address of node pve1 off from its subnet", "the subnet of vmbr7")
+	w.settleQuietly(simpleSubnet("10.7.0.9/32", "10.7.0.200").with(bridge, storage))
+}
