@@ -148,7 +148,7 @@ func TestVolumeIsInOneBackupAndIsNotRestored(t *testing.T) {
 	restored := vmWith(volid, object{"restore_from": holding[0]})
 	apply(t, lab, vm, restored).WantContains(t, "A proxmox_volume is not restored")
 	wantEmpty(t, lab, vm, restored)
-	if real := configOf(t, lab, 20001); !strings.HasPrefix(real["scsi1"], volid+",") || real["unused0"] == "" {
+	if real := configOf(t, lab, 20002); !strings.HasPrefix(real["scsi1"], volid+",") || real["unused0"] == "" {
 		t.Errorf("the restored VM has %v, want the volume in scsi1 and the restored copy in unused0", real)
 	}
 }
