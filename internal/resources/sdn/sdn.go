@@ -57,7 +57,7 @@ var (
 				{Name: "qinq", Doc: "A QinQ zone: VLANs stacked in a service VLAN of a bridge.", Settings: []settings.Setting{
 					rows.Required("bridge", "bridge", "The bridge to use, which must exist on each node."),
 					{Name: "tag", Key: "tag", Place: settings.Whole{}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 4094}, Doc: "The service (outer) VLAN tag."},
-					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The service VLAN's protocol: `802.1q` or `802.1ad`."},
+					{Name: "protocol", Key: "vlan-protocol", Place: settings.Whole{}, Form: settings.Choice("802.1q", "802.1ad"), Absent: types.StringValue("802.1q"), Doc: "The service VLAN's protocol: `802.1q` or `802.1ad`. The latter also applies to all other VLANs of a VLAN-aware bridge, so give such a zone a bridge of its own."},
 				}},
 				{Name: "vxlan", Doc: "A VXLAN zone: layer 2 tunnels between nodes.", Settings: []settings.Setting{
 					{Name: "peers", Key: "peers", Place: settings.Whole{}, Form: peerAddresses, Doc: "The IP addresses of all nodes in the zone (the tunnel endpoints). Set either this or `fabric`."},

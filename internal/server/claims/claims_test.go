@@ -95,7 +95,8 @@ func TestDeposedObjectResetsOnlyWhatItsSuccessorLacks(t *testing.T) {
 	replace("cluster_options", o{"keyboard": "de", "next_id": o{"lower": 200, "upper": 900}}, o{"keyboard": "fr", "next_id": o{"lower": 300}})
 	wantField(t, lab.Lab, "/cluster/options", "next-id", "map[lower:300]")
 
-	replace("firewall", firewall.With(t, "aliases", o{"nas": "192.0.2.1", "old": "192.0.2.2"}), firewall.With(t, "aliases", o{"nas": "192.0.2.3"}))
+	exclusive := firewall.With(t, "ownership", "exclusive") // The creation does not know that the old alias is its own.
+	replace("firewall", exclusive.With(t, "aliases", o{"nas": "192.0.2.1", "old": "192.0.2.2"}), exclusive.With(t, "aliases", o{"nas": "192.0.2.3"}))
 	if aliases := do(t, lab.Lab, http.MethodGet, "/cluster/firewall/aliases", nil).([]any); len(aliases) != 1 {
 		t.Errorf("want only the alias nas, got %v", aliases)
 	}

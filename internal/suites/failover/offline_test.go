@@ -96,7 +96,7 @@ func secondNodeCases(t *testing.T) map[string]secondNodeCase {
 		"create a template":          {kind: "proxmox_template", to: template},
 		"move a template there":      {kind: "proxmox_template", from: template, to: with(template, o{"node": "pve3"}), says: "is not migrated"},
 		"destroy a template":         {kind: "proxmox_template", from: template},
-		"apply the SDN":              {kind: "proxmox_sdn_apply", to: o{}},
+		"apply the SDN":              {kind: "proxmox_sdn_apply", to: o{"apply_waiting": true}, says: "apply_waiting"},
 		"destroy a storage":          {kind: "proxmox_storage", from: o{"name": "extra", "dir": o{"path": "/srv/extra"}, "content": []any{"iso"}}},
 		"destroy a pool":             {kind: "proxmox_pool", from: o{"name": "extra"}},
 	}
