@@ -61,7 +61,7 @@ func (c *tokenAuth) authorize(req *http.Request, _ http.RoundTripper) (string, e
 }
 
 // tokenScheme starts the Authorization header of an API token.
-const tokenScheme = "PVEAPIToken="
+const tokenScheme = "PVEAPIToken=" //nolint:gosec // It is the name of the scheme.
 
 // header returns the value of the Authorization header.
 func (c *tokenAuth) header() string {

@@ -21,7 +21,7 @@ const ownsAllDomains = "exclusive"
 // state, so the first one decides.
 func checkUnshownDomains(ctx context.Context, c *objects.Change) {
 	node, acme := c.Plan.Text("node"), c.Plan.Values["acme"]
-	isDecided := node != "" && !settings.IsNull(acme) && settings.IsFullyKnown(settings.Field(acme, "domains"))
+	isDecided := node != "" && !settings.IsNull(acme) && settings.IsFullyKnown(settings.Field(acme, "domains")) //nolint:contextcheck // It makes no call.
 	if c.Client == nil || !isDecided || c.Data().Command.Destroys || handover.PlanOf(ctx).IsSecond {
 		return
 	}

@@ -175,7 +175,7 @@ func TestCloneWhoseOnlyDiskMovesToSharedStorageIsNotReplicated(t *testing.T) {
 func TestRestoredUnfinishedGuestIsNamed(t *testing.T) {
 	replay(t, history{Version: "8.4", Storage: "local-thick", Steps: []step{
 		{
-			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}},
+			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"vmid":20001}`}},
 			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
 			Want:     succeeded,
 		},
@@ -184,7 +184,7 @@ func TestRestoredUnfinishedGuestIsNamed(t *testing.T) {
 			Edits:  []edit{{Of: "proxmox_vm.a"}},
 			Want:   succeeded,
 		},
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"vmid":20001}`}}, Want: succeeded},
 		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}, Want: succeeded},
 	}, Obstacles: []outcome{failed + "Cannot create VM: an earlier run left it unfinished"}})
 }

@@ -203,13 +203,13 @@ func TestVolumeIsDeletedAfterItsSnapshot(t *testing.T) {
 func TestRestoredFormerMemberIsTakenOutOfItsGroup(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
 		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"vmid":20001}`},
 			{Of: "proxmox_vm.a", Path: "rolling_update", Value: `{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m"}`},
 		}, Want: succeeded},
 		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
 		{Before: []act{{Do: "delete", On: "proxmox_vm.a"}}, Want: succeeded},
 		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}, Want: succeeded},
-		{Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "vmid"}}, Want: succeeded},
 		{
 			Edits: []edit{
 				{Of: "proxmox_vm.a", Path: "reboot", Value: `"auto"`},

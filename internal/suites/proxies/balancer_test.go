@@ -127,7 +127,9 @@ func TestGuestBehindABalancerGetsItsFirewall(t *testing.T) {
 	t.Parallel()
 	duringEachOutage(t, func(t *testing.T, lab *protocol.Lab) {
 		before := len(lab.Volumes())
+		lab.Through(t, "pve1") // An upload runs as a task of the node that gets it, which the others may be unable to read.
 		vm := apply(t, lab.Manage(t, "proxmox_vm"), web.With(t, "vmid", 20000).With(t, "seed", o{"storage": "seeds", "user": "ops"}))
+		lab.Through(t, "balancer")
 		firewall := apply(t, lab.Manage(t, "proxmox_firewall"), o{"scope": o{"vm": 20000}, "options": o{"enabled": true, "policy_in": "DROP"}})
 		wantListed(t, lab, "/nodes/pve1/qemu/20000/firewall/options", "DROP", true)
 		apply(t, firewall, nil)
