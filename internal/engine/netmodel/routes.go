@@ -72,8 +72,8 @@ func (v Vitals) linkOfGateway(n Network, each proxmox.Object) (link VitalLink) {
 // Cut is one way in which a change cuts a node off.
 type Cut struct {
 	Link VitalLink
-	// Interface has the change, which Cause describes in a sentence.
-	Interface, Cause string
+	// Cause is a sentence that starts with the name of an interface.
+	Cause string
 }
 
 // Diversions returns the addresses that newly keep the node from reaching the provider, its gateway or another node.
@@ -98,25 +98,25 @@ func (v Vitals) diversionsIn(n Network) (cuts []Cut) {
 			attracted := slices.IndexFunc(sorted, func(peer netip.Addr) bool { return n.attracts(name, prefix, peer) })
 			switch taken, isTaken := peers[prefix.Addr()]; {
 			case isTaken:
-				cuts = append(cuts, Cut{taken, name, cause + taken.Why + "."})
+				cuts = append(cuts, Cut{taken, cause + taken.Why + "."})
 			case attracted >= 0 && v.Own[prefix.Addr()].Why == "":
 				link := peers[sorted[attracted]]
-				cuts = append(cuts, Cut{link, name, cause + "all traffic for " + link.Why + "."})
-			case n[name][gatewaysKey] != "" && n.surrounding(prefix) != "":
-				cuts = append(cuts, Cut{VitalLink{}, name, cause + "traffic for the subnet of " + n.surrounding(prefix) + "."})
+				cuts = append(cuts, Cut{link, cause + "all traffic for " + link.Why + "."})
+			case n[name][gatewaysKey] != "" && n.overlapping(prefix) != "":
+				cuts = append(cuts, Cut{VitalLink{}, fmt.Sprintf("%s has the subnet %s, which overlaps that of %s, so some hosts get no response.", n.nameInSentence(name), prefix.Masked(), n.overlapping(prefix))})
 			}
 		}
 	}
 	return cuts
 }
 
-// surrounding returns one of the node's own interfaces whose subnet contains that of a VNet, or "". A single address
+// overlapping returns one of the node's own interfaces whose subnet overlaps that of a VNet, or "". A single address
 // is routed on purpose.
-func (n Network) surrounding(prefix netip.Prefix) (first string) {
-	contains := func(other netip.Prefix) bool { return other.Overlaps(prefix) && other.Bits() <= prefix.Bits() }
+func (n Network) overlapping(prefix netip.Prefix) (first string) {
+	overlaps := func(other netip.Prefix) bool { return other.Overlaps(prefix) && !other.IsSingleIP() && !prefix.IsSingleIP() }
 	for name, each := range n {
-		isOuter := each[roleKey] == "" && !prefix.IsSingleIP() && slices.ContainsFunc(prefixesOf(each), contains)
-		if isOuter && (first == "" || name < first) {
+		isOwn := each[roleKey] == "" && slices.ContainsFunc(prefixesOf(each), overlaps)
+		if isOwn && (first == "" || name < first) {
 			first = name
 		}
 	}
@@ -156,7 +156,7 @@ func (v Vitals) Rewired(before, after Network) []Cut {
 	var cuts []Cut
 	for _, name := range before.names() {
 		if link, isVital := v.LinkOn(before, before[name]); isVital && !slices.Equal(before.Below(name), after.Below(name)) {
-			cuts = append(cuts, Cut{link, name, fmt.Sprintf("%s has %s, and its connection to the switch changes.", name, link.Why)})
+			cuts = append(cuts, Cut{link, fmt.Sprintf("%s has %s, and its connection to the switch changes.", name, link.Why)})
 		}
 	}
 	return cuts

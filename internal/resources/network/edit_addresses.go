@@ -14,13 +14,15 @@ func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout,
 	vitals, _ := netmodel.ReadVitals(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
 	e.refuseConflictsWithSDN(ctx, current, final)
 	e.checkBlockedAddresses(ctx, vitals, current.model(), final.model(), guests)
-	cuts := vitals.Diversions(e.modelOf(ctx, current), e.modelOf(ctx, final))
+	sdn, _, _ := netmodel.ReadSDNWithSubnets(ctx, e.data.Client) // modelOf has reported an error.
+	sdn = sdn.Planned(e.data.Client)
+	cuts := vitals.Diversions(current.model().WithSDN(sdn, e.node), final.model().WithSDN(sdn, e.node))
 	for _, cut := range cuts {
 		detail := "On node " + e.node + ", " + cut.Cause + " Correct the address or its prefix length"
 		if e.allowsLockout {
-			e.diags.AddAttributeWarning(e.pathOf(cut.Interface), cut.Link.Risk(e.node), detail+". The provider cannot revert a change that cuts it off.")
+			e.diags.AddWarning(cut.Link.Risk(e.node), detail+". The provider cannot revert a change that cuts it off.")
 		} else {
-			e.diags.AddAttributeError(e.pathOf(cut.Interface), cut.Link.Risk(e.node), detail+". If it is intended, set allow_lockout = true.")
+			e.diags.AddError(cut.Link.Risk(e.node), detail+". If it is intended, set allow_lockout = true.")
 		}
 	}
 	if len(cuts) == 0 {

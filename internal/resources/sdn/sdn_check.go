@@ -255,11 +255,16 @@ var subnetDeletion = objects.Deletion{
 	},
 }
 
-// checkSubnet rejects a new subnet on a VLAN-aware VNet.
+// checkSubnet rejects a new subnet on a VLAN-aware VNet, and warns that a reload does not remove the rules for SNAT.
 func checkSubnet(ctx context.Context, c *objects.Change) {
-	name := c.Plan.Text("vnet")
+	name, snat := c.Plan.Text("vnet"), c.Plan.Values["snat"]
 	if name == "" {
 		return
+	}
+	if isTurnedOff := settings.IsNull(snat) || settings.IsFalse(snat); isTurnedOff && settings.IsTrue(c.State.Values["snat"]) {
+		c.Diags.AddAttributeWarning(path.Root("snat"), "An SDN subnet keeps its NAT until the nodes reboot",
+			"Proxmox VE does not remove the rules for "+c.State.Text("cidr")+", so its guests still reach other networks. Reboot the nodes, or "+
+				"delete on each node the rules that `iptables -t nat -S POSTROUTING` shows for it.")
 	}
 	if vnet, _ := c.Client.View.Planned().Object(ctx, vnetsPath, "vnet", name); vnet["vlanaware"] == "1" { // PVE checks again.
 		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another VNet.")

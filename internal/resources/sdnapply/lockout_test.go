@@ -193,6 +193,17 @@ func TestSubnetInThatOfAnotherAddress(t *testing.T) {
 	t.Parallel()
 	w := newWorkspace(t)
 	storage := o{"node": "pve1", "name": "vmbr7", "bridge": o{}, "ipv4": o{"address": "10.7.0.200/24"}}
-	w.wantRefusal(simpleSubnet("10.7.0.0/25", "10.7.0.1").with(bridge, storage), "an address of node pve1 off from its subnet", "the subnet of vmbr7")
+	w.wantRefusal(simpleSubnet("10.7.0.0/25", "10.7.0.1").with(bridge, storage), "an address of node pve1 off from its subnet", "overlaps that of vmbr7")
 	w.settleQuietly(simpleSubnet("10.7.0.9/32", "10.7.0.200").with(bridge, storage))
+
+	apart := simpleSubnet("10.8.0.0/24", "10.8.0.1").with(bridge, storage)
+	w.settleQuietly(apart)
+	w.wantRefusal(apart.with(bridge, o{"ipv4": o{"address": "10.8.0.2/25"}}), "an address of node pve1 off from its subnet", "overlaps that of vmbr7")
+}
+
+func TestEndOfSNATWarns(t *testing.T) {
+	t.Parallel()
+	w, config := newWorkspace(t), simpleSubnet("10.7.0.0/24", "10.7.0.1")
+	w.settleQuietly(config.with(subnet, o{"snat": true}))
+	w.settle(config).Single(t, "keeps its NAT", "10.7.0.0/24")
 }
