@@ -252,8 +252,24 @@ func GuestsAtRisk(before, after Network) (bridges []string) {
 		if each[guestsOfKey] != "" && after[name] == nil {
 			bridges = append(bridges, each[guestsOfKey])
 		}
+		if MovesSubnet(before, after, name) {
+			bridges = append(bridges, name)
+		}
 	}
 	return bridges
+}
+
+// MovesSubnet reports whether a bridge or VNet is deleted, and another interface gets its subnet. A reload keeps a
+// bridge with its address while a guest is connected, and its route then wins.
+func MovesSubnet(before, after Network, bridge string) bool {
+	if after[bridge] != nil {
+		return false
+	}
+	return slices.ContainsFunc(prefixesOf(before[bridge]), func(prefix netip.Prefix) bool {
+		return slices.ContainsFunc(after.names(), func(name string) bool {
+			return slices.ContainsFunc(prefixesOf(after[name]), prefix.Overlaps) && !slices.ContainsFunc(prefixesOf(before[name]), prefix.Overlaps)
+		})
+	})
 }
 
 // DeletesVLANDevices reports whether a VNet takes the devices with it on which the running guests with its VLAN depend.

@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/child"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 )
 
@@ -22,9 +22,9 @@ func TestALabIsNotReachedThroughAProxy(t *testing.T) {
 	}
 	const isChild = "TEST_WITH_PROXY"
 	if os.Getenv(isChild) == "" {
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-		child.Env = []string{isChild + "=1"}
-		if out, err := child.CombinedOutput(); err != nil {
+		again := child.Command(t, os.Args[0], "-test.run=^"+t.Name()+"$")
+		again.Env = []string{isChild + "=1"}
+		if out, err := again.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 		return

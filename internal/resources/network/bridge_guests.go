@@ -32,9 +32,16 @@ func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]obj
 		effect.HowToReplace = "Stop its guests first."
 		return guests, effect
 	}
+	running := use
+	running.Matches = isRunning
+	if !c.Rechecks && givesSubnetAway(ctx, c, b) {
+		guests, _ := running.Find(ctx, c, "", b.String(), "")
+		if staying := c.Staying(guests); len(staying) > 0 {
+			c.Diags.AddError("Running guests would lose their gateway on a deleted bridge", "Another interface gets the subnet of "+b.String()+
+				", but the node keeps a bridge with its route while a guest runs on it. Stop these guests in an earlier apply: "+objects.JoinNames(staying)+".")
+		}
+	}
 	if !c.Rechecks && givesPortAway(c, b) {
-		running := use
-		running.Matches = isRunning
 		running.Warn(ctx, c, "Guests lose their network on a changed bridge", b.String(),
 			"The node keeps a bridge and its ports while a guest is connected. Another interface gets one of these ports, so stop the guests in an earlier apply.")
 	}
@@ -50,4 +57,10 @@ func givesPortAway(c *objects.Change, b nodeBridge) bool {
 	isOwn := func(port string) bool { return slices.Contains(portsOf(c.State), port) }
 	planned := slices.Collect(maps.Values(c.Client.View.PlannedInterfaces(b.node)))
 	return slices.ContainsFunc(planned, func(other proxmox.Object) bool { return slices.ContainsFunc(portsIn(other), isOwn) })
+}
+
+// givesSubnetAway reports whether an interface that the run has planned gets the subnet of the deleted bridge.
+func givesSubnetAway(ctx context.Context, c *objects.Change, b nodeBridge) bool {
+	network, _ := c.Client.View.NetworkConfig(ctx, b.node) // Reading the bridge reports an error.
+	return netmodel.MovesSubnet(netmodel.Of(network), c.Client.View.PlannedInterfaces(b.node), b.name)
 }

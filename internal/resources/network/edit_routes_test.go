@@ -114,6 +114,20 @@ func TestVNetsFollowTheirBridge(t *testing.T) {
 	wantVLAN(t, lab, 20)
 }
 
+func TestRenamedBridgeWithAnAddressUnderARunningGuest(t *testing.T) {
+	t.Parallel()
+	bothResources(t, func(t *testing.T, kind string, configure func(string, o) o) {
+		lab := objecttest.GuestLab(t)
+		routed := o{"bridge": o{}, "ipv4": o{"address": "10.8.0.1/24"}}
+		object := objecttest.Created(t, lab, kind, configure("vmbr8", routed))
+		config := o{"name": "web", "node": "pve1", "template": 9000, "network": o{"net0": o{"bridge": "vmbr8"}}}
+		vm := objecttest.Created(t, lab, "proxmox_vm", config)
+		planOf(t, lab, object, configure("vmbr9", routed)).Single(t, "would lose their gateway", "(web)")
+		vm.Run(t, protocol.Step{Config: config.With(t, "power", "stopped")})
+		wantQuietPlan(t, lab, object, configure("vmbr9", routed))
+	})
+}
+
 func TestRefusalsNameCorosyncAndTheSafeWayOut(t *testing.T) {
 	t.Parallel()
 	m := managementOn(t, objecttest.NewLab(t))

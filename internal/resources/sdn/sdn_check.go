@@ -205,6 +205,15 @@ func checkVNet(ctx context.Context, c *objects.Change) {
 	}
 	checkVNetInZone(ctx, c)
 	warnOfNewTag(ctx, c)
+	if c.State.Exists() && !c.Deletes && settings.IsTrue(c.Plan.Values["isolate_ports"]) != settings.IsTrue(c.State.Values["isolate_ports"]) {
+		warnRunningGuests(ctx, c, c.State.Text("name"), "Running guests keep their isolation until their next start", "Stop and start them after the apply.")
+	}
+}
+
+func warnRunningGuests(ctx context.Context, c *objects.Change, vnet, summary, remedy string) {
+	use := inuse.AttachedTo(vnet)
+	use.OnlyRunning = true
+	use.Warn(ctx, c, summary, "VNet "+vnet, remedy)
 }
 
 // warnOfNewTag names the running guests that a VNet's new tag puts into another VLAN or VXLAN.
@@ -217,9 +226,7 @@ func warnOfNewTag(ctx context.Context, c *objects.Change) {
 	if settings.IsUnknown(tag) {
 		summary = "A VNet's tag is unknown until apply, and may put running guests into another network"
 	}
-	use := inuse.AttachedTo(name)
-	use.OnlyRunning = true
-	use.Warn(ctx, c, summary, "VNet "+name, "Once the SDN is applied, they reach only what has the new tag. To move them one by one, add a second VNet instead.")
+	warnRunningGuests(ctx, c, name, summary, "Once the SDN is applied, they reach only what has the new tag. To move them one by one, add a second VNet instead.")
 }
 
 // maxVLAN is the highest tag that PVE accepts in a VLAN zone.
@@ -255,11 +262,14 @@ var subnetDeletion = objects.Deletion{
 	},
 }
 
-// checkSubnet rejects a new subnet on a VLAN-aware VNet, and warns that a reload does not remove the rules for SNAT.
+// checkSubnet rejects a new subnet on a VLAN-aware VNet, and warns of the changes that running guests notice or miss.
 func checkSubnet(ctx context.Context, c *objects.Change) {
 	name, snat := c.Plan.Text("vnet"), c.Plan.Values["snat"]
 	if name == "" {
 		return
+	}
+	if old := c.State.Text("gateway"); old != "" && !c.Deletes && old != c.Plan.Text("gateway") {
+		warnRunningGuests(ctx, c, name, "Running guests may lose their gateway with a changed SDN subnet", "Give those that use "+old+" another gateway.")
 	}
 	if isTurnedOff := settings.IsNull(snat) || settings.IsFalse(snat); isTurnedOff && settings.IsTrue(c.State.Values["snat"]) {
 		c.Diags.AddAttributeWarning(path.Root("snat"), "An SDN subnet keeps its NAT until the nodes reboot",

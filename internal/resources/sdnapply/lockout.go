@@ -99,8 +99,7 @@ func (c lockoutCheck) checkGuests(ctx context.Context, node string, before, afte
 	}
 	for _, obstacle := range slices.Sorted(maps.Keys(cutOff)) {
 		c.report("The SDN would cut guests of node "+node+" off from their network",
-			fmt.Sprintf("These guests no longer reach the switch, because %s: %s. Correct the bridge, tag or protocol of the zone, "+
-				"or move or stop these guests in an earlier apply.", obstacle, objects.JoinNames(cutOff[obstacle])))
+			fmt.Sprintf("These guests lose their network, because %s: %s. Correct the zone or the VNet, or move or stop these guests in an earlier apply.", obstacle, objects.JoinNames(cutOff[obstacle])))
 	}
 }
 
@@ -114,6 +113,9 @@ func newObstacle(guest *guestconfig.Config, isRunning bool, before, after netmod
 		vlan, _ := strconv.Atoi(port.VLAN)
 		if isRunning && netmodel.DeletesVLANDevices(before, after, port.Bridge, vlan) {
 			return fmt.Sprintf("the devices for VLAN %d on %s are deleted with their VNet, and return only when a guest starts", vlan, port.Bridge)
+		}
+		if isRunning && netmodel.MovesSubnet(before, after, port.Bridge) {
+			return "the deleted VNet " + port.Bridge + " keeps its gateway and its route while a guest runs on it"
 		}
 		for _, each := range append(netmodel.VLANsIn(port.Trunks), vlan) {
 			if is := after.GuestPath(port.Bridge, each); !is.IsOpen() && before.GuestPath(port.Bridge, each).IsOpen() {

@@ -207,3 +207,18 @@ func TestEndOfSNATWarns(t *testing.T) {
 	w.settleQuietly(config.with(subnet, o{"snat": true}))
 	w.settle(config).Single(t, "keeps its NAT", "10.7.0.0/24")
 }
+
+func TestChangesOfAVNetUnderARunningGuest(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		w, config := newWorkspace(t), simpleSubnet("10.7.0.0/24", "10.7.0.1")
+		w.settleQuietly(config)
+		protocol.Must(t, w.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=web"}))
+		protocol.Must(t, w.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/status/start", nil))
+		time.Sleep(time.Minute)
+		w.wantRefusal(config.with(vnet, o{"name": "web2"}).with(subnet, o{"vnet": "web2"}), "VNet web keeps its gateway and its route", "101")
+		config = config.with(vnet, o{"isolate_ports": true})
+		w.settle(config).Single(t, "keep their isolation", "101")
+		w.settle(config.with(subnet, o{"gateway": nil})).Single(t, "lose their gateway", "10.7.0.1", "101")
+	})
+}
