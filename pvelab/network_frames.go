@@ -43,6 +43,9 @@ func (n *node) receive(tag string) journey {
 // pass hands a frame to an interface. A VLAN device on it comes before its bond or bridge, and that before the node itself.
 func (n *node) pass(j *journey, name, tag string, depth int) {
 	device, master := n.vlanDevice(name, tag), n.masterOf(name)
+	if tag == "" && n.network.byName[name]["bridge_vlan_aware"] != nil {
+		device = n.vlanDevice(name, "1") // With that device, the bridge itself no longer gets VLAN 1 untagged.
+	}
 	switch {
 	case depth > deepestStack:
 	case device != "":

@@ -39,6 +39,7 @@ func TestNodeIsCutOff(t *testing.T) {
 		"a VNet in the node's VLAN":   {writes: []string{aware, vlan, zone + "vlan", vnet + "&tag=10"}, isCutOff: true},
 		"that VNet on a plain bridge": {writes: []string{plain, vlan, zone + "vlan", vnet + "&tag=10"}, isCutOff: true},
 		"QinQ in the node's VLAN":     {writes: []string{aware, vlan, zone + "qinq&tag=10", vnet}, isCutOff: true},
+		"a VNet in VLAN 1":            {writes: []string{"PUT /vmbr0 type=bridge&bridge_vlan_aware=1&" + address, zone + "vlan", vnet + "&tag=1"}, isCutOff: true},
 		"QinQ with 802.1ad":           {writes: []string{aware, vlan, zone + "qinq&tag=20&vlan-protocol=802.1ad", vnet}},
 		"a subnet of its own":         {writes: []string{simple, vnet, subnet + "10.7.0.0/24&gateway=10.7.0.1"}},
 		"a subnet with the gateway":   {writes: []string{simple, vnet, subnet + "10.99.0.0/24&gateway=10.99.0.254"}, isCutOff: true},

@@ -31,9 +31,15 @@ func (n Network) PathOf(name string) Path {
 	if master := n.masterOf(name); master != "" {
 		p.Obstacle = name + " is a port of " + n.describe(master)
 	}
+	// The untagged traffic of a VLAN-aware bridge is its VLAN 1.
+	if device := n.deviceFor(name, untagged); device != "" && n.IsVLANAware(name) {
+		p.Obstacle = n.takes(device, name, untagged)
+	}
 	n.descend(&p, name, 0, 0)
 	return p
 }
+
+const untagged = 1
 
 // GuestPath returns the path of a guest's traffic when PVE connects its network device to a bridge. vlan is 0 for
 // untagged traffic.
@@ -57,7 +63,6 @@ func (n Network) GuestPath(bridge string, vlan int) Path {
 
 // descend follows the traffic of a VLAN from an interface down to the network cards, and records the result in p.
 func (n Network) descend(p *Path, name string, vlan, depth int) {
-	const untagged = 1
 	if n.IsVLANAware(name) && vlan == untagged {
 		vlan = 0
 	}

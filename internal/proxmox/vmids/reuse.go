@@ -6,13 +6,21 @@ import (
 	"slices"
 )
 
-// inUse returns the cluster's list, with the backups and the decision whether its free VMIDs are reused.
+// ampleRoom is the number of VMIDs above the highest from which a plan does not wait for the list of backups. They are
+// unlikely to exhaust such a range, and the apply lists them anyway.
+const ampleRoom = 64
+
+// inUse returns the cluster's list for a plan, with the decision whether its free VMIDs are reused.
 func (a *Allocator) inUse(ctx context.Context) (InUse, error) {
 	found, err := a.cluster.InUse(ctx)
-	if err == nil {
-		found.allowsReuse, found.backups = a.allowsReuse(ctx, found), a.cluster.Backups(ctx)
+	if err != nil {
+		return found, err
 	}
-	return found, err
+	found.allowsReuse = a.allowsReuse(ctx, found)
+	if _, highest := a.usage(found); a.options.Range.above(highest) < ampleRoom {
+		found.backups = a.cluster.Backups(ctx)
+	}
+	return found, nil
 }
 
 func (a *Allocator) hasNoPool() bool { return a.options.Reuse || a.options.Pool == "" }

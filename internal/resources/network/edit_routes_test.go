@@ -128,6 +128,18 @@ func TestRenamedBridgeWithAnAddressUnderARunningGuest(t *testing.T) {
 	})
 }
 
+func TestDeviceForVLAN1TakesTheUntaggedAddress(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		m := managementOn(t, objecttest.NewLab(t))
+		aware := m.installed.With(t, `interfaces["vmbr0"].bridge.vlan_aware`, true)
+		wantRun(t, m.object, allowed(aware))
+		config := aware.With(t, `interfaces["vmbr0.1"]`, o{"vlan": o{"interface": "vmbr0", "id": 1}})
+		wantRefusal(t, m.object, config, cutsOff, "vmbr0.1 takes all of VLAN 1 from vmbr0")
+		wantLockout(t, m.object, config)
+	})
+}
+
 func TestRefusalsNameCorosyncAndTheSafeWayOut(t *testing.T) {
 	t.Parallel()
 	m := managementOn(t, objecttest.NewLab(t))

@@ -25,6 +25,8 @@ type activation struct {
 	outageLimit                             time.Duration
 	// own has this configuration's pending changes, once they are read.
 	own []change
+	// mayBeApplied is set once PVE may have accepted the request, even if the activation then fails.
+	mayBeApplied bool
 }
 
 // operation has what differs between a creation, an update and a destroy.
@@ -34,8 +36,8 @@ type operation struct {
 	isDestroy      bool
 }
 
-// apply applies this configuration's pending changes, if there are any, and reports whether it succeeded. It
-// records their objects, because a deleted one has no resource that could tell the next run.
+// apply applies this configuration's pending changes, if there are any, and reports whether PVE may have
+// them now. It records their objects, because a deleted one has no resource that could tell the next run.
 func (r *Resource) apply(ctx context.Context, m model, op operation, private tfbase.PrivateWriter, diags *diag.Diagnostics) bool {
 	known := privateObjects.Get(ctx, handover.PlannedPrivate(ctx), diags)
 	a := &activation{
@@ -49,7 +51,7 @@ func (r *Resource) apply(ctx context.Context, m model, op operation, private tfb
 		explain.AddError(diags, "apply the SDN configuration", a.run(ctx))
 	}
 	privateObjects.Set(ctx, private, known.with(a.own), diags)
-	return !diags.HasError()
+	return !diags.HasError() || a.mayBeApplied
 }
 
 func (a *activation) run(ctx context.Context) error {
@@ -85,7 +87,7 @@ func (a *activation) run(ctx context.Context) error {
 	}
 	earlier, _ := activatedEarlier.Get(a.client.Facts, struct{}{})
 	activatedEarlier.Put(a.client.Facts, struct{}{}, slices.Concat(earlier, others))
-	if err := reload(ctx, a.client, now.responding, now.pending, a.outageLimit); err != nil {
+	if err := a.reload(ctx, now.responding, now.pending); err != nil {
 		return err
 	}
 	after, err := readZones(ctx, a.client, nodes) // PVE's task succeeds even if a node's reload fails.

@@ -222,3 +222,31 @@ func TestChangesOfAVNetUnderARunningGuest(t *testing.T) {
 		w.settle(config.with(subnet, o{"gateway": nil})).Single(t, "lose their gateway", "10.7.0.1", "101")
 	})
 }
+
+func TestVNetInTheUntaggedVLAN(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	objecttest.Put(t, w.Lab, "/nodes/pve1/network/vmbr0", byhand.Params{"type": "bridge", "cidr": "10.99.0.1/24", "bridge_vlan_aware": 1})
+	objecttest.Reload.Send(t, w.Lab)
+	w.wantRefusal(example().with(vnet, o{"tag": 1}), "conflict on node pve1", "vmbr0.1 takes all of VLAN 1")
+	w.settleQuietly(example())
+}
+
+func TestRevertAfterALockoutAppliesTheSDN(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		w := newWorkspace(t)
+		w.withManagementVLAN("pve1", "10.99.0.1", true)
+		empty := configuration{last: {}}.triggered()
+		w.settleQuietly(empty)
+		_, apply := w.plan(simpleSubnet("10.99.0.0/24", "10.99.0.254").with(zone, o{"nodes": []any{"pve1"}}).allowingLockout())
+		apply().Errors().Single(t, "has probably cut a node off")
+		protocol.Must(t, w.Faults().NodeOnline("pve1"))
+		if w.resources[networks].State["triggers"] == empty[networks]["triggers"] {
+			t.Error("the state has the triggers of the SDN that no longer runs")
+		}
+		if w.settle(empty); w.running() != "[][][]" {
+			t.Errorf("the revert has left %s", w.running())
+		}
+	})
+}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"time"
 
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -16,10 +15,11 @@ import (
 )
 
 // reload applies the SDN, and waits until the nodes respond again. PVE's task succeeds even if it has cut one off.
-func reload(ctx context.Context, client *proxmox.Client, nodes []string, changes []change, outageLimit time.Duration) error {
+func (a *activation) reload(ctx context.Context, nodes []string, changes []change) error {
+	client := a.client
 	probe := func(ctx context.Context) error { return probeNodes(ctx, client, nodes) }
 	r := netreload.Reload{
-		OutageLimit: outageLimit, Probe: probe,
+		OutageLimit: a.outageLimit, Probe: probe,
 		Start: func(ctx context.Context) error {
 			_, err := client.Objects.Change(ctx, http.MethodPut, "/cluster/sdn", nil, nil)
 			return err
@@ -33,7 +33,7 @@ func reload(ctx context.Context, client *proxmox.Client, nodes []string, changes
 	}
 	err := r.Run(ctx)
 	lockout, isLockout := errors.AsType[netreload.LockoutError](err)
-	if !isLockout {
+	if a.mayBeApplied = r.HasStarted || isLockout; !isLockout {
 		return err
 	}
 	silence, _ := errors.AsType[silenceError](lockout.Cause)

@@ -81,7 +81,11 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 // Create applies the pending changes.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
-	if client != nil && r.apply(ctx, plan, operation{timeout: plan.Timeouts.Create, defaultTimeout: r.Data.Timeouts.Create}, resp.Private, &resp.Diagnostics) {
+	if client == nil {
+		return
+	}
+	r.apply(ctx, plan, operation{timeout: plan.Timeouts.Create, defaultTimeout: r.Data.Timeouts.Create}, resp.Private, &resp.Diagnostics)
+	if !resp.Diagnostics.HasError() {
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
@@ -118,12 +122,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }
 
-// Update applies the pending changes.
+// Update applies the pending changes. After a failed reload it saves the new triggers, so that a revert changes them.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	plan, client := tfbase.Begin[model](ctx, r.Data, req.Plan, &resp.Diagnostics)
 	if client != nil && r.apply(ctx, plan, operation{timeout: plan.Timeouts.Update, defaultTimeout: r.Data.Timeouts.Update}, resp.Private, &resp.Diagnostics) {
 		privateShown.Drop(ctx, resp.Private, &resp.Diagnostics)
-		plan.Applied = types.BoolValue(true)
+		plan.Applied = types.BoolValue(!resp.Diagnostics.HasError())
 		resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	}
 }
