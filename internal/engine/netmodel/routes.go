@@ -113,7 +113,9 @@ func (v Vitals) diversionsIn(n Network) (cuts []Cut) {
 // overlapping returns one of the node's own interfaces whose subnet overlaps that of a VNet, or "". A single address
 // is routed on purpose.
 func (n Network) overlapping(prefix netip.Prefix) (first string) {
-	overlaps := func(other netip.Prefix) bool { return other.Overlaps(prefix) && !other.IsSingleIP() && !prefix.IsSingleIP() }
+	overlaps := func(other netip.Prefix) bool {
+		return other.Overlaps(prefix) && !other.IsSingleIP() && !prefix.IsSingleIP()
+	}
 	for name, each := range n {
 		isOwn := each[roleKey] == "" && slices.ContainsFunc(prefixesOf(each), overlaps)
 		if isOwn && (first == "" || name < first) {
