@@ -126,8 +126,8 @@ func TestTemplatesAreListedOnce(t *testing.T) {
 			t.Fatal(diagnostics)
 		}
 	}
-	if lists := lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/storage/{storage}/content"]; lists != 4 {
-		t.Errorf("got %d lists of the storage's files, want one of the templates, and one of the backups on each of three nodes", lists)
+	if lists := lab.Counters().Snapshot().Sub(before).Requests["GET /nodes/{node}/storage/{storage}/content"]; lists != 1 {
+		t.Errorf("got %d lists of the storage's files, want 1", lists)
 	}
 }
 
