@@ -186,9 +186,8 @@ func TestReloadWithAnUnknownResultIsNotReverted(t *testing.T) {
 		delay   func(*testing.T, *operation)
 		cause   string
 	}{
-		"the task times out":                         {protocol.ShortTimeout, func(t *testing.T, op *operation) { op.lab.Hold(t, pvelab.TaskFault{Type: "srvreload"}) }, "may still be running"},
-		"the confirmation times out":                 {protocol.ShortTimeout, confirmLate, isUnknown},
-		"the confirmation outlasts the outage limit": {nil, confirmLate, isUnknown},
+		"the task times out":         {protocol.ShortTimeout, func(t *testing.T, op *operation) { op.lab.Hold(t, pvelab.TaskFault{Type: "srvreload"}) }, "may still be running"},
+		"the confirmation times out": {protocol.ShortTimeout, confirmLate, isUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -260,4 +259,16 @@ func TestRevertRecreatesAnInterfaceWithoutARejectedOption(t *testing.T) {
 		lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: objecttest.NetworkPath, Status: 400, Text: "rejected"})
 		object.Run(t, protocol.Step{}).Applying.Single(t, "were reverted", "could not restore", `"`+key)
 	}
+}
+
+func TestSlowConfirmationOfANodeThatRespondsIsNoOutage(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		op := newOperation(t, "create")
+		saved := op.save(t)
+		op.afterReload(func() { time.Sleep(3 * time.Minute) })
+		if said := saved.Apply(t); len(said) != 0 {
+			t.Error(said)
+		}
+	})
 }

@@ -73,7 +73,7 @@ func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, o
 
 // borrowersOfFiles returns the guests that use a snippet of the storage, or a volume with another VMID in its name.
 func borrowersOfFiles(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	if !blocksDeletion(c) {
+	if !blocksDeletion(c) || !mayHaveBorrowedFiles(ctx, c) {
 		return nil, objects.Effect{}
 	}
 	name, use := c.State.Text("name"), volumeUse(c)
@@ -90,6 +90,15 @@ func borrowersOfFiles(ctx context.Context, c *objects.Change) ([]objects.User, o
 		return hasSnippets || slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), isBorrowed)
 	}
 	return use.Blockers(ctx, c, "storage "+name, "Without its snippets or volumes, they could not start. Take those out of their configurations in an earlier apply. "+giveUpStorage)
+}
+
+// mayHaveBorrowedFiles saves reading all guests. The other checks of the deletion report the errors.
+func mayHaveBorrowedFiles(ctx context.Context, c *objects.Change) bool {
+	if found, _ := c.Current(ctx); slices.Contains(strings.Split(found["content"], ","), "snippets") {
+		return true
+	}
+	volumes, _, _ := usedVolumes(ctx, c)
+	return len(volumes) > 0
 }
 
 func aclEntriesOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
