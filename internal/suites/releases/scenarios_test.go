@@ -37,7 +37,7 @@ var scenarios = map[string]scenario{
 	"seed in another VM":     {file: "vm-seed.tf", holds: `"deferred":`, begin: lendSeed, finish: releaseSeed},
 	"seed on offline node":   {file: "seed-iso.tf", holds: `awaited="pve2"`, begin: leaveSeed, finish: bringNodeBack},
 	"rule added by hand":     {file: "firewall.tf", holds: "added=", begin: addRule, finish: removeAddedRule},
-	"SDN change of operator": {file: "sdn.tf", holds: "shown_changes=", begin: stageZone, finish: activateShownZone},
+	"SDN change of operator": {file: "sdn.tf", holds: "shown_changes=", begin: stageZone, finish: refuseShownZone},
 
 	"inherited sourced bridge": {file: "needs.tf", holds: "template=", onlyIn: beforeReplacementChecks, begin: create, finish: inheritSourcedBridge},
 	"mapping of the same run":  {file: "needs.tf", holds: "template=", onlyIn: beforeReplacementChecks, begin: create, finish: createMappingLater},
@@ -350,15 +350,14 @@ func stageZone(t *testing.T, s *stage) {
 	s.apply(t, "-refresh-only")
 }
 
-// activateShownZone applies without a refresh, so that only the state tells which changes the user has seen.
-func activateShownZone(t *testing.T, s *stage) {
+// refuseShownZone applies without a refresh, so that only the state tells which changes others have left pending.
+func refuseShownZone(t *testing.T, s *stage) {
 	s.set(t, "generation", "2")
-	s.byHand(t, http.MethodPost, zones, "zone=late&type=simple")
-	s.applyFails(t, "pending changes that the plan did not show", "-refresh=false")
-
-	s.byHand(t, http.MethodDelete, zones+"/late", "")
-	s.apply(t, "-refresh=false")
-	if active := read[[]struct{ Zone string }](t, s.Target, zones+"?running=1"); len(active) != 1 || active[0].Zone != "shown" {
+	s.applyFails(t, "SDN zone shown: new", "-refresh=false")
+	if active := read[[]struct{ Zone string }](t, s.Target, zones+"?running=1"); len(active) != 0 {
 		t.Errorf("the active zones are %v", active)
 	}
+
+	s.byHand(t, http.MethodDelete, zones+"/shown", "")
+	s.apply(t)
 }
