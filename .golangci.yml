@@ -1,8 +1,5 @@
 version: "2"
 
-run:
-  go: "1.26" # The go line of go.mod. The default is its toolchain line, which a linter built with Go 1.26 rejects.
-
 linters:
   default: none
   enable:

@@ -159,10 +159,10 @@ func (l *Lab) addCapability(out map[string]map[string]int, section, priv string)
 func (l *Lab) aclPaths() []string {
 	set := map[string]bool{"/": true}
 	for _, e := range l.access.acl {
-		path := ""
+		var path strings.Builder
 		for _, seg := range splitPath(e.path) {
-			path += "/" + seg
-			set[path] = true
+			path.WriteString("/" + seg)
+			set[path.String()] = true
 		}
 	}
 	return sortedKeys(set)

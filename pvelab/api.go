@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -144,9 +145,7 @@ func (e *endpoint) parameters(req *http.Request, multipart bool) (map[string]any
 			return nil, nil, resp
 		}
 	}
-	for k, v := range decodeForm(req.URL.RawQuery) {
-		raw[k] = v
-	}
+	maps.Copy(raw, decodeForm(req.URL.RawQuery))
 	delete(raw, "_dc")
 	return raw, file, nil
 }

@@ -13,7 +13,7 @@ import (
 // acmeDomains maps each of a node's ACME domains to the plugin that validates it.
 func (l *Lab) acmeDomains(conf section) (map[string]string, error) {
 	plugins, places := map[string]string{}, map[string]string{}
-	for _, pair := range strings.Split(conf["acme"], ",") {
+	for pair := range strings.SplitSeq(conf["acme"], ",") {
 		list, _ := strings.CutPrefix(pair, "domains=")
 		for _, domain := range splitList(strings.ToLower(list)) {
 			if list != pair {

@@ -61,7 +61,7 @@ func cloudInitPending(c *call) (any, error) {
 	for _, key := range sortedKeys(g.imageAdded) {
 		list = append(list, map[string]any{"key": key, "pending": shownValue(key, g.conf[key])})
 	}
-	for _, key := range strings.Fields(cloudInitOptions) {
+	for key := range strings.FieldsSeq(cloudInitOptions) {
 		value := g.conf[key]
 		if value == "" || value == "0" || g.imageAdded[key] {
 			continue

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -101,7 +102,7 @@ func (c *call) allowedTags() []string {
 // tagAccess returns the user-tag-access option, which controls the tags that users may assign.
 func (l *Lab) tagAccess() map[string]string {
 	access := map[string]string{}
-	for _, pair := range strings.Split(l.clusterState.options["user-tag-access"], ",") {
+	for pair := range strings.SplitSeq(l.clusterState.options["user-tag-access"], ",") {
 		name, value, _ := strings.Cut(pair, "=")
 		access[name] = value
 	}
@@ -110,9 +111,7 @@ func (l *Lab) tagAccess() map[string]string {
 
 func optionsUpdate(c *call) (any, error) {
 	next := section{}
-	for name, value := range c.lab.clusterState.options {
-		next[name] = value
-	}
+	maps.Copy(next, c.lab.clusterState.options)
 	c.applyParams(next)
 	limits := parsePairs(next["next-id"])
 	if lower, upper := limitOrDefault(limits, "lower", minNextID), limitOrDefault(limits, "upper", maxNextID); lower > upper {

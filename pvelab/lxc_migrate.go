@@ -37,8 +37,8 @@ func migrateCT(c *call) (any, error) {
 		return c.migrateByHA(g, target)
 	}
 	m := &ctMigration{
-		migration: migration{lab: c.lab, vmid: g.vmid, from: c.node, to: target, storages: storages},
-		online:    c.params.boolean("online"), shutdownTimeout: migrateShutdown,
+		lab: c.lab, vmid: g.vmid, from: c.node, to: target, storages: storages,
+		online: c.params.boolean("online"), shutdownTimeout: migrateShutdown,
 	}
 	if c.params.has("timeout") {
 		m.shutdownTimeout = c.timeout()

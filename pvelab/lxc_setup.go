@@ -133,8 +133,8 @@ func (l *Lab) followSetup(g *guest, next *guestProcess) {
 		return
 	}
 	next.setup = &setupRun{
-		SetupRun: SetupRun{VMID: g.vmid, Disk: root.contents.Disk, Script: script, Mounts: g.conf.mounts()},
-		id:       id, status: l.exitStatus(g.vmid, script), ends: l.clock.Now().Add(setupTime + l.clock.scale(l.setupTimes[g.vmid])),
+		VMID: g.vmid, Disk: root.contents.Disk, Script: script, Mounts: g.conf.mounts(),
+		id: id, status: l.exitStatus(g.vmid, script), ends: l.clock.Now().Add(setupTime + l.clock.scale(l.setupTimes[g.vmid])),
 	}
 	l.setupRuns = append(l.setupRuns, next.setup)
 	if lastLine(script) == "reboot" {

@@ -82,7 +82,7 @@ func (i interfaces) wireSwitches() error {
 func (f iface) normalizeOVSPort(name string) {
 	f["ovs_type"], f["autostart"] = f["type"], 1
 	options := map[string]string{}
-	for _, word := range strings.Fields(f.text("ovs_options")) {
+	for word := range strings.FieldsSeq(f.text("ovs_options")) {
 		if key, _, ok := strings.Cut(word, "="); ok && key != "" {
 			options[key] = word
 		}

@@ -37,7 +37,7 @@ func TestStartOfARMAndEmulatedVMs(t *testing.T) {
 	} {
 		vmid++
 		params := map[string]string{"vmid": strconv.Itoa(vmid)}
-		for _, setting := range strings.Fields(test.settings) {
+		for setting := range strings.FieldsSeq(test.settings) {
 			key, value, _ := strings.Cut(setting, "=")
 			params[key] = value
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -68,7 +69,7 @@ func checkPairs(given params) error {
 // spaces around commas.
 func normalizeDirectives(conf params) error {
 	var refusal error
-	for name, value := range conf.rewritten(func(name, text string) string {
+	maps.Copy(conf, conf.rewritten(func(name, text string) string {
 		prefix, list, _ := strings.Cut(text, "=")
 		switch {
 		case name == "match-severity":
@@ -85,9 +86,7 @@ func normalizeDirectives(conf params) error {
 			refusal = fail("could not parse schedule: %s", text)
 		}
 		return text
-	}) {
-		conf[name] = value
-	}
+	}))
 	return refusal
 }
 

@@ -204,10 +204,10 @@ func (a *accessControl) inGroup(group, user string) bool {
 // levels lists a path's ancestors and itself, from "/" down.
 func levels(path string) []string {
 	out := []string{"/"}
-	at := ""
+	var at strings.Builder
 	for _, seg := range splitPath(path) {
-		at += "/" + seg
-		out = append(out, at)
+		at.WriteString("/" + seg)
+		out = append(out, at.String())
 	}
 	return out
 }

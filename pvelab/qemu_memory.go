@@ -90,7 +90,7 @@ func (o guestConfig) checkNUMANodes(static int64) error {
 	var total float64
 	for _, key := range o.numbered("numa") {
 		node := guestconf.ParseProps(o[key], "")
-		for _, part := range strings.Split(node["cpus"]+";"+node["hostnodes"], ";") {
+		for part := range strings.SplitSeq(node["cpus"]+";"+node["hostnodes"], ";") {
 			if first, last, isRange := strings.Cut(part, "-"); isRange && parseCount(last) < parseCount(first) {
 				return fail("invalid range: %s (%s < %s)", part, last, first)
 			}

@@ -25,7 +25,7 @@ const cloudInitOptions = "cicustom cipassword citype ciuser ciupgrade nameserver
 var optionPrivilege = func() map[string]string {
 	out := map[string]string{}
 	for priv, names := range optionGroups {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			out[name] = priv
 		}
 	}
@@ -35,7 +35,7 @@ var optionPrivilege = func() map[string]string {
 var (
 	isCloudInitOption = func() map[string]bool {
 		out := map[string]bool{}
-		for _, name := range strings.Fields(cloudInitOptions) {
+		for name := range strings.FieldsSeq(cloudInitOptions) {
 			out[name] = true
 		}
 		return out

@@ -109,7 +109,7 @@ func (o guestConfig) checkPCI() error {
 		if device["host"] == "" || device["mdev"] != "" {
 			continue
 		}
-		for _, id := range strings.Split(device["host"], ";") {
+		for id := range strings.SplitSeq(device["host"], ";") {
 			if strings.Count(id, ":") == 1 {
 				id = "0000:" + id
 			}

@@ -83,7 +83,8 @@ func backUp(c *call) (any, error) {
 var backupOptions = words("compress mode storage remove notes-template protected prune-backups")
 
 func (b *backup) commandLine() string {
-	line := "vzdump " + strings.Join(b.params.list("vmid"), " ")
+	var line strings.Builder
+	line.WriteString("vzdump " + strings.Join(b.params.list("vmid"), " "))
 	for _, name := range backupOptions {
 		if !b.params.has(name) {
 			continue
@@ -92,9 +93,9 @@ func (b *backup) commandLine() string {
 		if strings.ContainsAny(value, " {}") {
 			value = "'" + value + "'"
 		}
-		line += " --" + name + " " + value
+		line.WriteString(" --" + name + " " + value)
 	}
-	return line + " --node " + b.c.node
+	return line.String() + " --node " + b.c.node
 }
 
 func (b *backup) work(t *task) error {

@@ -254,7 +254,7 @@ func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volu
 // without data keeps the original's volume.
 func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) {
 	conf := guestConfig{}
-	left := ""
+	var left strings.Builder
 	for _, key := range sortedKeys(held.conf) {
 		value := held.conf[key]
 		switch {
@@ -265,7 +265,7 @@ func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) 
 			d["file"] = made[key].volid
 			value = d.Print()
 		case guestconf.IsDriveSlot(key) && guestconf.ParseDrive(value)["backup"] == "0":
-			left += "\n" + key + ": " + value
+			left.WriteString("\n" + key + ": " + value)
 			continue
 		case guestconf.IsNet(key) && cr.unique:
 			n := guestconf.ParseNIC(value)
@@ -280,7 +280,7 @@ func (cr *creation) writeRestored(held *backupContent, made map[string]*volume) 
 		}
 		conf.set(key, value)
 	}
-	conf.set("description", strings.TrimPrefix(conf["description"]+left, "\n"))
+	conf.set("description", strings.TrimPrefix(conf["description"]+left.String(), "\n"))
 	for key, value := range cr.set {
 		conf.set(key, value)
 	}

@@ -32,7 +32,7 @@ func (target *Target) Facts(t *testing.T) Facts {
 	config, err := target.Hand.Config(context.Background(), target.Template)
 	Must(t, err)
 	var facts Facts
-	for _, device := range strings.Split(strings.TrimPrefix(config["boot"], "order="), ";") {
+	for device := range strings.SplitSeq(strings.TrimPrefix(config["boot"], "order="), ";") {
 		if isDisk.MatchString(device) && !strings.Contains(config[device], "media=cdrom") {
 			facts.BootDisk = device
 			break

@@ -243,7 +243,7 @@ func (t translation) zeroOrOne(over hclsyntax.Expression) (condition expr.Expr, 
 
 // content converts what is inside a block.
 func (t translation) content(row mapping.Row, block *item, position expr.Expr) converted {
-	result := converted{repetition: repetition{condition: expr.True}, tree: &node{}}
+	result := converted{condition: expr.True, tree: &node{}}
 	if block.content == nil {
 		result.condition = expr.False
 		return result

@@ -89,7 +89,7 @@ func (s scope) ignoreChanges(res *resource) ignoreList {
 		steps = append([]step{{name: rootOf(base)}}, steps...)
 		quiet := s
 		quiet.report = &report{}
-		g := &ignoring{translation: translation{scope: quiet, shared: &shared{}}}
+		g := &ignoring{scope: quiet, shared: &shared{}}
 		g.stored = stored
 		g.walk(res.typ.Rows, content, steps, "")
 		old, top := namesOf(steps), translation{scope: quiet, shared: &shared{}}

@@ -26,7 +26,7 @@ func (s scope) instancesOf(res *resource) instances {
 		}
 		return expr.Expr(name)
 	}
-	all := instances{repetition: repetition{condition: expr.True}, scope: s}
+	all := instances{condition: expr.True, scope: s}
 	switch kind, repeat := repetitionOf(res.block.Body); {
 	case repeat == nil:
 	case kind == "for_each":

@@ -135,14 +135,15 @@ func (r *resource) markDiskImage() {
 func (r *resource) storedFormats() []string {
 	var formats []string
 	for _, stored := range r.stored() {
-		names := string(stored.get("url") + stored.get("file_name"))
+		var names strings.Builder
+		names.WriteString(string(stored.get("url") + stored.get("file_name")))
 		for _, source := range stored.blocks("source_file") {
-			names += string(source.get("path"))
+			names.WriteString(string(source.get("path")))
 		}
 		switch {
-		case strings.Contains(names, ".raw"):
+		case strings.Contains(names.String(), ".raw"):
 			formats = append(formats, ".raw")
-		case diskImageName.MatchString(names):
+		case diskImageName.MatchString(names.String()):
 			formats = append(formats, ".qcow2")
 		default:
 			formats = append(formats, "")

@@ -383,9 +383,10 @@ func referenceText(node hclsyntax.Expression) string {
 	if !ok {
 		return ""
 	}
-	text := reference.Traversal.RootName()
+	var text strings.Builder
+	text.WriteString(reference.Traversal.RootName())
 	for _, each := range stepsOf(reference.Traversal[1:]) {
-		text += "." + each.name
+		text.WriteString("." + each.name)
 	}
-	return text
+	return text.String()
 }

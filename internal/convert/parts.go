@@ -289,7 +289,7 @@ func (s scope) instancesInLeader(res *resource) instances {
 	if res.merged {
 		return s.instancesOf(res)
 	}
-	one := instances{repetition: repetition{condition: cmp.Or(res.only, expr.True)}, scope: s}
+	one := instances{condition: cmp.Or(res.only, expr.True), scope: s}
 	if kind, repeat := repetitionOf(res.block.Body); kind == "for_each" && one.condition != expr.True {
 		values := s.text(repeat.Expr)
 		if typ := s.frame.facts().Type(repeat.Expr); !typ.IsMapType() && !typ.IsObjectType() { // A set has no index.

@@ -45,9 +45,7 @@ func newFenceBench(t *testing.T, version string, change ...func(*proxmox.Options
 	pvetest.NoError(t, err)
 	b := &fenceBench{Lab: lab, admin: admin}
 	o := proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(),
-		},
+		Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(),
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20099}, FenceScope: proxmox.FenceScope{VMIDs: []int{101}, Nodes: []string{"pve1", "pve2"}},
 		Limits: limiter.Limits{TasksPerNode: 16},
 	}

@@ -192,7 +192,7 @@ func TestFenceOnRemovedNodeIsUnknown(t *testing.T) {
 
 	nodes := pvetest.On("GET /nodes").Data([]any{map[string]any{"node": "pve1", "status": "online"}})
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(pvetest.Play(t, nodes, nodes)))
-	c, err := proxmox.New(proxmox.Options{Connection: proxmox.Connection{Endpoint: endpoint, TokenID: "root@pam!lab", TokenSecret: "11111111-2222-3333-4444-555555555555", CAPEM: ca}})
+	c, err := proxmox.New(proxmox.Options{Endpoint: endpoint, TokenID: "root@pam!lab", TokenSecret: "11111111-2222-3333-4444-555555555555", CAPEM: ca})
 	pvetest.NoError(t, err)
 	for node, want := range map[string]State{"pve1": Fenced, "pve3": Unknown} {
 		proof := newProof(c)

@@ -324,8 +324,7 @@ func (b *fenceBench) withPrivileges(t *testing.T, rights map[string]string) *fen
 func isRefused(err error) bool {
 	var refusal *proxmox.FenceRefusal
 	var ownership *proxmox.OwnershipError
-	var begun *PartialError
-	if errors.As(err, &begun) {
+	if _, ok := errors.AsType[*PartialError](err); ok {
 		return false
 	}
 	return errors.As(err, &refusal) || errors.As(err, &ownership) || errors.Is(err, proxmox.ErrFenceScope) || errors.Is(err, proxmox.ErrNoRange)

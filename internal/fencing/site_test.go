@@ -109,10 +109,8 @@ func newSite(t *testing.T, prepare func(*site)) (context.Context, *site, *proxmo
 		pvetest.Respond(w, s.respond(t, r))
 	}))
 	client, err := proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: endpoint, CAPEM: ca, TokenID: "terraform@pve!test", TokenSecret: pvetest.UUID,
-			Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: s,
-		},
+		Endpoint: endpoint, CAPEM: ca, TokenID: "terraform@pve!test", TokenSecret: pvetest.UUID,
+		Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: s,
 		VMIDRange:  proxmox.VMIDRange{First: 100, Last: 199},
 		FenceScope: proxmox.FenceScope{VMIDs: []int{102}, Nodes: []string{"pve2"}},
 	})

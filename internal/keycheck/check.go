@@ -116,7 +116,7 @@ type checked struct {
 
 func newChecker(config *Config) *checker {
 	return &checker{
-		tracer:   tracer{config: config, found: map[traced][]located{}, instances: map[instance]*instance{}},
+		config: config, found: map[traced][]located{}, instances: map[instance]*instance{},
 		findings: map[hcl.Range]Finding{}, checked: map[checked]bool{}, decoyNames: map[string]bool{}, advice: map[string]string{},
 		droppedNames: map[string]bool{}, usedKeys: map[hcl.Range]bool{},
 	}

@@ -138,8 +138,7 @@ func WriteTracked(ctx context.Context, t *VolumeTracker, own *proxmox.Owned, upd
 	t.writesTo(storagesOf(update.Set)...)
 	drives := DeletedBy(own.Config(), update)
 	err := t.delete(ctx, own, drives, nil, func() (codec.UPID, error) { return c.VMs.UpdateAsync(ctx, own, update) })
-	var failed *apierrors.TaskError
-	if errors.As(err, &failed) { // PVE writes key by key, so the drive may be gone before another key fails.
+	if _, ok := errors.AsType[*apierrors.TaskError](err); ok { // PVE writes key by key, so the drive may be gone before another key fails.
 		t.expectGone(drives...)
 	}
 	return err

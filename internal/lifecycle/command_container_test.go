@@ -53,7 +53,7 @@ func TestCommandContainer(t *testing.T) {
 			var told []string
 			err := CommandContainer(t.Context(), clienttest.Script(t, test.steps...), PowerCommand{
 				Verb: test.verb, VMID: 10000, UID: pvetest.UIDA,
-				PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, Progress: func(line string) { told = append(told, line) }},
+				ShutdownTimeout: time.Minute, Progress: func(line string) { told = append(told, line) },
 			})
 			if err != nil || !slices.Contains(told, string(test.verb)+" container 10000 on pve1") {
 				t.Errorf("got %v and the progress %q, want no error and the command reported", err, told)

@@ -176,7 +176,7 @@ func TestCommandControlsUnmanagedVMInFenceScope(t *testing.T) {
 			t.Parallel()
 			c := clienttest.Script(t, pvetest.Steps(pvetest.Found(pvetest.UnmarkedHere), test.steps)...)
 			err := Command(t.Context(), c, PowerCommand{
-				Verb: test.verb, VMID: 10000, AllowUnmanaged: true, PowerOptions: PowerOptions{ShutdownTimeout: time.Minute, ForceStop: true},
+				Verb: test.verb, VMID: 10000, AllowUnmanaged: true, ShutdownTimeout: time.Minute, ForceStop: true,
 			})
 			if err != nil {
 				t.Error(err)

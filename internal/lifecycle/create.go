@@ -137,7 +137,7 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 				TemplateNode: s.TemplateNode, Template: s.Template, NewID: vmid, Name: s.Name,
 				Description: description, Target: s.target(), Storage: s.Storage, Format: s.Format, Pool: s.Pool, Full: !s.Linked, LimitKiB: s.LimitKiB,
 			})
-			source := gueststate.Found{States: gueststate.States{Lock: apierrors.LockIn(err)}, Kind: kind, VMID: s.Template, Node: s.TemplateNode}
+			source := gueststate.Found{Lock: apierrors.LockIn(err), Kind: kind, VMID: s.Template, Node: s.TemplateNode}
 			return upid, cmp.Or(source.Judge(gueststate.Only(gueststate.Copy)).Err(), err)
 		},
 	}

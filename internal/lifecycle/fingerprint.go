@@ -90,7 +90,7 @@ func (f *Fingerprinter) Read(ctx context.Context, volid string) (seen SeenVolume
 // storage.
 func (f *Fingerprinter) ReadUsage(ctx context.Context, volid string) (SeenVolume, error) {
 	size, used, err := f.c.Storage.Usage(ctx, f.guest.Node, volid)
-	seen := SeenVolume{Listing: Listing{Size: size}}
+	seen := SeenVolume{Size: size}
 	switch {
 	case err != nil, size == 0:
 	case used == size, used > size && !f.LacksCTime(volid): // The used space cannot tell full volumes apart.

@@ -186,7 +186,7 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	case errors.Is(err, late) && state == proxmox.HAFreeze:
 		// HA's state "freeze" fails the wait only now, at its timeout, because the freeze during a node's update is
 		// short.
-		frozen := gueststate.Found{States: gueststate.States{HA: state}, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
+		frozen := gueststate.Found{HA: state, Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node}.Describe(gueststate.HA)
 		return fmt.Errorf("the HA manager did not bring %s to the state %s, because %s. %s", guest, want, frozen.Cause, frozen.Remedy)
 	case errors.Is(err, late):
 		if inventory, _ := c.View.Inventory(ctx); slices.Contains(inventory.OfflineNodes, guest.Node) {

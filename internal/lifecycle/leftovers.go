@@ -177,8 +177,7 @@ func (t *VolumeTracker) read(log proxmox.TaskLog, failed bool) {
 // wait waits for a task that creates or deletes volumes, and records what its log reports about them.
 func (t *VolumeTracker) wait(ctx context.Context, upid codec.UPID, o proxmox.WaitOptions) (proxmox.TaskResult, error) {
 	result, err := t.c.Tasks.Wait(ctx, upid, o)
-	var failed *apierrors.TaskError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*apierrors.TaskError](err); ok {
 		t.read(failed.Log, true)
 	}
 	t.read(result.Log, false)

@@ -47,9 +47,7 @@ func (b *vmidLab) process(t *testing.T, change func(*proxmox.Options)) *proxmox.
 
 	id, secret := b.Token("least")
 	o := proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(),
-		}, ReservationPool: "terraform",
+		Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(), ReservationPool: "terraform",
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999},
 	}
 	if change != nil {

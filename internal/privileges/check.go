@@ -176,8 +176,7 @@ func (e *MissingError) Unwrap() error { return e.Err }
 // Denied returns the path and privileges that a permission error names, or was traced to. Any one
 // of the privileges is sufficient.
 func Denied(err error) (path string, privileges []string, ok bool) {
-	var lack *MissingError
-	if errors.As(err, &lack) {
+	if lack, ok := errors.AsType[*MissingError](err); ok {
 		return lack.Lacks[0].Path, []string{lack.Lacks[0].Privilege}, true
 	}
 	return apierrors.PermissionOf(err)

@@ -222,9 +222,7 @@ func (b *bench) subject(t *testing.T, capability privileges.Capability, without 
 		managed = proxmox.VMIDRange{First: b.agentVMID, Last: b.agentVMID}
 	}
 	s.Client, err = proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(), Clock: pvetest.FastClock{},
-		}, VMIDRange: managed,
+		Endpoint: b.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.CAPEM(), Clock: pvetest.FastClock{}, VMIDRange: managed,
 		FenceScope: proxmox.FenceScope{VMIDs: []int{vmid, b.agentVMID}, Nodes: []string{"pve2"}},
 	})
 	pvetest.NoError(t, err)

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"maps"
 	"reflect"
 	"testing"
 
@@ -45,9 +46,7 @@ func TestDataSourcesShowWhatResourcesWrote(t *testing.T) {
 		if diagnostics := lab.Manage(t, "proxmox_"+c.kind).Apply(t, c.config); len(diagnostics.Errors()) != 0 {
 			t.Fatal(diagnostics)
 		}
-		for name, value := range c.defaults {
-			c.config[name] = value
-		}
+		maps.Copy(c.config, c.defaults)
 		listed, _ := readData(t, lab, c.kind+"s", o{})[c.kind+"s"].(o)
 		if got := withoutNulls(listed[c.config["name"].(string)]); !reflect.DeepEqual(got, c.config) {
 			t.Errorf("%s is listed as %v, want %v", c.kind, got, c.config)

@@ -19,13 +19,13 @@ func TestSettings(t *testing.T) {
 	t.Parallel()
 
 	config := model{
-		Endpoint:          pointer("https://pve1"),
+		Endpoint:          new("https://pve1"),
 		FallbackEndpoints: []string{"https://pve2", "https://pve3"},
-		Token:             pointer(tokenID + "=" + secret),
+		Token:             new(tokenID + "=" + secret),
 		VMIDRange:         &vmidRangeModel{First: 20000, Last: 20999},
-		Defaults:          &defaultsModel{Node: pointer("pve1"), Storage: pointer("")},
-		Limits:            &limitsModel{Requests: pointer(int64(8)), TasksPerStorage: pointer(int64(1))},
-		Timeouts:          &timeoutsModel{Create: pointer("90s")},
+		Defaults:          &defaultsModel{Node: new("pve1"), Storage: new("")},
+		Limits:            &limitsModel{Requests: new(int64(8)), TasksPerStorage: new(int64(1))},
+		Timeouts:          &timeoutsModel{Create: new("90s")},
 		FenceScope:        &fenceScopeModel{VMIDs: []int64{101}, Nodes: []string{"pve-dc1-02"}},
 	}
 	s := newSettings(config, environment{
@@ -36,10 +36,8 @@ func TestSettings(t *testing.T) {
 	var diags diag.Diagnostics
 	options := s.options(&diags)
 	want := proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: "https://pve1", FallbackEndpoints: []string{"https://pve2", "https://pve3"},
-			TokenID: tokenID, TokenSecret: secret, CAFile: "ca.pem", CAPEM: []byte{}, Cluster: "dc1",
-		},
+		Endpoint: "https://pve1", FallbackEndpoints: []string{"https://pve2", "https://pve3"},
+		TokenID: tokenID, TokenSecret: secret, CAFile: "ca.pem", CAPEM: []byte{}, Cluster: "dc1",
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, ReservationPool: "terraform",
 		FenceScope: proxmox.FenceScope{VMIDs: []int{101}, Nodes: []string{"pve-dc1-02"}},
 		Limits:     limiter.Limits{Requests: 8, TasksPerStorage: 1},
@@ -64,10 +62,8 @@ func TestSettingsFromEnvironment(t *testing.T) {
 		"PROXMOX_TOKEN_ID": tokenID, "PROXMOX_TOKEN_SECRET_FILE": "/run/secret", "PROXMOX_INSECURE": "1", "PROXMOX_VMID_RANGE": "20000 - 20999",
 	}.get).options(&diags)
 	want := proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: "https://pve1", FallbackEndpoints: []string{"https://pve2", "https://pve3"},
-			TokenID: tokenID, TokenSecretFile: "/run/secret", Insecure: true, CAPEM: []byte{},
-		},
+		Endpoint: "https://pve1", FallbackEndpoints: []string{"https://pve2", "https://pve3"},
+		TokenID: tokenID, TokenSecretFile: "/run/secret", Insecure: true, CAPEM: []byte{},
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999},
 	}
 	if diags.HasError() || !reflect.DeepEqual(options, want) {
@@ -82,8 +78,8 @@ func TestLimitsAndTimeoutsFromEnvironment(t *testing.T) {
 
 	var diags diag.Diagnostics
 	s := newSettings(model{
-		Limits:   &limitsModel{Requests: pointer(int64(8))},
-		Timeouts: &timeoutsModel{Create: pointer("90s")},
+		Limits:   &limitsModel{Requests: new(int64(8))},
+		Timeouts: &timeoutsModel{Create: new("90s")},
 	}, environment{
 		"PROXMOX_LIMIT_REQUESTS": "4", "PROXMOX_LIMIT_TASKS_PER_NODE": "3", "PROXMOX_LIMIT_TASKS_PER_STORAGE": "many",
 		"PROXMOX_TIMEOUT_CREATE": "1s", "PROXMOX_TIMEOUT_DELETE": "2m", "PROXMOX_TIMEOUT_UPDATE": "soon",
@@ -110,7 +106,7 @@ func TestInsecureFalseOverridesEnvironment(t *testing.T) {
 	t.Parallel()
 
 	var diags diag.Diagnostics
-	options := newSettings(model{Insecure: pointer(false)}, environment{"PROXMOX_INSECURE": "true", "PROXMOX_CA_FILE": "ca.pem"}.get).options(&diags)
+	options := newSettings(model{Insecure: new(false)}, environment{"PROXMOX_INSECURE": "true", "PROXMOX_CA_FILE": "ca.pem"}.get).options(&diags)
 	if options.Insecure || options.CAFile != "ca.pem" || diags.HasError() {
 		t.Errorf("insecure %t, CA file %q (%v)", options.Insecure, options.CAFile, diags)
 	}
@@ -126,8 +122,8 @@ func TestCredentialPrecedence(t *testing.T) {
 	both := environment{}
 	maps.Copy(both, token)
 	maps.Copy(both, user)
-	byToken := proxmox.Options{Connection: proxmox.Connection{TokenID: tokenID, TokenSecret: secret, CAPEM: []byte{}}}
-	byUser := proxmox.Options{Connection: proxmox.Connection{Username: "ops@pve", Password: " pass ", CAPEM: []byte{}}}
+	byToken := proxmox.Options{TokenID: tokenID, TokenSecret: secret, CAPEM: []byte{}}
+	byUser := proxmox.Options{Username: "ops@pve", Password: " pass ", CAPEM: []byte{}}
 
 	for name, test := range map[string]struct {
 		config model
@@ -137,10 +133,10 @@ func TestCredentialPrecedence(t *testing.T) {
 		"a token in the environment":   {model{}, token, byToken},
 		"a user in the environment":    {model{}, user, byUser},
 		"both in the environment":      {model{}, both, byToken},
-		"a user in the block":          {model{Username: pointer("ops@pve")}, both, byUser},
-		"a password in the block":      {model{Password: pointer(" pass ")}, both, byUser},
-		"a token in the block":         {model{TokenID: pointer(tokenID)}, both, byToken},
-		"a password file in the block": {model{PasswordFile: pointer("/p")}, user, proxmox.Options{Connection: proxmox.Connection{Username: "ops@pve", PasswordFile: "/p", CAPEM: []byte{}}}},
+		"a user in the block":          {model{Username: new("ops@pve")}, both, byUser},
+		"a password in the block":      {model{Password: new(" pass ")}, both, byUser},
+		"a token in the block":         {model{TokenID: new(tokenID)}, both, byToken},
+		"a password file in the block": {model{PasswordFile: new("/p")}, user, proxmox.Options{Username: "ops@pve", PasswordFile: "/p", CAPEM: []byte{}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -160,4 +156,5 @@ func (e environment) get(name string) (string, bool) {
 	return value, set
 }
 
-func pointer[T any](value T) *T { return &value }
+//go:fix inline
+func pointer[T any](value T) *T { return new(value) }

@@ -62,11 +62,12 @@ type CloudInitError struct {
 }
 
 func (e *CloudInitError) Error() string {
-	text := fmt.Sprintf("cloud-init failed in VM %d", e.VMID)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("cloud-init failed in VM %d", e.VMID))
 	for _, each := range e.Errors {
-		text += "\n  " + each
+		text.WriteString("\n  " + each)
 	}
-	return text
+	return text.String()
 }
 
 // CloudInitDone reports, through the guest agent, whether cloud-init has finished since the guest

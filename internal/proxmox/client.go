@@ -98,7 +98,7 @@ func (c *Client) ManagesTemplates() bool { return c.managesTemplates }
 func (c *Client) initServices() {
 	c.Cluster = &ClusterService{c: c}
 	c.Nodes = &NodeService{c: c}
-	c.VMs = &VMService{GuestService: GuestService{c: c, kind: guestconfig.KindVM}}
+	c.VMs = &VMService{c: c, kind: guestconfig.KindVM}
 	c.Containers = &ContainerService{GuestService{c: c, kind: guestconfig.KindContainer}}
 	c.HA = &HAService{c: c}
 	c.Replication = &ReplicationService{c: c}

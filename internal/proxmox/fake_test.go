@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -163,9 +164,9 @@ func (s *recordedPVE) last(t *testing.T, call string) seenCall {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := len(s.seen) - 1; i >= 0; i-- {
-		if s.seen[i].call == call {
-			return s.seen[i]
+	for _, v := range slices.Backward(s.seen) {
+		if v.call == call {
+			return v
 		}
 	}
 	t.Fatalf("no call %s was made", call)
@@ -179,10 +180,8 @@ func caPEM(certificate *x509.Certificate) []byte {
 // options returns client options for the server, with a clock that never waits.
 func (s *recordedPVE) options() Options {
 	return Options{
-		Connection: Connection{
-			Endpoint: s.URL, TokenID: testTokenID, TokenSecret: testSecret, CAPEM: caPEM(s.Certificate()),
-			Clock: newFakeClock(),
-		},
+		Endpoint: s.URL, TokenID: testTokenID, TokenSecret: testSecret, CAPEM: caPEM(s.Certificate()),
+		Clock:     newFakeClock(),
 		VMIDRange: VMIDRange{First: 100, Last: 199},
 	}
 }

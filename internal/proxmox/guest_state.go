@@ -10,8 +10,8 @@ import (
 // reads whether HA is disarmed, which all guests share.
 func (c *Client) StateOf(ctx context.Context, guest Guest, status GuestStatus) gueststate.Found {
 	found := gueststate.Found{
-		States: gueststate.States{Lock: status.Lock, HA: status.HA.State, QEMU: status.Halted()},
-		Kind:   guest.GuestKind(), VMID: guest.VMID, Node: guest.Node, IsUp: status.IsUp(),
+		Lock: status.Lock, HA: status.HA.State, QEMU: status.Halted(),
+		Kind: guest.GuestKind(), VMID: guest.VMID, Node: guest.Node, IsUp: status.IsUp(),
 	}
 	if bool(status.HA.Managed) && status.HA.State != HAError {
 		found.Disarm = c.View.DisarmMode(ctx)

@@ -25,9 +25,8 @@ func newCluster(t *testing.T, version string) cluster {
 	var err error
 	c.hand, err = byhand.New(c.lab.URL(), id, secret, c.lab.CAPEM())
 	pvetest.NoError(t, err)
-	c.Client, err = proxmox.New(proxmox.Options{Connection: proxmox.Connection{
-		Endpoint: c.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: c.lab.CAPEM(), Clock: pvetest.NewIdleClock(),
-	}})
+	c.Client, err = proxmox.New(proxmox.Options{
+		Endpoint: c.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: c.lab.CAPEM(), Clock: pvetest.NewIdleClock()})
 	pvetest.NoError(t, err)
 	return c
 }

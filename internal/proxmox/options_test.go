@@ -31,7 +31,7 @@ func optionErrors(t *testing.T, err error) map[string]string {
 
 func TestOptions(t *testing.T) {
 	t.Parallel()
-	valid := Options{Connection: Connection{Endpoint: "https://pve1.example.com", TokenID: testTokenID, TokenSecret: testSecret}}
+	valid := Options{Endpoint: "https://pve1.example.com", TokenID: testTokenID, TokenSecret: testSecret}
 	tests := map[string]struct {
 		change func(*Options)
 		wrong  map[string]string

@@ -24,9 +24,7 @@ func fakeClient(t *testing.T, handler http.Handler, change ...func(*Options)) *C
 	t.Helper()
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(handler))
 	o := Options{
-		Connection: Connection{
-			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),
-		},
+		Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),
 		VMIDRange: testRange,
 	}
 	for _, f := range change {

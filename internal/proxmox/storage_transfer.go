@@ -368,8 +368,7 @@ func (s *StorageService) isOurs(ctx context.Context, upid codec.UPID, to File) (
 // follow waits for a task that creates a file, and reports whether the file already existed.
 func (s *StorageService) follow(ctx context.Context, upid codec.UPID, progress func(line string)) (found bool, err error) {
 	_, err = s.c.Tasks.Wait(ctx, upid, WaitOptions{Progress: progress})
-	var wait *apierrors.InterruptedError
-	if errors.As(err, &wait) {
+	if wait, ok := errors.AsType[*apierrors.InterruptedError](err); ok {
 		return false, s.stop(ctx, wait)
 	}
 	if err != nil || upid.Type != "download" {

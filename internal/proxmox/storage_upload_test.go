@@ -140,11 +140,9 @@ func (s *uploadServer) take(r *http.Request) {
 func (s *uploadServer) client(t testing.TB) *Client {
 	t.Helper()
 	c, err := New(Options{
-		Connection: Connection{
-			Endpoint: s.URL, TokenID: testTokenID, TokenSecret: testSecret, CAPEM: caPEM(s.Certificate()), Clock: s.clock,
-			Log: func(_ context.Context, _ string, fields map[string]any) {
-				s.logged = append(s.logged, fmt.Sprint(fields))
-			},
+		Endpoint: s.URL, TokenID: testTokenID, TokenSecret: testSecret, CAPEM: caPEM(s.Certificate()), Clock: s.clock,
+		Log: func(_ context.Context, _ string, fields map[string]any) {
+			s.logged = append(s.logged, fmt.Sprint(fields))
 		},
 	})
 	if err != nil {

@@ -37,7 +37,7 @@ func onFakeClock(t *testing.T, token string, test func(*testing.T, cluster)) {
 		hand, err := byhand.New(endpoint, id, secret, lab.CAPEM())
 		pvetest.NoError(t, err)
 		hand.SetTransport(nodes)
-		client, err := proxmox.New(proxmox.Options{Connection: proxmox.Connection{Endpoint: endpoint, TokenID: id, TokenSecret: secret, Transport: nodes}})
+		client, err := proxmox.New(proxmox.Options{Endpoint: endpoint, TokenID: id, TokenSecret: secret, Transport: nodes})
 		pvetest.NoError(t, err)
 		test(t, cluster{client, lab, hand})
 	})

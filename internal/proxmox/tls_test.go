@@ -184,7 +184,7 @@ func TestPlainHTTPServer(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
-	o := Options{Connection: Connection{Endpoint: strings.Replace(server.URL, "http:", "https:", 1), TokenID: testTokenID, TokenSecret: testSecret, Clock: newFakeClock()}}
+	o := Options{Endpoint: strings.Replace(server.URL, "http:", "https:", 1), TokenID: testTokenID, TokenSecret: testSecret, Clock: newFakeClock()}
 	c, err := New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -39,7 +39,7 @@ func (v *View) Planned() *View { return &View{v.viewCache, true} }
 func (c *Client) Planned() *Client {
 	planned := *c
 	planned.View, planned.HA = c.View.Planned(), &HAService{c: &planned}
-	planned.VMs = &VMService{GuestService: GuestService{c: &planned, kind: guestconfig.KindVM}}
+	planned.VMs = &VMService{c: &planned, kind: guestconfig.KindVM}
 	return &planned
 }
 

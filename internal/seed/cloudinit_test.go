@@ -72,7 +72,7 @@ func TestCloudInitAcceptsSeed(t *testing.T) {
 	network, err := seed.Network{Interfaces: []seed.Interface{
 		{Name: "eth0", MAC: "bc:24:11:00:00:01", IPv4: seed.IP{Address: "10.0.0.11/24", Gateway: "10.0.0.1"}},
 		{Name: "eth1", MAC: "12:34:56:01:02:03", IPv4: seed.IP{DHCP: true}},
-	}, Resolver: seed.Resolver{Search: []string{"example.com"}}}.Config(seed.CloudInit)
+	}, Search: []string{"example.com"}}.Config(seed.CloudInit)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,8 +26,8 @@ var (
 func (in *inspection) script(content string) {
 	first, _, _ := strings.Cut(content, "\n")
 	// cloud-init converts the line endings only if the first one is CRLF.
-	if strings.HasSuffix(first, "\r") {
-		content, first = strings.ReplaceAll(content, "\r\n", "\n"), strings.TrimSuffix(first, "\r")
+	if before, ok := strings.CutSuffix(first, "\r"); ok {
+		content, first = strings.ReplaceAll(content, "\r\n", "\n"), before
 	}
 	switch {
 	case strings.Contains(first, "\r"):

@@ -66,14 +66,15 @@ func joinParts(texts []string) string {
 		return parts[0]
 	}
 	const boundary = "==parts-of-the-seed=="
-	message := "Content-Type: multipart/mixed; boundary=\"" + boundary + "\"\nMIME-Version: 1.0\n"
+	var message strings.Builder
+	message.WriteString("Content-Type: multipart/mixed; boundary=\"" + boundary + "\"\nMIME-Version: 1.0\n")
 	for _, part := range parts {
 		if !isMIME(part) {
 			part = "Content-Type: text/plain; charset=\"utf-8\"\nContent-Transfer-Encoding: base64\n\n" + base64.StdEncoding.EncodeToString([]byte(part))
 		}
-		message += "\n--" + boundary + "\n" + strings.TrimSpace(part) + "\n"
+		message.WriteString("\n--" + boundary + "\n" + strings.TrimSpace(part) + "\n")
 	}
-	return message + "\n--" + boundary + "--\n"
+	return message.String() + "\n--" + boundary + "--\n"
 }
 
 // CheckLogin checks that the user data does not override a login, or a part of one. Only which

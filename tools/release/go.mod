@@ -1,6 +1,6 @@
 module terraform-provider-proxmox/tools/release
 
-go 1.26.1
+go 1.27.0
 
 tool (
 	github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod

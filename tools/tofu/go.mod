@@ -1,6 +1,6 @@
 module terraform-provider-proxmox/tools/tofu
 
-go 1.26.6
+go 1.27.0
 
 // OpenTofu's own settings, which a module that depends on it has to repeat.
 godebug (

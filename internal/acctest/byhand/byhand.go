@@ -197,11 +197,12 @@ func decode(response *http.Response, out any) error {
 	}
 
 	if response.StatusCode/100 != 2 {
-		text := cmp.Or(strings.TrimSpace(body.Message), response.Status)
+		var text strings.Builder
+		text.WriteString(cmp.Or(strings.TrimSpace(body.Message), response.Status))
 		for field, problem := range body.Errors {
-			text += "; " + field + ": " + strings.TrimSpace(problem)
+			text.WriteString("; " + field + ": " + strings.TrimSpace(problem))
 		}
-		return &StatusError{Status: response.StatusCode, Text: text}
+		return &StatusError{Status: response.StatusCode, Text: text.String()}
 	}
 	if out == nil {
 		return nil

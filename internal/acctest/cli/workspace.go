@@ -273,8 +273,7 @@ func (p *Process) Wait() (string, error) {
 	err := p.cmd.Wait()
 	p.limit.Stop()
 	output := p.output.String()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return output, &ExitError{Command: p.name, Code: exit.ExitCode(), Output: output}
 	}
 

@@ -29,9 +29,7 @@ func OnLab(t *testing.T, lab *pvelab.Lab, around ...func(http.RoundTripper) http
 	t.Helper()
 	id, secret := lab.Token("full")
 	o := proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: lab.Shortcut(),
-		},
+		Endpoint: lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: lab.Shortcut(),
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999},
 	}
 	for _, f := range around {

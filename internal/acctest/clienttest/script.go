@@ -70,9 +70,7 @@ func Fake(t *testing.T, handler http.Handler, change ...func(*proxmox.Options)) 
 	t.Helper()
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(withoutOperations(withCleanStorages(handler))))
 	o := proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),
-		},
+		Endpoint: endpoint, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555", CAPEM: ca, Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: pvetest.NewIdleClock(),
 		VMIDRange: Range, FenceScope: proxmox.FenceScope{VMIDs: []int{10000}},
 	}
 	for _, f := range change {

@@ -123,18 +123,18 @@ func parsePath(t testing.TB, path string) []tftypes.AttributePathStep {
 
 // pathText writes a path as in ignore_changes.
 func pathText(steps []tftypes.AttributePathStep) string {
-	var text string
+	var text strings.Builder
 	for _, step := range steps {
 		switch step.(type) {
 		case tftypes.AttributeName:
-			text += "." + stepText(step)
+			text.WriteString("." + stepText(step))
 		case tftypes.ElementKeyString:
-			text += "[" + strconv.Quote(stepText(step)) + "]"
+			text.WriteString("[" + strconv.Quote(stepText(step)) + "]")
 		default:
-			text += "[" + stepText(step) + "]"
+			text.WriteString("[" + stepText(step) + "]")
 		}
 	}
-	return strings.TrimPrefix(text, ".")
+	return strings.TrimPrefix(text.String(), ".")
 }
 
 func stepText(step tftypes.AttributePathStep) string { return fmt.Sprint(step) }

@@ -209,11 +209,11 @@ func (d Diagnostics) of(severity tfprotov6.DiagnosticSeverity) Diagnostics {
 
 // String returns the text that a user sees.
 func (d Diagnostics) String() string {
-	var text string
+	var text strings.Builder
 	for _, diagnostic := range d {
-		text += diagnostic.Severity.String() + " " + Attribute(diagnostic) + ": " + diagnostic.Summary + "\n" + diagnostic.Detail + "\n"
+		text.WriteString(diagnostic.Severity.String() + " " + Attribute(diagnostic) + ": " + diagnostic.Summary + "\n" + diagnostic.Detail + "\n")
 	}
-	return text
+	return text.String()
 }
 
 // Attribute returns the top-level attribute that a diagnostic points at, or "" if there is none.

@@ -86,7 +86,7 @@ func (f Firewall) within(end string, address netip.Addr) bool {
 	if cidr, isAlias := f.Aliases[end]; isAlias {
 		end = cidr
 	}
-	for _, item := range strings.Split(end, ",") {
+	for item := range strings.SplitSeq(end, ",") {
 		if prefix, err := netip.ParsePrefix(item); err == nil && prefix.Contains(address) {
 			return true
 		}
@@ -115,7 +115,7 @@ func among(list string, port int) bool {
 	if list == "" {
 		return true
 	}
-	for _, item := range strings.Split(list, ",") {
+	for item := range strings.SplitSeq(list, ",") {
 		low, high, isRange := strings.Cut(item, ":")
 		if !isRange {
 			high = low

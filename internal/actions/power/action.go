@@ -106,10 +106,8 @@ func (a *powerAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	defer cancel()
 	command := lifecycle.PowerCommand{
 		Verb: lifecycle.PowerVerb(config.Command.ValueString()), VMID: int(config.VMID.ValueInt64()), UID: config.UID.ValueString(), AllowUnmanaged: foreign.ValueBool(),
-		PowerOptions: lifecycle.PowerOptions{
-			ShutdownTimeout: fenceconfig.Duration(config.ShutdownTimeout, lifecycle.DefaultShutdownTimeout.String()),
-			ForceStop:       config.ForceStop.ValueBool(), Progress: tfbase.Progress(resp),
-		},
+		ShutdownTimeout: fenceconfig.Duration(config.ShutdownTimeout, lifecycle.DefaultShutdownTimeout.String()),
+		ForceStop:       config.ForceStop.ValueBool(), Progress: tfbase.Progress(resp),
 	}
 	err := a.command(ctx, client, command)
 	explain.AddError(&resp.Diagnostics, fmt.Sprintf("%s %s %d", command.Verb, a.guest, command.VMID), err)

@@ -179,11 +179,12 @@ func (l *layout) list(start, end int, parts []hcl.Range, separator string) bool 
 	if len(parts) == 0 {
 		return false
 	}
-	text := "\n"
+	var text strings.Builder
+	text.WriteString("\n")
 	for _, part := range parts {
-		text += l.text[part.Start.Byte:part.End.Byte] + separator
+		text.WriteString(l.text[part.Start.Byte:part.End.Byte] + separator)
 	}
-	l.insert(start, end, text)
+	l.insert(start, end, text.String())
 	return true
 }
 

@@ -143,8 +143,7 @@ const concurrency = 16
 // or that is gone.
 func (m *model) readGuest(ctx context.Context, client *proxmox.Client, listed proxmox.Resource) (*guest, error) {
 	r, err := client.View.Known(ctx, listed)
-	var silent *proxmox.SilentGuestError
-	if errors.As(err, &silent) {
+	if silent, ok := errors.AsType[*proxmox.SilentGuestError](err); ok {
 		g := newGuest(silent.Guest)
 		g.silence = silent.Err
 		return g, nil

@@ -34,7 +34,7 @@ func TestJobsSelectTheirGuests(t *testing.T) {
 			var warned []int
 			for i, pool := range []string{"web", "web", ""} {
 				var diags diag.Diagnostics
-				PlanHAGuest(t.Context(), client, proxmox.KnownGuest{Resource: proxmox.Resource{VMID: 101 + i, Node: clienttest.Nodes[i], Pool: pool}}, &diags)
+				PlanHAGuest(t.Context(), client, proxmox.KnownGuest{VMID: 101 + i, Node: clienttest.Nodes[i], Pool: pool}, &diags)
 				for range diags {
 					warned = append(warned, 101+i)
 				}
@@ -56,7 +56,7 @@ func TestPoolChangeWarnsUnlessAnotherJobTakesOver(t *testing.T) {
 	client := cluster.Client(t)
 	for pool, want := range map[string]int{"db": 0, "old": 1, "far": 1, "": 1} {
 		var diags diag.Diagnostics
-		planned := proxmox.KnownGuest{Resource: proxmox.Resource{VMID: 101, Node: "pve1", Pool: pool}}
+		planned := proxmox.KnownGuest{VMID: 101, Node: "pve1", Pool: pool}
 		WarnOfPoolChange(t.Context(), client, proxmox.Resource{VMID: 101, Node: "pve1", Pool: "web"}, planned, true, &diags)
 		if len(diags) != want {
 			t.Errorf("a move to the pool %q gives %v, want %d warnings", pool, diags, want)

@@ -60,7 +60,7 @@ func TestApplyOutcomes(t *testing.T) {
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
 			a := &Apply{
 				Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store),
-				Approved: Approved{Plan: plan, action: "create it", timeout: time.Minute}, Outcome: Outcome{Guest: test.guest, Unprovisioned: test.first},
+				Plan: plan, action: "create it", timeout: time.Minute, Guest: test.guest, Unprovisioned: test.first,
 			}
 			finished := a.WithParts().Run(ctx, func(context.Context) error {
 				if test.cancelled {

@@ -93,8 +93,8 @@ func (c *createdGuest) recordCandidate(err error) {
 		return
 	}
 	candidate := &successor.Candidate{
-		Guest: successor.Guest{VMID: c.Guest.VMID, UID: c.Guest.UID, Name: c.Plan.Text(c.Kind.NameAttribute), WaitFor: c.Plan.WaitFor()},
-		Kind:  c.Kind, Group: guests.PolicyOf(c.Plan).Group, Unfinished: describeFailure(err), HasFailed: c.Diags.HasError(), Namesakes: c.namesakes,
+		VMID: c.Guest.VMID, UID: c.Guest.UID, Name: c.Plan.Text(c.Kind.NameAttribute), WaitFor: c.Plan.WaitFor(),
+		Kind: c.Kind, Group: guests.PolicyOf(c.Plan).Group, Unfinished: describeFailure(err), HasFailed: c.Diags.HasError(), Namesakes: c.namesakes,
 		IsStopped: err == nil && c.Power.Status() != guests.PowerRunning && !c.Kind.IsTemplate(c.Plan), WasToRun: c.State.Exists() && guests.ShouldRun(c.State),
 	}
 	if err == nil {

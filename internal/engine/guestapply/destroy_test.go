@@ -166,7 +166,7 @@ func TestDestroyKeepsWhatItMustNotDelete(t *testing.T) {
 		"its successor is not ready": {
 			prepare: func(g *doomed) {
 				g.resource.Data.Run().RecordDestroyed(run.GuestID(doomedVMID))
-				successor.RecordCreated(g.client.Facts, &successor.Candidate{Guest: successor.Guest{VMID: 20001, Name: "web"}, Kind: vmmodel.Kind, Unfinished: "It is unfinished"})
+				successor.RecordCreated(g.client.Facts, &successor.Candidate{VMID: 20001, Name: "web", Kind: vmmodel.Kind, Unfinished: "It is unfinished"})
 			},
 			err: "its successor is not ready", stays: true,
 		},
@@ -362,9 +362,8 @@ func TestDestroyThatPVEWouldRejectKeepsTheReplication(t *testing.T) {
 		"the token may not destroy it": {
 			prepare: func(g *doomed) {
 				id, secret := pvetest.User(g.T, g.hand, 1, map[string][]string{"/": {"Sys.Audit", "VM.Audit", "VM.Replicate", "Datastore.Audit", "Datastore.Allocate"}})
-				client, err := proxmox.New(proxmox.Options{VMIDRange: g.client.VMIDRange(), Connection: proxmox.Connection{
-					Endpoint: g.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: g.lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: g.lab.Shortcut(),
-				}})
+				client, err := proxmox.New(proxmox.Options{VMIDRange: g.client.VMIDRange(),
+					Endpoint: g.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: g.lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: g.lab.Shortcut()})
 				pvetest.NoError(g.T, err)
 				g.resource.Data.Client = client
 			},

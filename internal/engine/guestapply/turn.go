@@ -346,7 +346,7 @@ func (t *Turn) checkAfterApply() func(context.Context) string {
 	}
 	late := (&Apply{
 		Approved: t.Approved, Kind: t.Kind, Client: t.Client, Diags: new(diag.Diagnostics), facts: t.facts,
-		Outcome: Outcome{Guest: t.Guest, Unprovisioned: true}, Power: Power{reached: guests.PowerRunning},
+		Guest: t.Guest, Unprovisioned: true, Power: Power{reached: guests.PowerRunning},
 	}).WithParts()
 	var isBegun atomic.Bool // A caller that waits in a sync.Once would stop the clock of testing/synctest.
 	var err error

@@ -25,8 +25,8 @@ func Backups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		old, _, _ = c.Client.View.Guest(ctx, vmid) // Other checks report the error.
 	}
 	planned := proxmox.KnownGuest{
-		Resource: proxmox.Resource{VMID: vmid, Node: c.Plan.Node(), Pool: old.Pool},
-		Name:     c.Config.Text(c.Kind.NameAttribute),
+		VMID: vmid, Node: c.Plan.Node(), Pool: old.Pool,
+		Name: c.Config.Text(c.Kind.NameAttribute),
 	}
 	if settings.IsKnown(c.Plan.Values[guests.PoolName]) {
 		planned.Pool = c.Plan.Pool()

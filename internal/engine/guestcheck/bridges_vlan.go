@@ -138,7 +138,7 @@ const maxInterfaceName = 15
 // room for a VLAN tag.
 func longVLANDevice(bridge proxmox.Interface, vlan string) string {
 	names := []string{bridge.Name + "v" + vlan}
-	for _, port := range strings.Fields(bridge.Ports) {
+	for port := range strings.FieldsSeq(bridge.Ports) {
 		names = append(names, port+"."+vlan)
 	}
 	for _, name := range names {

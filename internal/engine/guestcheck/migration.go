@@ -188,13 +188,13 @@ const HowToLeaveStorage = RemedyIfApplyProvidesIt + ". Otherwise set storage of 
 // describeStorageMap returns sentences that name the storages between which the migration moves volumes, including
 // volumes that are not in the configuration.
 func describeStorageMap(c *guestplan.Change) string {
-	var how string
+	var how strings.Builder
 	for _, source := range slices.Sorted(maps.Keys(c.Decided.StorageMap)) {
 		if target := c.Decided.StorageMap[source]; target != predict.Unnamed {
-			how += fmt.Sprintf(" Those on %s go to %s.", source, target)
+			how.WriteString(fmt.Sprintf(" Those on %s go to %s.", source, target))
 		}
 	}
-	return how
+	return how.String()
 }
 
 // warnOfImplicitVolumeMoves names the volumes that a stopped guest's migration moves to another storage although the diff

@@ -45,19 +45,19 @@ func addressGroup(live settings.Live, name, title, example, suffix string, addre
 		Settings: []settings.Setting{
 			{
 				Name: "address", Place: static, Form: settings.Text{Validators: []validator.String{address}},
-				ForGuest: settings.ForGuest{Live: live},
-				Doc:      "A static address with its prefix length, such as `" + example + "`.",
+				Live: live,
+				Doc:  "A static address with its prefix length, such as `" + example + "`.",
 			},
 			{
 				Name: "gateway", Place: settings.Prop{Name: gw}, Form: settings.Text{Validators: []validator.String{gateway}},
-				ForGuest: settings.ForGuest{Live: live},
-				Doc:      "The gateway. For a VM it requires a static address.",
+				Live: live,
+				Doc:  "The gateway. For a VM it requires a static address.",
 			},
 			{
 				Name: "method", Place: settings.IPMethod{Prop: ip, Gateway: gw, Others: methods.Names},
-				Form:     settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
-				ForGuest: settings.ForGuest{Live: live},
-				Doc:      "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
+				Form: settings.Choice(append([]string{settings.MethodStatic}, methods.Names...)...),
+				Live: live,
+				Doc:  "How the address is assigned: `static`, which an `address` implies, " + methods.Doc,
 			},
 		},
 	}

@@ -30,8 +30,8 @@ func Description(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "description", Key: "description", Place: settings.Whole{},
 		// PVE trims trailing whitespace.
-		Form:     settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
-		ForGuest: settings.ForGuest{Live: settings.Immediate, Secrecy: settings.Confidential},
+		Form: settings.Text{Fold: func(text string) string { return strings.TrimRight(text, " \t\r\n") }},
+		Live: settings.Immediate, Secrecy: settings.Confidential,
 		Doc: fmt.Sprintf("The %s's notes, in Markdown. The provider adds its marker line (`terraform-proxmox-uid=…`), "+
 			"which is not shown here but counts towards PVE's limit of 8,192 characters.", kind),
 	}
@@ -41,9 +41,9 @@ func Description(kind string) settings.Setting {
 func Tags(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "tags", Key: "tags", Place: settings.Whole{},
-		Form:     settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
-		ForGuest: settings.ForGuest{Live: settings.Immediate},
-		Doc:      fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
+		Form: settings.TextSet{Spelling: settings.TagList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Tag())}},
+		Live: settings.Immediate,
+		Doc:  fmt.Sprintf("The %s's tags. Case is ignored, unless the cluster's `tag-style` is case-sensitive.", kind),
 	}
 }
 
@@ -51,8 +51,8 @@ func Tags(kind string) settings.Setting {
 func OnBoot(kind string) settings.Setting {
 	return settings.Setting{
 		Name: "on_boot", Key: "onboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-		ForGuest: settings.ForGuest{Live: settings.Immediate},
-		Doc:      fmt.Sprintf("Whether the %s starts when its node boots.", kind),
+		Live: settings.Immediate,
+		Doc:  fmt.Sprintf("Whether the %s starts when its node boots.", kind),
 	}
 }
 
@@ -61,8 +61,8 @@ func OnBoot(kind string) settings.Setting {
 func Protection(what string) settings.Setting {
 	return settings.Setting{
 		Name: "protection", Key: "protection", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-		ForGuest: settings.ForGuest{Live: settings.Immediate},
-		Doc:      fmt.Sprintf("Whether to protect %s from deletion.", what),
+		Live: settings.Immediate,
+		Doc:  fmt.Sprintf("Whether to protect %s from deletion.", what),
 	}
 }
 
@@ -74,8 +74,8 @@ func HookScript(doc string) settings.Setting {
 			Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{stringvalidator.LengthAtLeast(1)},
 			Formats: []settings.Format{settings.Matching(`[A-Za-z][\w.-]*:.*\S`, `the volume id of a snippet, such as "local:snippets/hook.sh"`)},
 		},
-		ForGuest: settings.ForGuest{Live: settings.Immediate, Root: settings.Always},
-		Doc:      doc,
+		Live: settings.Immediate, Root: settings.Always,
+		Doc: doc,
 	}
 }
 
@@ -135,13 +135,13 @@ func StopGroup(kind, whose string) *settings.Group {
 		// An import writes the values with which a destroy stops the guest, as earlier releases did for every guest.
 		Settings: []settings.Setting{
 			{
-				Name: "shutdown_timeout", Source: settings.Local, Form: duration, ForGuest: settings.ForGuest{Imported: types.StringValue("60s")},
+				Name: "shutdown_timeout", Source: settings.Local, Form: duration, Imported: types.StringValue("60s"),
 				Doc: fmt.Sprintf("How long to wait for %s to shut down. `0s` cuts its power at once, also in a restart. "+
 					"A VM's reboot, and a shutdown that is not forced, wait up to twice as long. "+
 					"Defaults to `60s` if the stop is forced, and otherwise to `90s`, so that the apply fails after three minutes.", whose),
 			},
 			{
-				Name: "force", Source: settings.Local, Form: settings.Boolean{}, ForGuest: settings.ForGuest{Imported: types.BoolValue(true)},
+				Name: "force", Source: settings.Local, Form: settings.Boolean{}, Imported: types.BoolValue(true),
 				Doc: fmt.Sprintf("Whether to cut the power if the %[1]s does not shut down in time. Otherwise the apply fails, and the %[1]s keeps running. "+
 					"Defaults to `false` in a restart and for `power = \"stopped\"`, and to `true` where the system is discarded: in a destroy, replacement, reinstall, restore or rollback. "+
 					"See [Shutdowns](../guides/guest-states.md#shutdowns) for guests in HA.", kind),
@@ -186,7 +186,7 @@ func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{
 			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Doc: doc,
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
+			Live: settings.Immediate,
 		}
 	}
 	return &settings.Group{

@@ -28,8 +28,8 @@ const OnTimeoutFail = "fail"
 func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Setting {
 	return settings.Setting{
 		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone),
-		Form:     settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
-		ForGuest: settings.ForGuest{Uses: uses},
+		Form: settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
+		Uses: uses,
 		Doc: fmt.Sprintf("What an apply waits for after it starts the %s: `none`; `addresses`, "+
 			"until each network device has its configured addresses, whether static or from DHCP, DHCPv6 or SLAAC, or, if none are configured, until one device has an IPv4 address; %s A refresh never waits.", kind, doc),
 	}

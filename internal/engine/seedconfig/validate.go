@@ -144,8 +144,7 @@ func (v networkValidator) ValidateDynamic(ctx context.Context, req validator.Dyn
 	if err == nil {
 		err = v.check(written)
 	}
-	var problem *seed.InputError
-	if errors.As(err, &problem) {
+	if problem, ok := errors.AsType[*seed.InputError](err); ok {
 		problem.Line = 0 // The value was written as an HCL object, so a line number would mean nothing.
 	}
 	v.reject(req.Path, err, &resp.Diagnostics)

@@ -42,7 +42,7 @@ func TestAppliedIsAbbreviated(t *testing.T) {
 func TestEveryAppliedPatternIsReadBack(t *testing.T) {
 	t.Parallel()
 	var words []string
-	for _, pattern := range strings.Fields(appliedPatterns) {
+	for pattern := range strings.FieldsSeq(appliedPatterns) {
 		words = append(words, joinSlot(pattern, "net0"), joinSlot(pattern, "pve-2.a"))
 	}
 	words = slices.Compact(slices.Sorted(slices.Values(words)))

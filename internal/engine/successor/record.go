@@ -56,7 +56,7 @@ func (o *oldGuest) recordedBesides(created []*Candidate) (others []*Candidate) {
 		switch {
 		case slices.ContainsFunc(created, isSameGuest):
 		case isToBeCreated && !o.isDeposed:
-			others = append(others, &Candidate{Guest: Guest{Name: guest.Name, WaitFor: guest.WaitFor}, Unfinished: reasonNotCreated})
+			others = append(others, &Candidate{Name: guest.Name, WaitFor: guest.WaitFor, Unfinished: reasonNotCreated})
 		default:
 			others = append(others, &Candidate{Guest: guest, isRecorded: true})
 		}

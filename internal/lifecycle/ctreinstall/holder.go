@@ -347,8 +347,7 @@ func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 		spec.Settings["ostype"] = system // Otherwise PVE detects the template's system, and rejects one that it does not support.
 	}
 	created, err := lifecycle.CreateContainer(ctx, r.c, spec)
-	var begun *lifecycle.UnfinishedError
-	if errors.As(err, &begun) {
+	if _, ok := errors.AsType[*lifecycle.UnfinishedError](err); ok {
 		return r.adoptHolder(ctx, err, func() error { return r.createHolder(ctx, root) })
 	}
 	if err != nil {

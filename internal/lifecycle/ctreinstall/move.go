@@ -39,8 +39,7 @@ func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, 
 	idle := false
 	return c.Retry(ctx, func() (again bool, _ error) {
 		err := tryMove(ctx, c, from, to, slot, mayBeUnused)
-		var misplaced *misplacedError
-		if !errors.As(err, &misplaced) {
+		if _, ok := errors.AsType[*misplacedError](err); !ok {
 			return apierrors.CanRetryGuardedChange(err), err
 		}
 		moving, readErr := isMoving(ctx, c, from)

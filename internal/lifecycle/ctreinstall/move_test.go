@@ -2,6 +2,7 @@ package ctreinstall
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -39,9 +40,7 @@ func pair(t *testing.T, c *proxmox.Client, mounts map[string]string) (proxmox.Gu
 	_, err := lifecycle.Power(t.Context(), c, from, nil, lifecycle.PowerStopped, lifecycle.PowerOptions{})
 	pvetest.NoError(t, err)
 	settings := map[string]string{"rootfs": "local-lvm:8"}
-	for slot, value := range mounts {
-		settings[slot] = value
-	}
+	maps.Copy(settings, mounts)
 	created, err := lifecycle.CreateContainer(t.Context(), c, lifecycle.ContainerSpec{Node: "pve1", Template: pvetest.OldTemplate, Name: "holder", UID: records.NewUID(), Settings: settings})
 	pvetest.NoError(t, err)
 	return from, created.Guest

@@ -53,8 +53,8 @@ func (l *reinstallLab) clientUpTo(last int) *proxmox.Client {
 	l.t.Helper()
 	id, secret := l.Token("full")
 	c, err := proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{Endpoint: l.URL(), TokenID: id, TokenSecret: secret, CAPEM: l.CAPEM(), Clock: pvetest.FastClock{}, Transport: l.Shortcut()},
-		VMIDRange:  proxmox.VMIDRange{First: 20000, Last: last},
+		Endpoint: l.URL(), TokenID: id, TokenSecret: secret, CAPEM: l.CAPEM(), Clock: pvetest.FastClock{}, Transport: l.Shortcut(),
+		VMIDRange: proxmox.VMIDRange{First: 20000, Last: last},
 	})
 	pvetest.NoError(l.t, err)
 	return c

@@ -225,7 +225,7 @@ func busyBoxRoot(t *testing.T) string {
 	writeFile(t, root+"/usr/bin/busybox", string(content))
 	applets, err := child.Command(t, program, "--list").Output()
 	must(t, err)
-	for _, applet := range strings.Fields(string(applets)) {
+	for applet := range strings.FieldsSeq(string(applets)) {
 		if applet != "busybox" {
 			must(t, os.Symlink("busybox", root+"/usr/bin/"+applet))
 		}

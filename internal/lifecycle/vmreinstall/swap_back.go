@@ -93,7 +93,7 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, finge
 		swap.Old = slices.DeleteFunc(swap.Old, func(old string) bool { return slices.Contains(kept, old) })
 		swap.takeBackAdded(config, &update, staying)
 		swap.takeBackRestored(config, &update)
-		back := Swap{Swap: records.Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped, Returned: true}, Stopped: stopped}
+		back := Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped, Returned: true, Stopped: stopped}
 		back.Fingerprints, back.ByName = swap.Fingerprints, swap.ByName
 		back.AddFingerprints(fingerprints)
 		returned = back.Source

@@ -61,7 +61,7 @@ func (l swapLab) stage(source string, slots ...string) error {
 	for _, slot := range slots {
 		disks[slot] = "local-lvm:2"
 	}
-	return StageDisks(l.t.Context(), l.c, reinstalledVM, nil, Swap{Swap: records.Swap{Source: source, From: "a"}}, disks, nil)
+	return StageDisks(l.t.Context(), l.c, reinstalledVM, nil, Swap{Source: source, From: "a"}, disks, nil)
 }
 
 // outgoing returns the fingerprints of the disks that a swap or its undo detaches.

@@ -131,7 +131,7 @@ func TestCanUndoNeedsEveryOriginalDisk(t *testing.T) {
 		"the slot of one is empty":    {"a", bySlot{"scsi0": newRoot, "unused0": oldRoot, "unused1": oldData}, false},
 		"their source is not known":   {"", bySlot{"scsi0": newRoot, "scsi1": newData, "unused0": oldRoot, "unused1": oldData}, false},
 	} {
-		swap := Swap{Swap: records.Swap{Source: "b", From: test.from, Originals: bySlot{"scsi0": oldRoot, "scsi1": oldData}}}
+		swap := Swap{Source: "b", From: test.from, Originals: bySlot{"scsi0": oldRoot, "scsi1": oldData}}
 		for range 50 { // The originals are visited in a random order.
 			if swap.CanUndo(vmWith("", test.drives)) != test.want {
 				t.Errorf("%s: got %t", name, !test.want)

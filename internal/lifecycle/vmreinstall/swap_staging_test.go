@@ -60,7 +60,7 @@ func TestStagingCreatesOnlyTheMissingDisks(t *testing.T) {
 		"its originals are not known":       {record: "c-swapped-0:" + oldRoot, drives: swapped, replaced: root, creates: []string{"sata5"}, writes: "b-staging-0-again-from-c:" + oldRoot + ",scsi0=" + newRoot + ",stranded=" + oldRoot},
 		"an operator has replaced its disk": {record: "c-swapped-1-from-a:scsi0=" + oldRoot + swapIn, drives: bySlot{"scsi0": otherDisk, "unused0": oldRoot}, replaced: root, creates: []string{"sata5"}, writes: "b-staging-1-again-from-a:scsi0=" + oldRoot + "," + otherDisk + swapIn + ",stranded=" + otherDisk},
 	} {
-		fresh := Swap{Swap: records.Swap{Source: "b", From: "a", Copies: test.copies, ByName: true}}
+		fresh := Swap{Source: "b", From: "a", Copies: test.copies, ByName: true}
 		if test.hasNoOrigin {
 			fresh.From = ""
 		}
@@ -87,7 +87,7 @@ func TestStagingRemembersThePowerBeforeTheFirstStop(t *testing.T) {
 	t.Parallel()
 	for phase, staysStopped := range map[string]bool{"swapped": false, "kept": true} {
 		config := vmWith("c-"+phase+"-1-from-a:scsi0="+oldRoot, bySlot{"scsi0": newRoot, "unused0": oldRoot})
-		update, err := stagingUpdate(config, reinstalledVM, Swap{Swap: records.Swap{Source: "b"}, Stopped: true}, bySlot{"scsi0": "local-lvm:1"})
+		update, err := stagingUpdate(config, reinstalledVM, Swap{Source: "b", Stopped: true}, bySlot{"scsi0": "local-lvm:1"})
 		pvetest.NoError(t, err)
 		if marker, _ := records.ParseMarker(update.Set["description"], reinstalledVM.VMID); marker.Stopped != staysStopped {
 			t.Errorf("after the phase %s: the VM stays stopped: %t", phase, marker.Stopped)

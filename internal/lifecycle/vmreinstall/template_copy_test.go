@@ -79,7 +79,7 @@ func TestCloneOnALostNodeIsReported(t *testing.T) {
 func TestCloneIsRecordedOnlyIfADiskIsMissing(t *testing.T) {
 	t.Parallel()
 	l := newSwapLab(t)
-	fresh, disks := Swap{Swap: records.Swap{Source: "b", From: "a"}}, bySlot{"scsi0": "local-lvm:2"}
+	fresh, disks := Swap{Source: "b", From: "a"}, bySlot{"scsi0": "local-lvm:2"}
 	if needed, err := RecordCopy(t.Context(), l.c, reinstalledVM, nil, fresh, disks); err != nil || !needed || !l.record().Copies {
 		t.Errorf("got %t, %v, and the record %+v", needed, err, l.record())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -66,20 +67,21 @@ var importDefaults = map[string][][2]string{
 // ImportOf returns the value that fills the slot of the EFI disk or the TPM state with a copy of such a drive. If format is "", the
 // storage chooses.
 func ImportOf(slot string, disk codec.Disk, storage, format string) string {
-	value := fmt.Sprintf("%s:0,import-from=%s", storage, disk.Volume)
+	var value strings.Builder
+	value.WriteString(fmt.Sprintf("%s:0,import-from=%s", storage, disk.Volume))
 	if format != "" {
-		value += ",format=" + format
+		value.WriteString(",format=" + format)
 	}
 	for _, name := range []string{"", "file", "size", "format"} {
 		disk.Delete(name)
 	}
 	if options := disk.Text(); options != "" {
-		value += "," + options
+		value.WriteString("," + options)
 	}
 	for _, option := range importDefaults[slot] {
 		if _, set := disk.Get(option[0]); !set {
-			value += "," + option[0] + "=" + option[1]
+			value.WriteString("," + option[0] + "=" + option[1])
 		}
 	}
-	return value
+	return value.String()
 }

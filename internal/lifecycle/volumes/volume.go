@@ -38,8 +38,7 @@ func CreateVolume(ctx context.Context, c *proxmox.Client, s VolumeSpec) (HeldVol
 		return v, warnings, err
 	}
 	v, more, err := createEmptyVolume(ctx, c, s)
-	var unfinished *lifecycle.UnfinishedError
-	if errors.As(err, &unfinished) { // PVE was still creating the killed run's holder during the first check.
+	if unfinished, ok := errors.AsType[*lifecycle.UnfinishedError](err); ok { // PVE was still creating the killed run's holder during the first check.
 		c.View.Drop(unfinished.Node)
 		if v, warnings, again := takeOverVolume(ctx, c, s); again != nil || v.Secured {
 			return v, warnings, again

@@ -119,8 +119,7 @@ var (
 // and the end of its log.
 func texts(err error) []string {
 	found := reasons(err)
-	var task *TaskError
-	if errors.As(err, &task) {
+	if task, ok := errors.AsType[*TaskError](err); ok {
 		found = append(found, task.LogTail...)
 	}
 	return found
@@ -136,8 +135,7 @@ func reasons(err error) []string {
 			found = append(found, text)
 		}
 	}
-	var task *TaskError
-	if errors.As(err, &task) {
+	if task, ok := errors.AsType[*TaskError](err); ok {
 		found = append(found, task.ExitStatus)
 	}
 	return found
@@ -467,8 +465,7 @@ func UnknownParams(err error) []string {
 // error says nothing about the requested object. PVE lists a node's guests or a storage's volumes
 // one by one, and fails if any of them is destroyed in the meantime.
 func IsAboutOtherGuest(err error) bool {
-	var task *TaskError
-	if errors.As(err, &task) {
+	if task, ok := errors.AsType[*TaskError](err); ok {
 		missing, named := missingGuest([]string{task.ExitStatus})
 		return named && missing != task.UPID.ID
 	}

@@ -128,8 +128,7 @@ func TestTextsAreRecorded(t *testing.T) {
 	var said []string
 	for _, one := range recordings(t) {
 		said = append(said, texts(one.err())...)
-		var response *Error
-		if errors.As(one.err(), &response) {
+		if response, ok := errors.AsType[*Error](one.err()); ok {
 			said = append(said, response.Reason)
 		}
 	}

@@ -27,11 +27,12 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	text := fmt.Sprintf("%s %s: %s", e.Method, e.Path, e.explanation())
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("%s %s: %s", e.Method, e.Path, e.explanation()))
 	for _, name := range slices.Sorted(maps.Keys(e.Params)) {
-		text += fmt.Sprintf("; %s: %s", name, strings.TrimSpace(e.Params[name]))
+		text.WriteString(fmt.Sprintf("; %s: %s", name, strings.TrimSpace(e.Params[name])))
 	}
-	return text
+	return text.String()
 }
 
 // explanation returns PVE's message, or explains a 401, which has only a reason phrase.
@@ -236,8 +237,7 @@ func (e *NodeOfflineError) Unwrap() error { return e.Err }
 
 // OfflineNode returns the node of a [*NodeOfflineError], or "" for any other error.
 func OfflineNode(err error) string {
-	var offline *NodeOfflineError
-	if errors.As(err, &offline) {
+	if offline, ok := errors.AsType[*NodeOfflineError](err); ok {
 		return offline.Node
 	}
 	return ""

@@ -32,15 +32,13 @@ var ErrUnresponsive = errors.New("it did not respond to a recent request")
 // content: no node was reached, a lock timed out, PVE forgot the user, or the request waited too long to be sent.
 // A task that ran counts as started.
 func DidNotStart(err error) bool {
-	var late *PermissionExpiredError
-	if errors.As(err, &late) {
+	if _, ok := errors.AsType[*PermissionExpiredError](err); ok {
 		return true
 	}
 	if IsLostResponse(err) {
 		return false
 	}
-	var connection *ConnectionError
-	if errors.As(err, &connection) {
+	if connection, ok := errors.AsType[*ConnectionError](err); ok {
 		return !connection.Sent
 	}
 	e, ok := AsResponse(err)

@@ -34,7 +34,7 @@ type Found struct {
 
 // Locked returns a guest of which only the configuration was read.
 func Locked(config *guestconfig.Config) Found {
-	return Found{States: States{Lock: config.Lock()}, Kind: config.Kind, VMID: config.VMID, Node: config.Node}
+	return Found{Lock: config.Lock(), Kind: config.Kind, VMID: config.VMID, Node: config.Node}
 }
 
 // Lasting returns the states that do not end by themselves, and affect an operation.

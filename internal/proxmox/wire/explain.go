@@ -25,8 +25,7 @@ func (t *errorTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	traced := req.WithContext(httptrace.WithClientTrace(req.Context(), trace))
 	resp, err := t.next.RoundTrip(traced)
-	var unsent *unsentError
-	if errors.As(err, &unsent) {
+	if unsent, ok := errors.AsType[*unsentError](err); ok {
 		return nil, unsent.error
 	}
 	if err != nil {

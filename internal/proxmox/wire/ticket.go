@@ -181,8 +181,7 @@ func (c *Client) tryPassword(ctx context.Context, host string, chain http.RoundT
 			return ticket, err
 		}
 	}
-	var refusal *apierrors.LoginError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*apierrors.LoginError](err); ok {
 		refusal.Hint, refusal.ByTicket = textfile.PasswordHint(password), ticketPattern.MatchString(password)
 	}
 	return ticket, err
@@ -215,8 +214,7 @@ func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTri
 	}
 	fresh := Ticket{renewAt: c.options.Clock.Now().Add(ttl)}
 	err = read(chain, req, &fresh)
-	var lost *apierrors.LostResponseError
-	if errors.As(err, &lost) {
+	if lost, ok := errors.AsType[*apierrors.LostResponseError](err); ok {
 		// A lost ticket is harmless, and the request that needed it was not sent.
 		err = &apierrors.ConnectionError{Method: req.Method, Path: lost.Path, Endpoint: host, Err: lost.Err}
 	}

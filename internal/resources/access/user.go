@@ -53,9 +53,9 @@ var user = objects.Kind{
 		{Name: "keys_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to set `keys_wo` again."},
 		{
 			Name: "groups", Key: "groups", Place: settings.Whole{}, Absent: settings.TextSetOf(),
-			Form:      settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
-			ForObject: settings.ForObject{Shrinks: true},
-			Doc:       "All groups that the user belongs to.",
+			Form:    settings.TextSet{Spelling: settings.NameList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.GroupName())}},
+			Shrinks: true,
+			Doc:     "All groups that the user belongs to.",
 		},
 		{
 			Name: "enabled", Key: "enable", Place: settings.Whole{}, Absent: types.BoolValue(true),

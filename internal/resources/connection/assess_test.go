@@ -40,7 +40,7 @@ func newLab(t *testing.T, o pvelab.Options) *lab {
 func (l *lab) client(t *testing.T, token string) *proxmox.Client {
 	t.Helper()
 	id, secret := l.Token(token)
-	c, err := proxmox.New(proxmox.Options{Connection: proxmox.Connection{Endpoint: l.URL(), TokenID: id, TokenSecret: secret, CAPEM: l.CAPEM()}})
+	c, err := proxmox.New(proxmox.Options{Endpoint: l.URL(), TokenID: id, TokenSecret: secret, CAPEM: l.CAPEM()})
 	noError(t, err)
 	return c
 }

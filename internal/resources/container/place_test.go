@@ -2,6 +2,7 @@ package container_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -34,9 +35,7 @@ func placed(extra protocol.Object) protocol.Object {
 		"hostname": "db", "template": oldTemplate, "root_volume": protocol.Object{"storage": "local-lvm", "size_gib": 1.0},
 		"network": protocol.Object{"net0": protocol.Object{"bridge": "vmbr0"}},
 	}
-	for name, value := range extra {
-		config[name] = value
-	}
+	maps.Copy(config, extra)
 	return config
 }
 
@@ -77,9 +76,7 @@ func TestAdoptWritesOnlyMarker(t *testing.T) {
 	lab := labWithVersion(t, "9.2")
 	for vmid, extra := range map[int]byhand.Params{20005: {"net0": "name=eth0,bridge=vmbr0"}, 20006: {}} {
 		params := byhand.Params{"vmid": vmid, "ostemplate": oldTemplate, "rootfs": "local-lvm:1", "hostname": "db", "description": "theirs", "unprivileged": 1}
-		for key, value := range extra {
-			params[key] = value
-		}
+		maps.Copy(params, extra)
 		if err := lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/lxc", params); err != nil {
 			t.Fatal(err)
 		}

@@ -28,8 +28,8 @@ var metricServer = objects.Kind{
 				Name: "name", Key: "id", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 				Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The metric server's name.",
 			},
-			{Name: "server", Key: "server", Place: settings.Whole{}, ForObject: settings.ForObject{AlwaysSent: true}, Source: settings.Required, Form: rows.Formatted(settings.OneLine, rows.HostAddress), Doc: "Name or address of the server."},
-			{Name: "port", Key: "port", Place: settings.Whole{}, ForObject: settings.ForObject{AlwaysSent: true}, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port: usually 2003 for Graphite, 8089 (UDP) or 8086 (HTTP) for InfluxDB, and 4318 for OpenTelemetry."},
+			{Name: "server", Key: "server", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Form: rows.Formatted(settings.OneLine, rows.HostAddress), Doc: "Name or address of the server."},
+			{Name: "port", Key: "port", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Required, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port: usually 2003 for Graphite, 8089 (UDP) or 8086 (HTTP) for InfluxDB, and 4318 for OpenTelemetry."},
 			{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether metrics are sent."},
 		},
 		Groups: []*settings.Group{

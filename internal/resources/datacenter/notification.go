@@ -65,7 +65,7 @@ var webhookSettings = []settings.Setting{
 			mapvalidator.KeysAre(validators.RegexMatches(lazyregexp.New("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$"), `must be the name of an HTTP header, such as "Content-Type"`)),
 			mapvalidator.ValueStringsAre(validators.RegexMatches(lazyregexp.New(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
 		}},
-		ForObject: settings.ForObject{Repeated: true},
+		Repeated: true,
 		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into " +
 			"`secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. If omitted, headers that were set outside Terraform are left alone, unless they were imported.",
 	},
@@ -74,7 +74,7 @@ var webhookSettings = []settings.Setting{
 		Form: settings.Pairs{Validators: []validator.Map{
 			mapvalidator.KeysAre(validators.RegexMatches(lazyregexp.New(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
-		ForObject: settings.ForObject{Repeated: true},
+		Repeated: true,
 		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. " +
 			"Sending `{}` deletes all secrets of the target.",
 	},
@@ -129,7 +129,7 @@ func recipients() []settings.Setting {
 // stringSet returns a set of strings whose parameter is repeated for each element.
 func stringSet(name, key, doc string, formats ...settings.Format) settings.Setting {
 	spelling := trimmedList("\n", "\n").As(settings.OneLine, append(formats, settings.NoControl)...)
-	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, ForObject: settings.ForObject{Repeated: true}, Form: settings.TextSet{Spelling: spelling}}
+	return settings.Setting{Name: name, Key: key, Place: settings.Whole{}, Doc: doc, Repeated: true, Form: settings.TextSet{Spelling: spelling}}
 }
 
 // trimmedList returns the spelling of a list whose items PVE trims. It is parsed into sorted,

@@ -2,6 +2,7 @@ package fenceaction_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -81,9 +82,7 @@ func beforeOf(state protocol.Object) string {
 
 func stopOf(more protocol.Object) protocol.Object {
 	config := protocol.Object{"action": "vm.stop", "node": "pve2", "vmid": 101, "foreign": true, "unfence_on_destroy": true}
-	for name, value := range more {
-		config[name] = value
-	}
+	maps.Copy(config, more)
 	return config
 }
 

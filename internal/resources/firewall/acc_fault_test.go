@@ -55,8 +55,7 @@ func TestAccFirewall_twoWriters(t *testing.T) {
 	target := acctest.New(t)
 	vmid := guest(t, target, filtered)
 	at := firewallPath(target, vmid)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
+	ctx := t.Context()
 
 	one, two := target.Workspace(t), target.Workspace(t)
 	for tag, workspace := range map[string]interface{ Write(string) error }{"one": one, "two": two} {

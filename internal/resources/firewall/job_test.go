@@ -59,9 +59,7 @@ func (b *bench) connect(log proxmox.LogFunc) *proxmox.Client {
 	b.t.Helper()
 	id, secret := b.lab.Token("full")
 	client, err := proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: b.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.lab.CAPEM(), Log: log,
-		},
+		Endpoint: b.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: b.lab.CAPEM(), Log: log,
 		VMIDRange: proxmox.VMIDRange{First: benchVMID, Last: benchVMID + 9},
 	})
 	must(b.t, err)

@@ -207,7 +207,7 @@ func (a connection) ports(list string) likelihood {
 		return surely
 	}
 	best := never
-	for _, item := range strings.Split(list, ",") {
+	for item := range strings.SplitSeq(list, ",") {
 		first, last, numeric := plan.PortRange(item)
 		switch {
 		case numeric && first <= a.port && a.port <= last, item == a.service && item != "":
@@ -240,7 +240,7 @@ func (a connection) source(end string) likelihood {
 		return a.inRange(end)
 	}
 	best := never
-	for _, item := range strings.Split(end, ",") {
+	for item := range strings.SplitSeq(end, ",") {
 		best = max(best, a.in(item))
 	}
 	return best

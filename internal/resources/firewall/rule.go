@@ -257,7 +257,7 @@ const (
 // names exist.
 func checkPorts(list string) string {
 	count := 0
-	for _, item := range strings.Split(list, ",") {
+	for item := range strings.SplitSeq(list, ",") {
 		first, last, numeric := plan.PortRange(item)
 		switch {
 		case !numeric && serviceForm.MatchString(item):

@@ -1,6 +1,7 @@
 package firewall_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -13,9 +14,7 @@ type object = protocol.Object
 // ruled returns a VM firewall with one rule that accepts incoming traffic.
 func ruled(rule object) object {
 	all := object{"direction": "in", "action": "ACCEPT"}
-	for name, value := range rule {
-		all[name] = value
-	}
+	maps.Copy(all, rule)
 	return object{"rules": []any{all}}
 }
 
@@ -97,9 +96,7 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			config := object{"scope": test.scope}
-			for name, value := range test.config {
-				config[name] = value
-			}
+			maps.Copy(config, test.config)
 			plan, diagnostics := server.Manage(t, "proxmox_firewall").Plan(t, config)
 			if plan != nil {
 				t.Fatal("the plan succeeded, want an error")

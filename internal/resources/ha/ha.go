@@ -43,7 +43,7 @@ var ruleSettings = []settings.Setting{
 	{
 		Name: "guests", Key: "resources", Place: settings.Whole{}, Source: settings.Required,
 		Form: settings.Integers{Validators: []validator.Set{setvalidator.SizeAtLeast(1)}}, Doc: "The VMIDs of the guests that the rule applies to.",
-		ForObject: settings.ForObject{Shrinks: true},
+		Shrinks: true,
 	},
 	haNodes("The nodes that the guests run on, with their priorities. With `{ pve1 = 2, pve2 = 1 }` the guests run on `pve1`, and " +
 		"on `pve2` while `pve1` is down. Nodes of equal priority are interchangeable. A guest can be in only one rule " +
@@ -60,7 +60,7 @@ var ruleSettings = []settings.Setting{
 	},
 	{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the rule is enabled."},
 	rows.Comment(ruleComment),
-	{Name: "type", Key: "type", Place: settings.Whole{}, ForObject: settings.ForObject{AlwaysSent: true}, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
+	{Name: "type", Key: "type", Place: settings.Whole{}, AlwaysSent: true, Source: settings.Reported, Fixed: true, Form: settings.Text{}, Doc: "The rule's type in Proxmox VE: `node-affinity` or `resource-affinity`."},
 }
 
 var haGroup = objects.Kind{

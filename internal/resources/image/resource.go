@@ -250,8 +250,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err := client.Storage.DeleteFile(ctx, node, file)
-	var other *proxmox.FileChangedError
-	if errors.As(err, &other) {
+	if other, ok := errors.AsType[*proxmox.FileChangedError](err); ok {
 		resp.Diagnostics.AddError("Cannot "+action+": the file was replaced outside Terraform", other.Error()+". "+replacedFileRemedy)
 		return
 	}

@@ -80,7 +80,7 @@ func mappingSettings(name, doc string, of ...settings.Setting) []settings.Settin
 			Form: settings.Text{Validators: []validator.String{validators.ConfigName()}}, Doc: "The mapping's name.",
 		},
 		{Name: "comment", Key: "description", Place: settings.Whole{}, Form: settings.Text{Stored: settings.OneLine | settings.Latin1}, Doc: "A comment."},
-		{Name: name, Key: "map", Place: settings.Whole{}, ForObject: settings.ForObject{AlwaysSent: true, Repeated: true}, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
+		{Name: name, Key: "map", Place: settings.Whole{}, AlwaysSent: true, Repeated: true, Source: settings.Required, Form: settings.Items{Of: &settings.Group{Settings: append([]settings.Setting{node}, of...)}, Validators: rows.AtLeastOne}, Doc: doc},
 	}
 }
 
@@ -100,7 +100,7 @@ func deviceID(name, property string, isRequired bool, doc string) settings.Setti
 		s.Source = settings.Required
 	}
 	// PVE accepts upper case, but compares it with the device's id in lower case.
-	s.Form = rows.Normalized{Text: settings.Text{Validators: []validator.String{hexadecimalID}}, Normalize: strings.ToLower}
+	s.Form = rows.Normalized{Validators: []validator.String{hexadecimalID}, Normalize: strings.ToLower}
 	return s
 }
 

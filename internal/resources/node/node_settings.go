@@ -45,18 +45,18 @@ var nodeSettings = objects.Kind{
 			},
 			{
 				Name: "hosts", Key: "data", Place: hostsBlock{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
-				ForObject: settings.ForObject{AlwaysSent: true},
-				Doc:       "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between the comments `# BEGIN terraform` and `# END terraform`, and other lines are left alone.",
+				AlwaysSent: true,
+				Doc:        "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between the comments `# BEGIN terraform` and `# END terraform`, and other lines are left alone.",
 			},
 		},
 		Groups: []*settings.Group{
 			{Name: "dns", Doc: "The node's DNS settings.", Settings: []settings.Setting{
 				{
 					Name: "servers", Key: "dns", Place: settings.Whole{}, Policy: settings.Keep, Doc: "The addresses of up to three DNS servers, in order of preference.",
-					Form:      settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
-					ForObject: settings.ForObject{AlwaysSent: true},
+					Form:       settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
+					AlwaysSent: true,
 				},
-				{Name: "search_domain", Key: "search", Place: settings.Whole{}, ForObject: settings.ForObject{AlwaysSent: true}, Policy: settings.Keep, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
+				{Name: "search_domain", Key: "search", Place: settings.Whole{}, AlwaysSent: true, Policy: settings.Keep, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
 			}},
 			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
 				{Name: "description", Key: "description", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},

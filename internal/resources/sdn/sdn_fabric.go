@@ -96,7 +96,7 @@ func peersOrFabric(group string) func(settings.Document, *diag.Diagnostics) {
 }
 
 func normalized(check validator.String, normalize func(string) string) rows.Normalized {
-	return rows.Normalized{Text: settings.Text{Validators: []validator.String{check}}, Normalize: normalize}
+	return rows.Normalized{Validators: []validator.String{check}, Normalize: normalize}
 }
 
 // networkOf clears the host bits of a prefix, as PVE does in a new fabric.

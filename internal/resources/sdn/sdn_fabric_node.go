@@ -45,8 +45,8 @@ var sdnFabricNode = objects.Kind{
 		},
 		{
 			Name: "interfaces", Key: "interfaces", Place: settings.Whole{}, Form: settings.Items{Of: &fabricInterface},
-			ForObject: settings.ForObject{Repeated: true},
-			Doc:       "The interfaces over which the node reaches its neighbors. An interface can be in one fabric only.",
+			Repeated: true,
+			Doc:      "The interfaces over which the node reaches its neighbors. An interface can be in one fabric only.",
 		},
 	}},
 }

@@ -42,7 +42,7 @@ var sdnSubnet = objects.Kind{
 			Doc: "A subdomain for the DNS names of guests, which become `<hostname>.<dns_zone_prefix>.<dns_zone>`, where `dns_zone` is set on the SDN zone.",
 		},
 		{Name: "dhcp_dns_server", Key: "dhcp-dns-server", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.IP()}}, Doc: "The DNS server that DHCP announces to guests."},
-		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, ForObject: settings.ForObject{Repeated: true}, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
+		{Name: "dhcp_ranges", Key: "dhcp-range", Place: settings.Whole{}, Repeated: true, Form: settings.Items{Of: &dhcpRange}, Doc: "The address ranges that DHCP assigns."},
 	}},
 }
 

@@ -39,7 +39,7 @@ const (
 func newWorkspace(t *testing.T) *workspace {
 	t.Helper()
 	w := &workspace{Lab: objecttest.NewLab(t), t: t}
-	for _, kind := range strings.Fields("network_interface sdn_apply sdn_zone sdn_vnet sdn_subnet sdn_apply") {
+	for kind := range strings.FieldsSeq("network_interface sdn_apply sdn_zone sdn_vnet sdn_subnet sdn_apply") {
 		w.resources = append(w.resources, w.Manage(t, "proxmox_"+kind))
 	}
 	return w

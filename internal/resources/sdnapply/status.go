@@ -67,16 +67,17 @@ func readZones(ctx context.Context, client *proxmox.Client, nodes []string) (s z
 func warnOfZones(ctx context.Context, client *proxmox.Client, zones []nodeZone, diags *diag.Diagnostics) {
 	var lines []string
 	for _, each := range zones {
-		line := fmt.Sprintf("zone %s on node %s (%s)", each.zone, each.node, each.status)
+		var line strings.Builder
+		line.WriteString(fmt.Sprintf("zone %s on node %s (%s)", each.zone, each.node, each.status))
 		// The zone's status is reported also without the reason.
 		vnets, _ := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones/{zone}/content", map[string]string{"node": each.node, "zone": each.zone}, nil)
 		slices.SortFunc(vnets, func(a, b proxmox.Object) int { return strings.Compare(a["vnet"], b["vnet"]) })
 		for _, vnet := range vnets {
 			if vnet["status"] == "error" {
-				line += "; VNet " + vnet["vnet"] + ": " + vnet["statusmsg"]
+				line.WriteString("; VNet " + vnet["vnet"] + ": " + vnet["statusmsg"])
 			}
 		}
-		lines = append(lines, line)
+		lines = append(lines, line.String())
 	}
 	if slices.Sort(lines); len(lines) > 0 {
 		diags.AddWarning("The SDN was applied, but is not available on all nodes", "Guests cannot use the zones below on these nodes. Fix the cause, "+

@@ -69,8 +69,7 @@ func (b *bench) apply(lines ...string) cli.Resource {
 func (b *bench) refused(words ...string) {
 	b.Helper()
 	_, output, err := b.Plan(context.Background())
-	var exit *cli.ExitError
-	if !errors.As(err, &exit) {
+	if _, ok := errors.AsType[*cli.ExitError](err); !ok {
 		b.Fatalf("the plan did not fail: %v\n%s", err, output)
 	}
 	for _, word := range words {

@@ -1,6 +1,7 @@
 package snapshot_test
 
 import (
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -34,9 +35,7 @@ func newLab(t *testing.T, version string) *protocol.Lab {
 
 func named(extra protocol.Object) protocol.Object {
 	config := protocol.Object{"vmid": 20000, "name": "before"}
-	for name, value := range extra {
-		config[name] = value
-	}
+	maps.Copy(config, extra)
 	return config
 }
 

@@ -46,15 +46,15 @@ var backupJob = objects.Kind{
 			{
 				Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required, // PVE rejects some keys without it.
 				Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage for the backups.",
-				ForObject: settings.ForObject{AlwaysSent: true},
+				AlwaysSent: true,
 			},
 			{Name: "all", Key: "all", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to back up all guests, including those created later."},
-			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, ForObject: settings.ForObject{Shrinks: true}, Form: settings.Integers{}, Doc: "The VMIDs of guests to skip when `all = true`."},
+			{Name: "exclude", Key: "exclude", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of guests to skip when `all = true`."},
 			{
 				Name: "pool", Key: "pool", Place: settings.Whole{}, Doc: "The pool whose guests are backed up.",
 				Form: settings.Text{Validators: []validator.String{validators.PoolName()}},
 			},
-			{Name: "guests", Key: "vmid", Place: settings.Whole{}, ForObject: settings.ForObject{Shrinks: true}, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
+			{Name: "guests", Key: "vmid", Place: settings.Whole{}, Shrinks: true, Form: settings.Integers{}, Doc: "The VMIDs of the guests to back up."},
 			{
 				Name: "node", Key: "node", Place: settings.Whole{}, Form: settings.Text{Validators: []validator.String{validators.NodeName()}},
 				Doc: "Restricts the job to the guests on this node.",

@@ -21,9 +21,9 @@ var jobOptions = []settings.Setting{
 	jobOption("mail_notification", "mailnotification", settings.Choice("always", "failure"), "When `mailto` gets an email: `always`, or only after a `failure`."),
 	{
 		Name: "exclude_paths", Key: "exclude-path", Place: settings.Whole{}, Policy: settings.ResetOnceConfigured,
-		Form:      settings.TextList{Spelling: settings.Separated("\n", "\n").As(jobText|settings.NotZero, settings.Matching(`[!-~]([ -~]*[!-~])?`, "an ASCII pattern without surrounding spaces"))},
-		ForObject: settings.ForObject{Repeated: true},
-		Doc:       "Shell patterns of the files to omit from backups of containers, such as `/var/cache/*`. A pattern without a leading `/` matches in every directory.",
+		Form:     settings.TextList{Spelling: settings.Separated("\n", "\n").As(jobText|settings.NotZero, settings.Matching(`[!-~]([ -~]*[!-~])?`, "an ASCII pattern without surrounding spaces"))},
+		Repeated: true,
+		Doc:      "Shell patterns of the files to omit from backups of containers, such as `/var/cache/*`. A pattern without a leading `/` matches in every directory.",
 	},
 	jobOption("standard_excludes", "stdexcludes", settings.Boolean{}, "Whether backups of containers omit temporary files."),
 	jobOption("pbs_change_detection_mode", "pbs-change-detection-mode", settings.Choice("legacy", "data", "metadata"),

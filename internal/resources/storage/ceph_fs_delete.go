@@ -89,8 +89,7 @@ func (f cephFileSystems) checkNoFiles(ctx context.Context, client *proxmox.Clien
 		return fmt.Errorf("the data pools of %s are not reported, and %w", fs["name"], errUsageUnknown)
 	}
 	err := f.checkEmpty(ctx, client, pools)
-	var used *poolDataError
-	if errors.As(err, &used) {
+	if used, ok := errors.AsType[*poolDataError](err); ok {
 		return &fileSystemDataError{used}
 	}
 	return err

@@ -57,7 +57,7 @@ func volumesOn(t *testing.T, target *acctest.Target, nodes ...string) map[string
 	ctx := context.Background()
 	found := map[string]int{}
 	for _, node := range nodes {
-		for _, storage := range strings.Fields(target.Translate("local-lvm local-zfs shared-nfs")) {
+		for storage := range strings.FieldsSeq(target.Translate("local-lvm local-zfs shared-nfs")) {
 			var content []struct {
 				VolID string `json:"volid"`
 				VMID  int    `json:"vmid"`

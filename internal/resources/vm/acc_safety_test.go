@@ -245,8 +245,7 @@ func TestAccVM_vmidTaken(t *testing.T) {
 	check := untouched(t, target, vmid)
 
 	output, err := workspace.Run(ctx, "apply", "saved.plan")
-	var exit *cli.ExitError
-	if !errors.As(err, &exit) {
+	if _, ok := errors.AsType[*cli.ExitError](err); !ok {
 		t.Errorf("the apply with an unmanaged guest's VMID returned %v, want an exit error", err)
 	}
 	wantInOutput(t, output, fmt.Sprint(vmid), "taken")

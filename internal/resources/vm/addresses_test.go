@@ -2,6 +2,7 @@ package vm_test
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -58,9 +59,7 @@ func TestWaitForAddressesWaitsForDHCP(t *testing.T) {
 func with(a, b block) block {
 	merged := block{}
 	for _, each := range []block{a, b} {
-		for name, value := range each {
-			merged[name] = value
-		}
+		maps.Copy(merged, each)
 	}
 	return merged
 }

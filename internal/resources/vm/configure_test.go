@@ -52,10 +52,10 @@ func applying(config, state settings.Document, applied settings.Applied) *vmAppl
 	decided := guests.Decision{Applied: vmmodel.Kind.Table.ConfiguredPaths(config), Removed: maps.Clone(applied)}
 	maps.DeleteFunc(decided.Removed, func(at string, _ bool) bool { return decided.Applied[at] })
 	return newApply((&guestapply.Apply{
-		Kind:        vmmodel.Kind,
-		Approved:    guestapply.Approved{Managed: config, Plan: config, State: state, Decided: decided},
-		Bookkeeping: settings.Bookkeeping{Applied: applied, WasConfigured: len(applied) > 0},
-		Outcome:     guestapply.Outcome{Guest: proxmox.Guest{VMID: 110, UID: uid}},
+		Kind:    vmmodel.Kind,
+		Managed: config, Plan: config, State: state, Decided: decided,
+		Applied: applied, WasConfigured: len(applied) > 0,
+		Guest: proxmox.Guest{VMID: 110, UID: uid},
 	}).WithParts())
 }
 
@@ -217,7 +217,7 @@ func TestSizesReturnsOnlyConfiguredSizes(t *testing.T) {
 	t.Parallel()
 	config := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"discard": true}}})
 	plan := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"size_gib": 4, "discard": true}}})
-	a := newApply((&guestapply.Apply{Kind: vmmodel.Kind, Approved: guestapply.Approved{Managed: config, Plan: plan}}).WithParts())
+	a := newApply((&guestapply.Apply{Kind: vmmodel.Kind, Managed: config, Plan: plan}).WithParts())
 	sizes := a.sizes()
 	if len(sizes) != 1 || settings.BytesOf(sizes["scsi0"]) != 20<<30 {
 		t.Errorf("sizes are %v, want only scsi0 with 20 GiB", sizes)

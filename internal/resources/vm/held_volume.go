@@ -39,8 +39,7 @@ func (a *vmApply) checkHeldFree(ctx context.Context) error {
 		if err == nil {
 			err = volumes.CheckVolumeFree(ctx, a.Client, v, a.Guest.VMID)
 		}
-		var inUse *volumes.VolumeInUseError
-		if errors.As(err, &inUse) {
+		if inUse, ok := errors.AsType[*volumes.VolumeInUseError](err); ok {
 			return fmt.Errorf("%w, so nothing was changed. %s; a VM with a proxmox_volume cannot have create_before_destroy", err, vmmodel.FreeingAdvice(inUse))
 		}
 		if err != nil {

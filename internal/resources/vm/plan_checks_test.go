@@ -2,6 +2,7 @@ package vm_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -76,9 +77,7 @@ func TestPlanWarnsOfPendingChanges(t *testing.T) {
 	d := newDevice(t, "9.2")
 	with := func(cores int, extra block) block {
 		all := block{"power": nil, "cpu": block{"cores": cores}, "disks": block{"scsi0": block{}}}
-		for name, value := range extra {
-			all[name] = value
-		}
+		maps.Copy(all, extra)
 		return config(all)
 	}
 	d.apply(t, with(2, nil))
@@ -133,9 +132,7 @@ func TestSeedAvoidsSlotOfImage(t *testing.T) {
 			d := newDevice(t, "9.2")
 			with := func(extra block) block {
 				all := block{"seed": block{"storage": "seeds", "user_data": "#cloud-config\n{}\n"}}
-				for name, value := range extra {
-					all[name] = value
-				}
+				maps.Copy(all, extra)
 				return config(all)
 			}
 			if before != nil {

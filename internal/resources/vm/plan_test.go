@@ -36,9 +36,7 @@ func finished(changes o) o {
 		"ipv4_address": "10.0.0.5", "addresses_stale": false,
 		"devices": o{"scsi0": has["scsi0"], "scsi5": has["scsi5"], "net0": has["net0"], "ide2": has["ide2"]},
 	}
-	for name, each := range changes {
-		state[name] = each
-	}
+	maps.Copy(state, changes)
 	return state
 }
 
@@ -313,9 +311,7 @@ func TestDraftAnnouncesRestarts(t *testing.T) {
 	t.Parallel()
 	running := func(changes o) o {
 		state := finished(o{"status": "running", "reboot": "auto"})
-		for name, each := range changes {
-			state[name] = each
-		}
+		maps.Copy(state, changes)
 		return state
 	}
 	tests := map[string]struct {

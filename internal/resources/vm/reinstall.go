@@ -171,7 +171,7 @@ func (r *reinstallWork) boot(ctx context.Context, swap vmreinstall.Swap) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
 func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config) (vmreinstall.Additions, error) {
-	fresh := vmreinstall.Swap{Swap: records.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}, Stopped: r.isStopped()}
+	fresh := vmreinstall.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State), Stopped: r.isStopped()}
 	own, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), fresh.Source, r.slotsOfNewDisks()...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)

@@ -112,7 +112,7 @@ func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Confi
 	if err := r.checkRoom(ctx, route, config.Node); err != nil {
 		return err
 	}
-	fresh := vmreinstall.Swap{Swap: records.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}}
+	fresh := vmreinstall.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}
 	fresh.Stopped = r.isStopped() && (!r.wasLeftStopped || r.Plan.Power() == guests.PowerStopped)
 	disks := map[string]string{}
 	for slot := range restored.Disks() {

@@ -33,7 +33,7 @@ type Template struct{ guests.Resource }
 
 // NewTemplate returns the resource.
 func NewTemplate() resource.Resource {
-	return &Template{guests.Resource{ResourceBase: tfbase.ResourceBase{Name: "template", MutableIdentity: true}, Kind: vmmodel.TemplateKind}}
+	return &Template{guests.Resource{Name: "template", MutableIdentity: true, Kind: vmmodel.TemplateKind}}
 }
 
 var _ tfbase.Importable = (*Template)(nil)

@@ -86,8 +86,8 @@ func (d *driver) client(b *testing.B) *proxmox.Client {
 	b.Helper()
 	id, secret := d.lab.Token("full")
 	client, err := proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{Endpoint: d.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: d.lab.CAPEM()},
-		VMIDRange:  proxmox.VMIDRange{First: firstID, Last: lastID},
+		Endpoint: d.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: d.lab.CAPEM(),
+		VMIDRange: proxmox.VMIDRange{First: firstID, Last: lastID},
 	})
 	must(b, err)
 	return client

@@ -5,6 +5,7 @@ import (
 	"archive/zip"
 	"compress/gzip"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -57,9 +58,7 @@ func (s *subject) name() string { return strings.TrimSuffix(s.kind+"+"+s.variant
 func (s subject) as(variant string, changed o, only ...string) *subject {
 	config := o{}
 	for _, from := range []o{s.config, changed} {
-		for name, value := range from {
-			config[name] = value
-		}
+		maps.Copy(config, from)
 	}
 	s.variant, s.config, s.only = variant, config, only
 	return &s

@@ -38,8 +38,8 @@ type scene struct {
 func (s scene) client() *proxmox.Client {
 	block := s.Block()
 	c, err := proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{Endpoint: s.NodeURL("pve1"), TokenID: block["token_id"].(string), TokenSecret: block["token_secret"].(string), Transport: s.busy},
-		VMIDRange:  proxmox.VMIDRange{First: 20000, Last: 20099},
+		Endpoint: s.NodeURL("pve1"), TokenID: block["token_id"].(string), TokenSecret: block["token_secret"].(string), Transport: s.busy,
+		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20099},
 	})
 	protocol.Must(s.t, err)
 	return c

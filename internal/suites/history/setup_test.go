@@ -13,7 +13,7 @@ import (
 var setupTheme = theme{
 	guests: oneContainer, with: object{"reinstall.trigger": "first", "setup": object{"script": "true"}},
 	edits: edits(setupScript, setupScript, reinstall, reinstall, disks, power, placement), acts: []string{"stop", "start"},
-	chances: chances{danger: 0.45, drift: 0.1, replace: 0.08},
+	danger: 0.45, drift: 0.1, replace: 0.08,
 }
 
 // hasSetupTheme reports whether a seed beyond the fixed ones has that theme. PVE 8.4 has no setup scripts.

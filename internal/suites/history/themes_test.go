@@ -28,45 +28,45 @@ func edits(all ...func(*editor) []edit) []func(*editor) []edit { return all }
 var themes = []theme{
 	{ // New systems do not become ready.
 		guests: oneVM, with: object{"wait_for": "agent", "power": "running", "reinstall.trigger": "first"},
-		edits: edits(reinstall, reinstall, reinstall, power, readiness, onBoot), chances: chances{silence: 0.6},
+		edits: edits(reinstall, reinstall, reinstall, power, readiness, onBoot), silence: 0.6,
 	},
 	{ // A volume with snapshots is detached, and deleted.
 		guests: oneVM, edits: edits(heldVolume), acts: []string{"snapshot"}, storages: snapshotStorages,
-		chances: chances{drift: 0.5, replace: 0.1},
+		drift: 0.5, replace: 0.1,
 	},
 	{ // A volume with snapshots outlives its VM.
 		guests: oneVM, edits: edits(heldVolume, snapshot, notes, notes), acts: []string{"delete"}, storages: []string{"local-dir"},
-		with: object{"disks.scsi0.format": "qcow2"}, chances: chances{drift: 0.3, replace: 0.1},
+		with: object{"disks.scsi0.format": "qcow2"}, drift: 0.3, replace: 0.1,
 	},
 	{ // Slots get other disks.
 		guests: oneGuest, with: object{"power": "stopped", "on_destroy.unknown_disks": "destroy"}, edits: edits(disks),
-		acts:    []string{"replace a disk", "replace a disk", "add a disk", "swap"},
-		chances: chances{drift: 0.4, replace: 0.3, meddle: 0.3},
+		acts:  []string{"replace a disk", "replace a disk", "add a disk", "swap"},
+		drift: 0.4, replace: 0.3, meddle: 0.3,
 	},
 	{ // Guests use each other's volumes.
 		guests: oneVM, edits: edits(disks), acts: []string{"lend a disk", "borrow a disk", "leave a volume"},
-		chances: chances{drift: 0.4, replace: 0.2},
+		drift: 0.4, replace: 0.2,
 	},
 	{ // A container is started and stopped while it moves.
 		guests: oneContainer, with: object{"reboot": "auto"}, edits: edits(placement, systemDisk), acts: []string{"start", "stop"},
-		chances: chances{drift: 0.5},
+		drift: 0.5,
 	},
 	{ // A group rolls.
 		guests: [][]string{oneGuest[0], {"proxmox_vm.b", "proxmox_container.d"}},
 		with:   object{"power": "running", "rolling_update": object{"group": "web", "ready_url": readyURL}},
-		edits:  edits(rollout, rollout, tags), acts: []string{"stop", "start", "tag"}, chances: chances{drift: 0.2, meddle: 0.3},
+		edits:  edits(rollout, rollout, tags), acts: []string{"stop", "start", "tag"}, drift: 0.2, meddle: 0.3,
 	},
 	{ // Disks with pending options change.
 		guests: oneVM, with: object{"power": "running", "reboot": "never", "disks.scsi0": nil}, edits: edits(diskOptions, systemDisk),
-		acts: []string{"set an option"}, chances: chances{drift: 0.2, danger: 0.25},
+		acts: []string{"set an option"}, drift: 0.2, danger: 0.25,
 	},
 	{ // Reinstalls with other changes fail.
 		guests: oneGuest, with: object{"reinstall.trigger": "first"}, edits: edits(reinstall, reinstall, disks, nics, onBoot),
-		chances: chances{danger: 0.35},
+		danger: 0.35,
 	},
 	{ // Operators change the same settings, or take the guest's place.
 		guests: oneGuest, with: object{"tags": []any{"one"}}, edits: edits(tags, tags, nics, sizing), acts: []string{"tag", "tag", "add a NIC", "take the VMID"},
-		chances: chances{drift: 0.25, meddle: 0.7},
+		drift: 0.25, meddle: 0.7,
 	},
 }
 

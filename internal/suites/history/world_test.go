@@ -196,15 +196,13 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 	w := &world{
 		t: &reporter{TB: t, ctx: t.Context(), findings: &findings{onlyGuarded: h.IgnoreChecks}}, history: h, lab: lab, transport: lab.StartInProcess(),
 		directory: directory, counts: counted, config: configuration{}, state: state{},
-		memory: memory{
-			unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
-			accounted: map[place]bool{}, excusable: map[place]excuse{}, uploaded: map[place]bool{}, restored: map[place]bool{},
-			inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
-			additions: map[string][]string{}, abandoned: map[string]bool{},
-			outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
-			freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
-			snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{}, replaced: map[[2]string]*guest{},
-		},
+		unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
+		accounted: map[place]bool{}, excusable: map[place]excuse{}, uploaded: map[place]bool{}, restored: map[place]bool{},
+		inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
+		additions: map[string][]string{}, abandoned: map[string]bool{},
+		outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
+		freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
+		snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{}, replaced: map[[2]string]*guest{},
 	}
 	if h.Log {
 		w.t.ctx = tflogtest.RootLogger(w.t.ctx, &w.log)

@@ -334,9 +334,7 @@ func (n *node) client(t *testing.T) *proxmox.Client {
 
 	secret := secretPattern.FindStringSubmatch(n.file(t, "proxmox.auto.tfvars"))
 	client, err := proxmox.New(proxmox.Options{
-		Connection: proxmox.Connection{
-			Endpoint: n.lab.URL(), TokenID: "bootstrap@pve!provider", TokenSecret: secret[1], CAPEM: n.lab.CAPEM(),
-		},
+		Endpoint: n.lab.URL(), TokenID: "bootstrap@pve!provider", TokenSecret: secret[1], CAPEM: n.lab.CAPEM(),
 		VMIDRange: proxmox.VMIDRange{First: 20000, Last: 20999}, ReservationPool: "bootstrapped",
 	})
 	if err != nil {

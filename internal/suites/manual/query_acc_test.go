@@ -187,7 +187,7 @@ func wantFound(t *testing.T, workspace *cli.Workspace, want map[string][]map[str
 	t.Helper()
 
 	got := map[string][]map[string]any{}
-	for _, line := range strings.Split(acctest.MustRun(t, workspace, "query", "-json"), "\n") {
+	for line := range strings.SplitSeq(acctest.MustRun(t, workspace, "query", "-json"), "\n") {
 		var message struct {
 			Found *struct {
 				Address  string         `json:"address"`

@@ -12,7 +12,7 @@ import (
 // provide is [set] for the provider block with which the lab was started.
 func provide(pairs ...any) action {
 	return func(u *user) {
-		block := &user{t: u.t, subject: subject{config: u.lab.Block()}}
+		block := &user{t: u.t, config: u.lab.Block()}
 		set(pairs...)(block)
 		u.must(u.lab.Configure(u.t, block.config))
 	}

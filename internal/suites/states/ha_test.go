@@ -178,7 +178,7 @@ func TestGuestThatHACannotRecoverCanBeDestroyed(t *testing.T) {
 		"fence":    {gueststate.Destroy},
 		"recovery": {gueststate.Edit, gueststate.Copy, gueststate.Destroy},
 	} {
-		found := gueststate.Found{States: gueststate.States{HA: state}, Kind: vm, VMID: vmid}
+		found := gueststate.Found{HA: state, Kind: vm, VMID: vmid}
 		if err := found.Judge(gueststate.Only(allowed...)).Err(); err != nil {
 			t.Error(err)
 		}

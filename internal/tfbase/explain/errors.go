@@ -122,8 +122,7 @@ func unknownSetting(err error) (explanation, bool) {
 
 // taskAborted explains an operation that was aborted together with its task.
 func taskAborted(err error) (explanation, bool) {
-	var task *proxmox.StoppedError
-	if !errors.As(err, &task) {
+	if _, ok := errors.AsType[*proxmox.StoppedError](err); !ok {
 		return explanation{}, false
 	}
 	const rest = "The partial file was removed. "

@@ -31,8 +31,7 @@ func missingVolume(err error) (explanation, bool) {
 
 // unseenVolume explains a resize that has not found a volume which the guest's configuration names.
 func unseenVolume(err error) (explanation, bool) {
-	var unseen *lifecycle.UnseenVolumeError
-	if !errors.As(err, &unseen) {
+	if _, ok := errors.AsType[*lifecycle.UnseenVolumeError](err); !ok {
 		return explanation{}, false
 	}
 	return explanation{

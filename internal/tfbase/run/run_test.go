@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
@@ -39,7 +38,7 @@ func TestGuestHasOneRecord(t *testing.T) {
 func TestOnlyOnePlanTakesATaintedGuest(t *testing.T) {
 	t.Parallel()
 	r := Of(&runfacts.Store{})
-	withVMID := func(vmid int) ManagedGuest { return ManagedGuest{Guest: proxmox.Guest{VMID: vmid}} }
+	withVMID := func(vmid int) ManagedGuest { return ManagedGuest{VMID: vmid} }
 	r.RecordRefreshed(withVMID(100), false)
 	r.RecordRefreshed(withVMID(101), false)
 	r.RecordRefreshed(withVMID(9000), true)

@@ -12,7 +12,7 @@ import (
 // text.
 func ParsePropertyString(keys map[string]*Property, data, path string, dialect Dialect) (map[string]string, error) {
 	ps := &propertyString{keys: keys, values: map[string]any{}, dialect: dialect}
-	for _, part := range strings.Split(data, ",") {
+	for part := range strings.SplitSeq(data, ",") {
 		if strings.TrimSpace(part) == "" {
 			continue
 		}

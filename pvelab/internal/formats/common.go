@@ -58,7 +58,7 @@ func checkStartup(value string) error {
 	if value == "" {
 		return bad
 	}
-	for _, part := range strings.Split(value, ",") {
+	for part := range strings.SplitSeq(value, ",") {
 		if strings.TrimSpace(part) != "" && !startupPartRE.MatchString(part) {
 			return bad
 		}

@@ -80,7 +80,7 @@ func registerFirewallFormats() {
 		return fmt.Errorf("invalid icmp-type value '%s'", v)
 	})
 	registerFormat("pve-fw-conntrack-helper", func(v string) error {
-		for _, helper := range strings.Split(v, ",") {
+		for helper := range strings.SplitSeq(v, ",") {
 			if !slices.Contains(conntrackHelpers, helper) {
 				return fmt.Errorf("unknown helper %s", helper)
 			}
@@ -227,8 +227,8 @@ func checkElement(v string) error {
 
 func whyNoAddress(v string) string {
 	address, _, _ := strings.Cut(v, "/")
-	quads := strings.Split(address, ".")
-	for _, quad := range quads {
+	quads := strings.SplitSeq(address, ".")
+	for quad := range quads {
 		if n, err := strconv.Atoi(quad); err == nil && n > 255 {
 			return fmt.Sprintf("Invalid quad in IP address %s - %s", address, quad)
 		}

@@ -106,7 +106,7 @@ func checkCPU(cpu map[string]string, allowed []string) error {
 	if !strings.HasPrefix(model, "custom-") && !slices.Contains(CPUModels, model) && !slices.Contains(ARMCPUModels, model) {
 		return valueError("Built-in cputype '%s' is not defined (missing 'custom-' prefix?)", model)
 	}
-	for _, flag := range strings.Split(cpu["flags"], ";") {
+	for flag := range strings.SplitSeq(cpu["flags"], ";") {
 		if flag != "" && !slices.Contains(allowed, flag[1:]) {
 			return errors.New("VM-specific CPU flags must be a subset of: " + strings.Join(allowed, ", "))
 		}

@@ -93,7 +93,7 @@ var calendarRE = regexp.MustCompile(`^(?i)(((mon|tue|wed|thu|fri|sat|sun)[a-z]*(
 	`minutely|hourly|daily|weekly|monthly|quarterly|semi-?annually|yearly|annually)$`)
 
 func checkCalendarEvent(value string) error {
-	for _, part := range strings.Fields(value) {
+	for part := range strings.FieldsSeq(value) {
 		if !calendarRE.MatchString(part) {
 			return valueError("invalid calendar event '%s' - unable to parse calendar event\n", value)
 		}

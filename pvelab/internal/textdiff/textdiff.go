@@ -51,9 +51,9 @@ func editScript(was, is []string) []string {
 	for a := range common {
 		common[a] = make([]int, len(is)+1)
 	}
-	for a := len(was) - 1; a >= 0; a-- {
+	for a, wa := range slices.Backward(was) {
 		for b := len(is) - 1; b >= 0; b-- {
-			if common[a][b] = max(common[a+1][b], common[a][b+1]); was[a] == is[b] {
+			if common[a][b] = max(common[a+1][b], common[a][b+1]); wa == is[b] {
 				common[a][b] = common[a+1][b+1] + 1
 			}
 		}

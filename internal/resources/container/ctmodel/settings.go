@@ -49,7 +49,7 @@ var Table = &settings.Group{
 		guestschema.HookScript("The volume id of a hook script (content type `snippets`) that the node runs when the container starts and stops. Requires root@pam logged in with a password."),
 		{
 			Name: "entrypoint", Key: "entrypoint", Place: settings.Whole{}, Form: settings.Text{Stored: RawLine}, Since: "9.1",
-			ForGuest: settings.ForGuest{Secrecy: settings.Masked, Implied: func(text string, _ settings.Surroundings) bool { return text == "/sbin/init" }},
+			Secrecy: settings.Masked, Implied: func(text string, _ settings.Surroundings) bool { return text == "/sbin/init" },
 			Doc: "The command that runs as the container's init process. Requires PVE 9.1. Defaults to the entrypoint of an OCI image, or `/sbin/init`. " +
 				"If it was set when the container was created or reinstalled, removing it does not restore the image's entrypoint.",
 		},
@@ -57,7 +57,7 @@ var Table = &settings.Group{
 			Name: "environment", Key: "env", Place: settings.Whole{}, Since: "9.1",
 			Form: settings.TextSet{Spelling: nulList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.RegexMatches(variable,
 				"must be NAME=value, with a name of letters, digits and underscores, and a value without line breaks or control characters"))}},
-			ForGuest: settings.ForGuest{ByName: true, Secrecy: settings.Masked},
+			ByName: true, Secrecy: settings.Masked,
 			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +
 				"An image's value that was replaced when the container was created or reinstalled does not return. " +
 				"Do not put secrets here: they are stored in the container's configuration.",
@@ -94,18 +94,18 @@ var cpuGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "cores", Key: "cores", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 8192},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The number of cores that the container sees. Defaults to all cores of the node.",
+			Live: settings.Immediate,
+			Doc:  "The number of cores that the container sees. Defaults to all cores of the node.",
 		},
 		{
 			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Form: settings.Number{}, Absent: types.Float64Value(0),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The CPU time limit in cores, such as `1.5`; `0` means no limit.",
+			Live: settings.Immediate,
+			Doc:  "The CPU time limit in cores, such as `1.5`; `0` means no limit.",
 		},
 		{
 			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Most: 10000},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The CPU weight relative to the node's other guests. Defaults to `100`.",
+			Live: settings.Immediate,
+			Doc:  "The CPU weight relative to the node's other guests. Defaults to `100`.",
 		},
 	},
 }
@@ -115,14 +115,14 @@ var memoryGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "mib", Key: "memory", Place: resetTo{"512"}, Form: settings.Integer{Least: 16}, Absent: types.Int64Value(512),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Memory in MiB.",
+			Live: settings.Immediate,
+			Doc:  "Memory in MiB.",
 		},
 		{
 			Name: "swap_mib", Key: "swap", Place: resetTo{"512"}, Form: settings.Integer{}, Absent: types.Int64Value(512),
 			// A container that lacks the key has no swap.
-			ForGuest: settings.ForGuest{Live: settings.Immediate, Implied: func(string, settings.Surroundings) bool { return false }},
-			Doc:      "Swap in MiB, in addition to the memory.",
+			Live: settings.Immediate, Implied: func(string, settings.Surroundings) bool { return false },
+			Doc: "Swap in MiB, in addition to the memory.",
 		},
 	},
 }
@@ -137,8 +137,8 @@ var featuresGroup = &settings.Group{
 		feature("force_rw_sys", isOn, "Whether /sys is writable in an unprivileged container."),
 		{
 			Name: "mount", Key: "features", Place: settings.Prop{Name: "mount"}, Form: settings.TextSet{Spelling: settings.SemicolonList.As(settings.OneLine, fileSystem)},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The file systems that may be mounted inside, such as `nfs` and `cifs`.",
+			Root: settings.Always,
+			Doc:  "The file systems that may be mounted inside, such as `nfs` and `cifs`.",
 		},
 	},
 }
@@ -158,8 +158,8 @@ var (
 func feature(name string, root func(string) bool, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Key: "features", Place: settings.Prop{Name: name}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-		ForGuest: settings.ForGuest{Root: root},
-		Doc:      doc,
+		Root: root,
+		Doc:  doc,
 	}
 }
 

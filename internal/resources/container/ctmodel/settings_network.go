@@ -31,27 +31,27 @@ var NetworkGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "name", Place: settings.Prop{Name: "name"}, Policy: settings.RevertIfKnown,
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-_.A-Za-z0-9]+$`), "must be an interface name such as eth0")}},
+			Live: settings.Immediate,
+			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
 		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
 		{
 			Name: "mac_address", Place: settings.Prop{Name: "hwaddr"}, Policy: settings.Keep,
-			Form:     settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate, Filled: true},
-			Doc:      "The MAC address. Defaults to one that Proxmox VE generates.",
+			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
+			Live: settings.Immediate, Filled: true,
+			Doc: "The MAC address. Defaults to one that Proxmox VE generates.",
 		},
 		{
 			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Policy: settings.RevertIfKnown,
-			Form:     settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The bridge or VNet to attach to. Defaults to the provider's `defaults.bridge`.",
+			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Live: settings.Immediate,
+			Doc:  "The bridge or VNet to attach to. Defaults to the provider's `defaults.bridge`.",
 		},
 		{
 			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guestschema.VLAN,
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The VLAN tag, or `0` for none. If it is omitted, a clone keeps the tag of its source. " + guestschema.VLANRequirement,
+			Live: settings.Immediate,
+			Doc:  "The VLAN tag, or `0` for none. If it is omitted, a clone keeps the tag of its source. " + guestschema.VLANRequirement,
 		},
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"},
@@ -61,13 +61,13 @@ var NetworkGroup = &settings.Group{
 		},
 		{
 			Name: "firewall", Place: settings.Prop{Name: "firewall"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether the Proxmox VE firewall filters this interface.",
+			Live: settings.Immediate,
+			Doc:  "Whether the Proxmox VE firewall filters this interface.",
 		},
 		{
 			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The rate limit in MB per second. Defaults to unlimited.",
+			Live: settings.Immediate,
+			Doc:  "The rate limit in MB per second. Defaults to unlimited.",
 		},
 		{
 			Name: "mtu", Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 64, Most: 65535},
@@ -75,8 +75,8 @@ var NetworkGroup = &settings.Group{
 		},
 		{
 			Name: "link_down", Place: settings.Prop{Name: "link_down"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether the link is disconnected.",
+			Live: settings.Immediate,
+			Doc:  "Whether the link is disconnected.",
 		},
 		{
 			Name: "host_managed", Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1",

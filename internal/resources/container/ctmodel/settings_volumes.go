@@ -57,8 +57,8 @@ var MountGroup = &settings.Group{
 		},
 		{
 			Name: "volume", Source: settings.Structural, Place: settings.Prop{Name: "volume", Bare: true},
-			Form:     settings.Text{Stored: RawLine, Formats: []settings.Format{withoutDots}},
-			ForGuest: settings.ForGuest{Filled: true, Root: IsHostPath, Rewritable: IsHostPath},
+			Form:   settings.Text{Stored: RawLine, Formats: []settings.Format{withoutDots}},
+			Filled: true, Root: IsHostPath, Rewritable: IsHostPath,
 			Doc: "The volume's id, or the absolute path of a directory (bind mount) or device on the node. Configuring a path requires root@pam logged in " +
 				"with a password, and omitting `volume` creates a new volume. A path can change to another path. A volume of another guest is never resized, moved or deleted.",
 		},
@@ -89,15 +89,15 @@ var MountGroup = &settings.Group{
 var volumeSettings = []settings.Setting{
 	{
 		Name: "storage", Source: settings.Structural, Place: volumeStorage{},
-		Form:     settings.Text{Validators: []validator.String{validators.StorageName()}},
-		ForGuest: settings.ForGuest{Live: settings.Immediate, Filled: true},
+		Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
+		Live: settings.Immediate, Filled: true,
 		Doc: "The storage of the volume, with the content type `rootdir`. Defaults to the provider's `defaults.storage` for a new volume. " +
 			"Changing this moves the volume, which requires a stopped container: with `reboot = \"auto\"` a running one is stopped and started again.",
 	},
 	{
 		Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}},
-		Form:     settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
-		ForGuest: settings.ForGuest{Live: settings.Immediate},
+		Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(0), settings.WholeMiB{}}},
+		Live: settings.Immediate,
 		Doc: "The size in GiB, which must be a whole number of MiB. A volume can only grow: the plan rejects a smaller size. `0` is a " +
 			"subvolume without a size limit, on a ZFS, Btrfs or directory storage. Only ZFS can give it a size later.",
 	},
@@ -134,25 +134,25 @@ var DeviceGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "path", Bare: true}, Form: settings.Text{Stored: RawLine, Formats: []settings.Format{devicePath, withoutDots}},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The device on the node, such as `/dev/dri/renderD128`.",
+			Root: settings.Always,
+			Doc:  "The device on the node, such as `/dev/dri/renderD128`.",
 		},
 		{
 			Name: "mode", Place: settings.Prop{Name: "mode"}, Form: settings.Text{Formats: []settings.Format{deviceMode}}, Doc: "The access mode of the device inside the container, such as `0660`.",
-			ForGuest: settings.ForGuest{Root: settings.Always},
+			Root: settings.Always,
 		},
 		{
 			Name: "uid", Place: settings.Prop{Name: "uid"}, Form: settings.Integer{}, Doc: "The user id that owns the device inside the container.",
-			ForGuest: settings.ForGuest{Root: settings.Always},
+			Root: settings.Always,
 		},
 		{
 			Name: "gid", Place: settings.Prop{Name: "gid"}, Form: settings.Integer{}, Doc: "The group id that owns the device inside the container.",
-			ForGuest: settings.ForGuest{Root: settings.Always},
+			Root: settings.Always,
 		},
 		{
 			Name: "deny_write", Place: settings.Prop{Name: "deny-write"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "Whether the device is read-only for the container.",
+			Root: settings.Always,
+			Doc:  "Whether the device is read-only for the container.",
 		},
 	},
 }

@@ -131,11 +131,11 @@ func TestRoutesOfAReinstallsCopy(t *testing.T) {
 		"shared LVM, which has no base volumes": {keys{"scsi0": "san:vm-900-disk-0"}, vmmodel.CopyRoute{CloneRoute: direct}},
 		"a local storage": {
 			onStorage("local"),
-			vmmodel.CopyRoute{CloneRoute: vmmodel.CloneRoute{Node: "pve1", Storage: "tank", Local: "local"}, Landing: "tank"},
+			vmmodel.CopyRoute{Node: "pve1", Storage: "tank", Local: "local", Landing: "tank"},
 		},
 		"a storage that the VM's node lacks": {
 			onStorage("thin1"),
-			vmmodel.CopyRoute{CloneRoute: vmmodel.CloneRoute{Node: "pve1", Storage: "tank", Local: "thin1"}, Landing: "tank"},
+			vmmodel.CopyRoute{Node: "pve1", Storage: "tank", Local: "thin1", Landing: "tank"},
 		},
 	} {
 		got, err := vmmodel.FindCopyRoute(t.Context(), client, templateOf(test.template), vmOf(keys{"scsi0": disk0}), "pve2")

@@ -94,10 +94,8 @@ func (v *vmFacts) checkSystem(c *guestplan.Change, f *guestplan.Findings) {
 	if slices.ContainsFunc(named, guestconfig.NetworkSlots.Has) || isMeantBlank {
 		return
 	}
-	for _, name := range []string{"disks", "cdrom", "boot_order"} {
-		if c.HasUnknown(name) {
-			return
-		}
+	if slices.ContainsFunc([]string{"disks", "cdrom", "boot_order"}, c.HasUnknown) {
+		return
 	}
 	for _, disk := range c.Elements("disks") {
 		if !settings.IsNull(disk["import_from"]) || isExternal(disk) {

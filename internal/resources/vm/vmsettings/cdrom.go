@@ -44,8 +44,8 @@ var CDROMGroup = &settings.Group{
 		"If you configure the slot of PVE's cloud-init drive, your drive replaces the cloud-init drive, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
 		Name: "volume_id", Source: settings.Required, Place: Medium{},
-		Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(mediumForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
-		ForGuest: settings.ForGuest{Live: settings.Immediate, Root: isHostPath},
+		Form: settings.Text{Validators: []validator.String{validators.RegexMatches(mediumForm, "must be the volume id of an ISO image, such as local:iso/debian.iso, or none, cdrom or a path on the node")}},
+		Live: settings.Immediate, Root: isHostPath,
 		Doc: "The image, such as `local:iso/debian.iso` or the `volume_id` of a `proxmox_seed_iso`; `none` leaves the drive empty. " +
 			"`cdrom` passes the node's optical drive through, and a path such as `/dev/sr1` another device. " +
 			"A volume that is not an ISO image can stay in the drive of an imported VM, but cannot be inserted.",

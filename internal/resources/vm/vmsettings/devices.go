@@ -34,62 +34,62 @@ var NetworkGroup = &settings.Group{
 			Name: "model", Place: nicModel{}, Absent: types.StringValue(DefaultModel),
 			Form: settings.Choice("virtio", "e1000", "e1000e", "e1000-82540em", "e1000-82544gc", "e1000-82545em", "rtl8139", "vmxnet3",
 				"i82551", "i82557b", "i82559er", "ne2k_isa", "ne2k_pci", "pcnet"),
-			ForGuest: settings.ForGuest{Live: settings.HotplugNetwork},
-			Doc:      "The emulated network card model.",
+			Live: settings.HotplugNetwork,
+			Doc:  "The emulated network card model.",
 		},
 		{
 			Name: "mac_address", Place: NICMAC{}, Policy: settings.Keep,
-			Form:     settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
-			ForGuest: settings.ForGuest{Live: settings.HotplugNetwork, Filled: true},
-			Doc:      "The MAC address. If omitted, PVE generates one for a new device.",
+			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},
+			Live: settings.HotplugNetwork, Filled: true,
+			Doc: "The MAC address. If omitted, PVE generates one for a new device.",
 		},
 		{
 			Name: "bridge", Place: settings.Prop{Name: "bridge"}, Policy: settings.RevertIfKnown,
-			Form:     settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The bridge or VNet to attach the device to. For a new device, defaults to the provider's `defaults.bridge`.",
+			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Live: settings.Immediate,
+			Doc:  "The bridge or VNet to attach the device to. For a new device, defaults to the provider's `defaults.bridge`.",
 		},
 		{
 			Name: "vlan", Place: settings.Prop{Name: "tag"}, Form: guestschema.VLAN,
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The VLAN tag of the device's traffic, or `0` for none. If it is omitted, a clone keeps the tag of its template. " + guestschema.VLANRequirement,
+			Live: settings.Immediate,
+			Doc:  "The VLAN tag of the device's traffic, or `0` for none. If it is omitted, a clone keeps the tag of its template. " + guestschema.VLANRequirement,
 		},
 		{
 			Name: "trunks", Place: settings.Prop{Name: "trunks"},
 			Form: settings.TextSet{Spelling: settings.SemicolonList, Validators: []validator.Set{setvalidator.ValueStringsAre(
 				validators.RegexMatches(lazyregexp.New(`^\d+(-\d+)?$`), "must be a VLAN or a range such as 20-29"))}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The VLAN trunks that are passed to the guest tagged, such as `[\"10\", \"20-29\"]`. " + guestschema.TrunksRequirement,
+			Live: settings.Immediate,
+			Doc:  "The VLAN trunks that are passed to the guest tagged, such as `[\"10\", \"20-29\"]`. " + guestschema.TrunksRequirement,
 		},
 		{
 			Name: "firewall", Place: settings.Prop{Name: "firewall"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether PVE's firewall filters the device's traffic.",
+			Live: settings.Immediate,
+			Doc:  "Whether PVE's firewall filters the device's traffic.",
 		},
 		{
 			Name: "link_down", Place: settings.Prop{Name: "link_down"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether the link is disconnected, as if the cable were unplugged.",
+			Live: settings.Immediate,
+			Doc:  "Whether the link is disconnected, as if the cable were unplugged.",
 		},
 		{
 			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The rate limit in MB/s.",
+			Live: settings.Immediate,
+			Doc:  "The rate limit in MB/s.",
 		},
 		{
 			Name: "mtu", Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 1, Most: 65520},
-			ForGuest: settings.ForGuest{Live: settings.HotplugNetwork},
-			Doc:      "The MTU; `virtio` only. 1 inherits the bridge's MTU.",
+			Live: settings.HotplugNetwork,
+			Doc:  "The MTU; `virtio` only. 1 inherits the bridge's MTU.",
 		},
 		{
 			Name: "queues", Place: settings.Prop{Name: "queues"}, Form: settings.Integer{Most: 64},
-			ForGuest: settings.ForGuest{Live: settings.HotplugNetwork},
-			Doc:      "The number of packet queues (multiqueue).",
+			Live: settings.HotplugNetwork,
+			Doc:  "The number of packet queues (multiqueue).",
 		},
 		{
 			Name: "host_tunnel", Place: settings.Prop{Name: "host-tunnel"}, Form: settings.Boolean{}, Since: "9.2",
-			ForGuest: settings.ForGuest{Live: settings.AtRestartUnlisted},
-			Doc:      "Whether to offload UDP tunnel segmentation to the node; `virtio` only. If omitted, the machine version decides.",
+			Live: settings.AtRestartUnlisted,
+			Doc:  "Whether to offload UDP tunnel segmentation to the node; `virtio` only. If omitted, the machine version decides.",
 		},
 		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
 	},
@@ -105,26 +105,26 @@ var CloudInitGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "user", Key: "ciuser", Place: settings.Whole{},
-			Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
-			Doc:      "The user to create instead of the image's default user.",
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Live: settings.AtCloudInit,
+			Doc:  "The user to create instead of the image's default user.",
 		},
 		{
 			Name: "ssh_keys", Key: "sshkeys", Place: settings.Whole{},
-			Form:     settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
-			ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
+			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
+			Live: settings.AtCloudInit,
 			Doc: "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them. " +
 				"A key that you remove stays valid in the guest until you [revoke it](../guides/seeds.md#revoke-a-key).",
 		},
 		{
 			Name: "upgrade", Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
-			Doc:      "Whether all packages are upgraded at the first boot, and at the next boot after each change of `cloud_init` or of the VM's name.",
+			Live: settings.AtCloudInit,
+			Doc:  "Whether all packages are upgraded at the first boot, and at the next boot after each change of `cloud_init` or of the VM's name.",
 		},
 		{
 			Name: "type", Key: "citype", Place: settings.Whole{}, Form: settings.Choice("nocloud", "configdrive2", "opennebula"),
-			ForGuest: settings.ForGuest{Live: settings.AtCloudInit, Implied: impliedCloudInitType},
-			Doc:      "The cloud-init data format. Defaults to `nocloud`, or to `configdrive2` for Windows.",
+			Live: settings.AtCloudInit, Implied: impliedCloudInitType,
+			Doc: "The cloud-init data format. Defaults to `nocloud`, or to `configdrive2` for Windows.",
 		},
 		{
 			Name: DriveSlotName, Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},
@@ -137,14 +137,14 @@ var CloudInitGroup = &settings.Group{
 		},
 		{
 			Name: "password_wo", Source: settings.Secret,
-			Form:     settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password()}},
-			ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
+			Form: settings.Text{Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password()}},
+			Live: settings.AtCloudInit,
 			Doc: "The user's password, or a hash from `openssl passwd -6`, but not one of yescrypt or `$2b$`. Write-only: it is never stored in the state or plan. " +
 				"If an imported VM already has a password, adding this attribute does not overwrite it. If you remove the attribute, the next change of `cloud_init`, such as of `password_wo_version`, deletes the password.",
 		},
 		{
 			Name: "password_wo_version", Source: settings.Local, Form: settings.Integer{},
-			ForGuest: settings.ForGuest{Imported: types.Int64Value(0)},
+			Imported: types.Int64Value(0),
 			Doc:      "Change it to set `password_wo` again. It is 0 after an import. If an update fails after it has tried to replace or delete a password, the state gets a negative version, so that the next apply writes the password again.",
 		},
 	},
@@ -166,15 +166,15 @@ var CloudInitGroup = &settings.Group{
 			Settings: []settings.Setting{
 				{
 					Name: "servers", Key: "nameserver", Place: settings.Whole{},
-					Form:     settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())}},
-					ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
-					Doc:      "The name servers' addresses.",
+					Form: settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.IP())}},
+					Live: settings.AtCloudInit,
+					Doc:  "The name servers' addresses.",
 				},
 				{
 					Name: "domain", Key: "searchdomain", Place: settings.Whole{},
-					Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-					ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
-					Doc:      "The search domain.",
+					Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+					Live: settings.AtCloudInit,
+					Doc:  "The search domain.",
 				},
 			},
 		},
@@ -195,8 +195,8 @@ var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipco
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
-		Form:     settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
-		ForGuest: settings.ForGuest{Live: settings.AtCloudInit},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
+		Live: settings.AtCloudInit,
 	}
 }
 

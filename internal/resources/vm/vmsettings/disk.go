@@ -25,9 +25,9 @@ var DisksGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "size_gib", Source: settings.Structural, Place: volumeSize{settings.Prop{Name: "size"}},
-			Form:     settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The size in GiB; a fraction must be a whole number of MiB. A disk can only grow: the plan rejects a smaller size.",
+			Form: settings.Gib{Validators: []validator.Float64{float64validator.AtLeast(1.0 / 1024), settings.WholeMiB{}}},
+			Live: settings.Immediate,
+			Doc:  "The size in GiB; a fraction must be a whole number of MiB. A disk can only grow: the plan rejects a smaller size.",
 		},
 		volumeStorageSetting, removalSetting, heldSetting, lunSetting,
 		{
@@ -48,22 +48,22 @@ var DisksGroup = &settings.Group{
 		},
 		{
 			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}},
-			Form:     settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^/dev/[^,=\s]+$`), "must be a block device, such as /dev/disk/by-id/ata-…")}},
-			ForGuest: settings.ForGuest{Root: IsHostDevice, Live: settings.HotplugDisk},
+			Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^/dev/[^,=\s]+$`), "must be a block device, such as /dev/disk/by-id/ata-…")}},
+			Root: IsHostDevice, Live: settings.HotplugDisk,
 			Doc: "A block device of the node to pass through in a new slot, such as `/dev/disk/by-id/ata-…`. PVE does not check whether anything else uses it. " +
 				"Its data is kept when the disk is removed or the VM is destroyed. The VM cannot migrate unless the disk is `shared`.",
 		},
 		formatSetting,
 		{
 			Name: "cache", Place: settings.Prop{Name: "cache"}, Absent: types.StringValue("none"),
-			Form:     settings.Choice("none", "writethrough", "writeback", "unsafe", "directsync"),
-			ForGuest: settings.ForGuest{Implied: impliedCache},
-			Doc:      "The cache mode: `none`, `writethrough`, `writeback`, `directsync` or `unsafe`.",
+			Form:    settings.Choice("none", "writethrough", "writeback", "unsafe", "directsync"),
+			Implied: impliedCache,
+			Doc:     "The cache mode: `none`, `writethrough`, `writeback`, `directsync` or `unsafe`.",
 		},
 		{
 			Name: "aio", Place: settings.Prop{Name: "aio"}, Form: settings.Choice("native", "threads", "io_uring"),
-			ForGuest: settings.ForGuest{Implied: impliedAIO},
-			Doc:      "The asynchronous I/O mode: `io_uring`, `native` or `threads`. If omitted, PVE decides by the storage.",
+			Implied: impliedAIO,
+			Doc:     "The asynchronous I/O mode: `io_uring`, `native` or `threads`. If omitted, PVE decides by the storage.",
 		},
 		{
 			Name: "discard", Place: settings.Prop{Name: "discard"}, Form: settings.Boolean{On: "on", Off: "ignore"}, Absent: types.BoolValue(false),
@@ -71,95 +71,95 @@ var DisksGroup = &settings.Group{
 		},
 		{
 			Name: "detect_zeroes", Place: settings.Prop{Name: "detect_zeroes"}, Form: settings.Boolean{},
-			ForGuest: settings.ForGuest{Implied: impliedZeroDetection, Live: settings.AtRestartUnlisted},
-			Doc:      "Whether to detect writes of zeroes and, with `discard`, turn them into discards. Defaults to `true`.",
+			Implied: impliedZeroDetection, Live: settings.AtRestartUnlisted,
+			Doc: "Whether to detect writes of zeroes and, with `discard`, turn them into discards. Defaults to `true`.",
 		},
 		{
 			Name: "ssd", Place: settings.Prop{Name: "ssd"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Buses: []string{"scsi", "sata", "ide"}},
-			Doc:      "Whether to enable SSD emulation; not for `virtio`.",
+			Buses: []string{"scsi", "sata", "ide"},
+			Doc:   "Whether to enable SSD emulation; not for `virtio`.",
 		},
 		{
 			Name: "iothread", Place: settings.Prop{Name: "iothread"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Buses: []string{"scsi", "virtio"}},
-			Doc:      "Whether the disk has its own I/O thread; `scsi` (with the controller `virtio-scsi-single`) and `virtio` only.",
+			Buses: []string{"scsi", "virtio"},
+			Doc:   "Whether the disk has its own I/O thread; `scsi` (with the controller `virtio-scsi-single`) and `virtio` only.",
 		},
 		{
 			Name: "queues", Place: settings.Prop{Name: "queues"}, Form: settings.Integer{Least: 2},
-			ForGuest: settings.ForGuest{Buses: []string{"scsi"}},
-			Doc:      "The number of queues; `scsi` only.",
+			Buses: []string{"scsi"},
+			Doc:   "The number of queues; `scsi` only.",
 		},
 		{
 			Name: "read_only", Place: settings.Prop{Name: "ro"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Buses: []string{"scsi", "virtio"}},
-			Doc:      "Whether the disk is read-only; `scsi` and `virtio` only.",
+			Buses: []string{"scsi", "virtio"},
+			Doc:   "Whether the disk is read-only; `scsi` and `virtio` only.",
 		},
 		{
 			Name: "scsi_block", Place: settings.Prop{Name: "scsiblock"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Buses: []string{"scsi"}, Live: settings.AtRestartUnlisted},
-			Doc:      "Whether to pass SCSI commands through to a host block device; `scsi` only.",
+			Buses: []string{"scsi"}, Live: settings.AtRestartUnlisted,
+			Doc: "Whether to pass SCSI commands through to a host block device; `scsi` only.",
 		},
 		{
 			Name: "snapshot", Place: settings.Prop{Name: "snapshot"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.AtRestartUnlisted},
-			Doc:      "Whether to use QEMU's snapshot mode, which discards the guest's writes when the VM stops.",
+			Live: settings.AtRestartUnlisted,
+			Doc:  "Whether to use QEMU's snapshot mode, which discards the guest's writes when the VM stops.",
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether backups include the disk.",
+			Live: settings.Immediate,
+			Doc:  "Whether backups include the disk.",
 		},
 		{
 			Name: "replicate", Place: settings.Prop{Name: "replicate"}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether replication jobs include the disk.",
+			Live: settings.Immediate,
+			Doc:  "Whether replication jobs include the disk.",
 		},
 		{
 			Name: "shared", Place: settings.Prop{Name: "shared"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "Whether to mark a volume on local storage as available on every node. With `lun`, it allows other VMs to have the same LUN.",
+			Live: settings.Immediate,
+			Doc:  "Whether to mark a volume on local storage as available on every node. With `lun`, it allows other VMs to have the same LUN.",
 		},
 		{
 			Name: "serial", Place: settings.Prop{Name: "serial"},
 			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-%a-zA-Z0-9_.!~*'()]{1,60}$`), "must have at most 60 letters, digits and -_.!~*'(), with "+
 				"other characters percent-encoded")}},
-			ForGuest: settings.ForGuest{Live: settings.AtRestartUnlisted},
-			Doc:      "The serial number that the guest sees, percent-encoded.",
+			Live: settings.AtRestartUnlisted,
+			Doc:  "The serial number that the guest sees, percent-encoded.",
 		},
 		{
 			Name: "wwn", Place: settings.Prop{Name: "wwn"},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^0x[0-9a-fA-F]{16}$`), "must be 0x followed by 16 hexadecimal digits")}},
-			ForGuest: settings.ForGuest{Buses: []string{"scsi", "sata", "ide"}, Live: settings.AtRestartUnlisted},
-			Doc:      "The World Wide Name (WWN) that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
+			Form:  settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^0x[0-9a-fA-F]{16}$`), "must be 0x followed by 16 hexadecimal digits")}},
+			Buses: []string{"scsi", "sata", "ide"}, Live: settings.AtRestartUnlisted,
+			Doc: "The World Wide Name (WWN) that the guest sees, such as `0x5000c50015ea71aa`; not for `virtio`.",
 		},
 		{
 			Name: "model", Place: settings.Prop{Name: "model"},
 			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[-%a-zA-Z0-9_.!~*'()]{1,120}$`), "must have at most 120 letters, digits and -_.!~*'(), with "+
 				"other characters percent-encoded")}},
-			ForGuest: settings.ForGuest{Buses: []string{"ide"}, Live: settings.AtRestartUnlisted},
-			Doc:      "The model that the guest sees, percent-encoded; `ide` only.",
+			Buses: []string{"ide"}, Live: settings.AtRestartUnlisted,
+			Doc: "The model that the guest sees, percent-encoded; `ide` only.",
 		},
 		{
 			Name: "vendor", Place: settings.Prop{Name: "vendor"},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9_ -]{1,8}$`), "must have at most 8 letters, digits, spaces, - and _")}},
-			ForGuest: settings.ForGuest{Buses: []string{"scsi"}},
-			Doc:      "The vendor that the guest sees; `scsi` only.",
+			Form:  settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9_ -]{1,8}$`), "must have at most 8 letters, digits, spaces, - and _")}},
+			Buses: []string{"scsi"},
+			Doc:   "The vendor that the guest sees; `scsi` only.",
 		},
 		{
 			Name: "product", Place: settings.Prop{Name: "product"},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9_ -]{1,16}$`), "must have at most 16 letters, digits, spaces, - and _")}},
-			ForGuest: settings.ForGuest{Buses: []string{"scsi"}},
-			Doc:      "The product that the guest sees; `scsi` only.",
+			Form:  settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9_ -]{1,16}$`), "must have at most 16 letters, digits, spaces, - and _")}},
+			Buses: []string{"scsi"},
+			Doc:   "The product that the guest sees; `scsi` only.",
 		},
 		{
 			Name: "read_error", Place: settings.Prop{Name: "rerror"}, Form: settings.Choice("ignore", "report", "stop"),
-			ForGuest: settings.ForGuest{Live: settings.AtRestartUnlisted},
-			Doc:      "The action on a read error: `report` it to the guest, `ignore` it or `stop` the VM.",
+			Live: settings.AtRestartUnlisted,
+			Doc:  "The action on a read error: `report` it to the guest, `ignore` it or `stop` the VM.",
 		},
 		{
 			Name: "write_error", Place: settings.Prop{Name: "werror"}, Form: settings.Choice("enospc", "ignore", "report", "stop"),
-			ForGuest: settings.ForGuest{Live: settings.AtRestartUnlisted},
-			Doc:      "The action on a write error: `report`, `ignore`, `stop`, or `enospc`, which stops the VM if the storage is full and reports other errors.",
+			Live: settings.AtRestartUnlisted,
+			Doc:  "The action on a write error: `report`, `ignore`, `stop`, or `enospc`, which stops the VM if the storage is full and reports other errors.",
 		},
 	},
 	Groups: []*settings.Group{limitsGroup},
@@ -200,18 +200,18 @@ var limitsGroup = &settings.Group{
 }
 
 func bandwidthSetting(name, property, doc string) settings.Setting {
-	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Number{}, ForGuest: settings.ForGuest{Live: settings.Immediate}, Doc: doc}
+	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Number{}, Live: settings.Immediate, Doc: doc}
 }
 
 func operationsSetting(name, property, doc string) settings.Setting {
-	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{}, ForGuest: settings.ForGuest{Live: settings.Immediate}, Doc: doc}
+	return settings.Setting{Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{}, Live: settings.Immediate, Doc: doc}
 }
 
 func burstSetting(name, property, of string) settings.Setting {
 	return settings.Setting{
 		Name: name, Place: settings.Prop{Name: property}, Form: settings.Integer{Least: 1},
-		ForGuest: settings.ForGuest{Live: settings.Immediate},
-		Doc:      "The maximum burst length in seconds; requires `" + of + "`.",
+		Live: settings.Immediate,
+		Doc:  "The maximum burst length in seconds; requires `" + of + "`.",
 	}
 }
 
@@ -223,7 +223,7 @@ var heldSetting = settings.Setting{
 	Form: settings.Text{Validators: []validator.String{
 		validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:[^,=\s]*[^,=\s\d.][^,=\s]*$`), "must be the volume_id of a proxmox_volume"),
 	}},
-	ForGuest: settings.ForGuest{Live: settings.HotplugDisk},
+	Live: settings.HotplugDisk,
 	Doc: "The `volume_id` of a `proxmox_volume`, which is attached before the first boot. It survives the removal of the disk and every replacement or destroy of the VM. " +
 		"Its size, storage and format are set on the volume. One VM uses it at a time, so `create_before_destroy` fails before it creates anything.",
 }
@@ -249,7 +249,7 @@ var lunSetting = settings.Setting{
 	Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{
 		validators.RegexMatches(codec.LUNPattern, "must be the volume id of a LUN as `pvesm list` prints it, such as san:0.0.1.scsi-36001405a1b2c3d4e"),
 	}},
-	ForGuest: settings.ForGuest{Live: settings.HotplugDisk},
+	Live: settings.HotplugDisk,
 	Doc: "The volume id of an existing [iSCSI LUN](../guides/volumes.md#iscsi-luns) to attach, such as `san:0.0.1.scsi-36001405a1b2c3d4e`. " +
 		"It keeps its data when the disk is removed, and when the VM is reinstalled, replaced or destroyed. Requires `Datastore.Allocate` on its storage.",
 }

@@ -32,8 +32,8 @@ var AgentGroup = &settings.Group{
 		{
 			Name: "fstrim_cloned_disks", Key: "agent", Place: settings.Prop{Name: "fstrim_cloned_disks", Head: &agentSwitch},
 			Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.MostlyImmediate},
-			Doc:      "Whether the agent runs fstrim after a disk is cloned or moved. If no agent option was set before, the change is pending until the next start.",
+			Live: settings.MostlyImmediate,
+			Doc:  "Whether the agent runs fstrim after a disk is cloned or moved. If no agent option was set before, the change is pending until the next start.",
 		},
 		{
 			Name: "freeze_fs", Key: "agent", Form: settings.Boolean{}, Absent: types.BoolValue(true),
@@ -43,7 +43,7 @@ var AgentGroup = &settings.Group{
 		{
 			Name: "sync_time_on_resume", Key: "agent", Place: settings.Prop{Name: "sync-time-on-resume", Head: &agentSwitch},
 			Form: settings.Boolean{}, Absent: types.BoolValue(false), Since: "9.3",
-			ForGuest: settings.ForGuest{Live: settings.MostlyImmediate},
+			Live: settings.MostlyImmediate,
 			Doc: "Whether the agent sets the VM's clock to the node's time after a resume, a snapshot, a rollback or a migration. " +
 				"If no agent option was set before, the change is pending until the next start.",
 		},
@@ -61,13 +61,13 @@ var MigrationGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "downtime_seconds", Key: "migrate_downtime", Place: settings.Whole{}, Absent: types.Float64Value(0.1), Form: settings.Number{},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The maximum downtime at the end of a migration, in seconds.",
+			Live: settings.Immediate,
+			Doc:  "The maximum downtime at the end of a migration, in seconds.",
 		},
 		{
 			Name: "speed_mbps", Key: "migrate_speed", Place: settings.Whole{}, Absent: types.Int64Value(0), Form: settings.Integer{},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The bandwidth limit in MB/s; 0 is unlimited.",
+			Live: settings.Immediate,
+			Doc:  "The bandwidth limit in MB/s; 0 is unlimited.",
 		},
 	},
 }
@@ -78,8 +78,8 @@ var machineGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "type", Key: "machine", Place: settings.Prop{Name: "type", Bare: true},
-			Form:     settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
-			ForGuest: settings.ForGuest{BootHardware: true, Implied: impliedMachine},
+			Form:         settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
+			BootHardware: true, Implied: impliedMachine,
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",
 		},
@@ -148,9 +148,9 @@ var vgaGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "type", Key: DisplayKey, Place: DisplayType, Absent: types.StringValue("std"),
-			Form:     settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
-			ForGuest: settings.ForGuest{Implied: impliedDisplay, Otherwise: displayByOthers},
-			Doc:      "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set, and an ARM VM gets `virtio`.",
+			Form:    settings.Choice("cirrus", "qxl", "qxl2", "qxl3", "qxl4", "none", "serial0", "serial1", "serial2", "serial3", "std", "virtio", "virtio-gl", "vmware"),
+			Implied: impliedDisplay, Otherwise: displayByOthers,
+			Doc: "The display adapter. `serial0` uses that serial port as the console; the port must exist. A VM with a `primary_gpu` has no display unless `vga` is set, and an ARM VM gets `virtio`.",
 		},
 		{
 			Name: "memory_mib", Key: DisplayKey, Place: settings.Prop{Name: "memory"}, Form: settings.Integer{Least: 4, Most: 512},
@@ -218,9 +218,9 @@ var SerialGroup = &settings.Group{
 	Doc: "The serial ports, by slot (`serial0` to `serial3`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Place: serialDevice{}, Absent: types.StringValue(SerialSocket),
-		Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
-		ForGuest: settings.ForGuest{Root: func(value string) bool { return value != SerialSocket }},
-		Doc:      "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
+		Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(socket|/dev/[^,]+)$`), "must be socket or a device such as /dev/ttyS0")}},
+		Root: func(value string) bool { return value != SerialSocket },
+		Doc:  "`socket`, for `qm terminal` and the web console, or a host device such as `/dev/ttyS0`.",
 	}},
 }
 
@@ -232,20 +232,20 @@ var USBGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "mapping", Place: settings.Prop{Name: "mapping"},
-			Form:     settings.Text{Validators: []validator.String{mappingName}},
-			ForGuest: settings.ForGuest{Live: settings.HotplugUSB},
-			Doc:      "The resource mapping of a device. Requires `Mapping.Use` on `/mapping/usb/…`.",
+			Form: settings.Text{Validators: []validator.String{mappingName}},
+			Live: settings.HotplugUSB,
+			Doc:  "The resource mapping of a device. Requires `Mapping.Use` on `/mapping/usb/…`.",
 		},
 		{
 			Name: "host", Place: settings.Prop{Name: "host", Bare: true},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
-			ForGuest: settings.ForGuest{Live: settings.HotplugUSB, Root: func(value string) bool { return !strings.EqualFold(value, "spice") }},
-			Doc:      "`spice` for SPICE USB redirection, or a host device as `vendor:product` or its port.",
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(usbHost, "must be spice, vendor:product such as 1234:5678, or a port such as 1-2.3")}},
+			Live: settings.HotplugUSB, Root: func(value string) bool { return !strings.EqualFold(value, "spice") },
+			Doc: "`spice` for SPICE USB redirection, or a host device as `vendor:product` or its port.",
 		},
 		{
 			Name: "usb3", Place: settings.Prop{Name: "usb3"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Live: settings.HotplugUSB},
-			Doc:      "Whether to attach the device as USB 3.",
+			Live: settings.HotplugUSB,
+			Doc:  "Whether to attach the device as USB 3.",
 		},
 	},
 }
@@ -269,9 +269,9 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "host", Place: settings.Prop{Name: "host", Bare: true},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The PCI address of the host device, such as `0000:01:00.0`.",
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(pciHost, "must be an address such as 0000:01:00.0, or several separated by semicolons")}},
+			Root: settings.Always,
+			Doc:  "The PCI address of the host device, such as `0000:01:00.0`.",
 		},
 		{
 			Name: "pcie", Place: settings.Prop{Name: "pcie"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -283,9 +283,9 @@ var PCIGroup = &settings.Group{
 		},
 		{
 			Name: "rom_file", Place: settings.Prop{Name: "romfile"},
-			Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "A ROM file in the node's `/usr/share/kvm`.",
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[^,;]+$`), "must be the name of a file in /usr/share/kvm")}},
+			Root: settings.Always,
+			Doc:  "A ROM file in the node's `/usr/share/kvm`.",
 		},
 		{
 			Name: "primary_gpu", Place: settings.Prop{Name: "x-vga"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -379,15 +379,15 @@ var TPMGroup = &settings.Group{
 
 var volumeStorageSetting = settings.Setting{
 	Name: "storage", Source: settings.Structural, Place: volumeStorage{},
-	Form:     settings.Text{Validators: []validator.String{validators.StorageName()}},
-	ForGuest: settings.ForGuest{Live: settings.Immediate, Filled: true},
-	Doc:      "The volume's storage. For a new volume, defaults to the VM's `storage`. Changing this moves the volume.",
+	Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
+	Live: settings.Immediate, Filled: true,
+	Doc: "The volume's storage. For a new volume, defaults to the VM's `storage`. Changing this moves the volume.",
 }
 
 var formatSetting = settings.Setting{
 	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"),
-	ForGuest: settings.ForGuest{Live: settings.Immediate},
-	Doc:      "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
+	Live: settings.Immediate,
+	Doc:  "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
 }
 
 var removalSetting = guestschema.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM, until the entry is [put back](../guides/vm-settings.md#put-a-disk-back); " +

@@ -27,18 +27,18 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "sockets", Key: "sockets", Place: settings.Whole{}, Absent: types.Int64Value(1), Form: settings.Integer{Least: 1},
-			ForGuest: settings.ForGuest{Implied: impliedSockets},
-			Doc:      "The number of CPU sockets.",
+			Implied: impliedSockets,
+			Doc:     "The number of CPU sockets.",
 		},
 		{
 			Name: "vcpus", Key: "vcpus", Place: settings.Whole{}, Form: settings.Integer{Least: 1},
-			ForGuest: settings.ForGuest{Implied: impliedVCPUs, Live: settings.HotplugCPU},
-			Doc:      "The number of hotplugged vCPUs, at most `cores` times `sockets`. Defaults to all of them.",
+			Implied: impliedVCPUs, Live: settings.HotplugCPU,
+			Doc: "The number of hotplugged vCPUs, at most `cores` times `sockets`. Defaults to all of them.",
 		},
 		{
 			Name: "type", Key: "cpu", Place: CPUType, Absent: types.StringValue(DefaultCPU),
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
-			ForGuest: settings.ForGuest{BootHardware: true, Implied: impliedCPU, Otherwise: cpuByArchitecture, Uses: []settings.Use{customCPU}},
+			Form:         settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
+			BootHardware: true, Implied: impliedCPU, Otherwise: cpuByArchitecture, Uses: []settings.Use{customCPU},
 			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. Rocky Linux, AlmaLinux and RHEL 9 need at least the latter, and version 10 `x86-64-v3`. " +
 				"An ARM VM gets `host` unless a type is set, or `max` without KVM. " +
 				"A custom model is named `custom-…`, which is the `cpu_type` of a `proxmox_cpu_model`. It requires `Mapping.Use` on `/mapping/cpu/…` (before PVE 9.2: `Sys.Audit` on `/nodes`).",
@@ -51,8 +51,8 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "hidden", Key: "cpu", Place: settings.Prop{Name: "hidden", Head: &CPUType}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Implied: impliedHidden, Otherwise: hiddenByOthers},
-			Doc:      "Whether to hide from the guest that it runs under KVM. Defaults to `false`, except with a `primary_gpu` or a custom CPU model that hides it.",
+			Implied: impliedHidden, Otherwise: hiddenByOthers,
+			Doc: "Whether to hide from the guest that it runs under KVM. Defaults to `false`, except with a `primary_gpu` or a custom CPU model that hides it.",
 		},
 		{
 			Name: "hv_vendor_id", Key: "cpu", Place: settings.Prop{Name: "hv-vendor-id", Head: &CPUType},
@@ -74,13 +74,13 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "limit", Key: "cpulimit", Place: settings.Whole{}, Absent: types.Float64Value(0), Form: settings.Number{Most: 128},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The CPU usage limit, in cores; 0 is unlimited.",
+			Live: settings.Immediate,
+			Doc:  "The CPU usage limit, in cores; 0 is unlimited.",
 		},
 		{
 			Name: "units", Key: "cpuunits", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 10000},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The VM's CPU weight relative to other guests. PVE uses 100 by default (1024 with cgroup v1), and caps it at 10000.",
+			Live: settings.Immediate,
+			Doc:  "The VM's CPU weight relative to other guests. PVE uses 100 by default (1024 with cgroup v1), and caps it at 10000.",
 		},
 		{
 			Name: "numa", Key: "numa", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
@@ -88,9 +88,9 @@ var cpuGroup = &settings.Group{
 		},
 		{
 			Name: "affinity", Key: "affinity", Place: settings.Whole{},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^\d+(-\d+)?(,\d+(-\d+)?)*$`), "must be a list of cores such as 0,5,8-11")}},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The CPU affinity: the host cores that the VM may run on, such as `0,5,8-11`.",
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^\d+(-\d+)?(,\d+(-\d+)?)*$`), "must be a list of cores such as 0,5,8-11")}},
+			Root: settings.Always,
+			Doc:  "The CPU affinity: the host cores that the VM may run on, such as `0,5,8-11`.",
 		},
 	},
 }
@@ -103,28 +103,28 @@ var memoryGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "mib", Key: "memory", Place: memorySize, Absent: types.Int64Value(512), Form: settings.Integer{Least: 16},
-			ForGuest: settings.ForGuest{Live: settings.HotplugMemory},
-			Doc:      "Memory in MiB. With `memory` in `hotplug`, at least 1024 and a multiple of 512; above 17 GiB the steps grow, and the plan names the nearest valid sizes.",
+			Live: settings.HotplugMemory,
+			Doc:  "Memory in MiB. With `memory` in `hotplug`, at least 1024 and a multiple of 512; above 17 GiB the steps grow, and the plan names the nearest valid sizes.",
 		},
 		{
 			Name: "balloon_mib", Key: "balloon", Place: settings.Whole{}, Form: settings.Integer{},
-			ForGuest: settings.ForGuest{Live: settings.MostlyImmediate},
-			Doc:      "The minimum memory in MiB for ballooning. 0 disables the balloon device, at the next start.",
+			Live: settings.MostlyImmediate,
+			Doc:  "The minimum memory in MiB for ballooning. 0 disables the balloon device, at the next start.",
 		},
 		{
 			Name: "shares", Key: "shares", Place: settings.Whole{}, Absent: types.Int64Value(1000), Form: settings.Integer{Most: 50000},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The VM's weight for automatic ballooning, relative to other VMs; 0 disables automatic ballooning.",
+			Live: settings.Immediate,
+			Doc:  "The VM's weight for automatic ballooning, relative to other VMs; 0 disables automatic ballooning.",
 		},
 		{
 			Name: "hugepages", Key: "hugepages", Place: settings.Whole{}, Form: settings.Choice("any", "2", "1024"),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The huge page size in MiB: `2`, `1024` or `any`. Requires `cpu.numa`.",
+			Root: settings.Always,
+			Doc:  "The huge page size in MiB: `2`, `1024` or `any`. Requires `cpu.numa`.",
 		},
 		{
 			Name: "keep_hugepages", Key: "keephugepages", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "Whether huge pages stay reserved when the VM stops.",
+			Root: settings.Always,
+			Doc:  "Whether huge pages stay reserved when the VM stops.",
 		},
 		{
 			Name: "allow_ksm", Key: "allow-ksm", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true), Since: "9.1",

@@ -17,9 +17,9 @@ var ParallelGroup = &settings.Group{
 	Doc: "Parallel ports of the node to pass through, by slot (`parallel0` to `parallel2`). Slots that are not listed are left unchanged.",
 	Settings: []settings.Setting{{
 		Name: "device", Source: settings.Required, Place: settings.Whole{},
-		Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "must be a device such as /dev/parport0")}},
-		ForGuest: settings.ForGuest{Root: settings.Always},
-		Doc:      "The node's device, such as `/dev/parport0` or `/dev/usb/lp0`.",
+		Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^(/dev/parport\d+|/dev/usb/lp\d+)$`), "must be a device such as /dev/parport0")}},
+		Root: settings.Always,
+		Doc:  "The node's device, such as `/dev/parport0` or `/dev/usb/lp0`.",
 	}},
 }
 
@@ -29,14 +29,14 @@ var sharedMemoryGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "size_mib", Source: settings.Required, Key: "ivshmem", Place: settings.Prop{Name: "size", Essential: true}, Form: settings.Integer{Least: 1},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "Its size in MiB.",
+			Root: settings.Always,
+			Doc:  "Its size in MiB.",
 		},
 		{
 			Name: "name", Key: "ivshmem", Place: settings.Prop{Name: "name"},
-			Form:     settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[a-zA-Z0-9-]+$`), "must contain only letters, digits and -")}},
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The name of its file, which PVE prefixes with `pve-shm-`. Defaults to the VMID.",
+			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[a-zA-Z0-9-]+$`), "must contain only letters, digits and -")}},
+			Root: settings.Always,
+			Doc:  "The name of its file, which PVE prefixes with `pve-shm-`. Defaults to the VMID.",
 		},
 	},
 }
@@ -47,14 +47,14 @@ var spiceGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "folder_sharing", Key: "spice_enhancements", Place: settings.Prop{Name: "foldersharing"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "Whether to enable SPICE folder sharing.",
+			Root: settings.Always,
+			Doc:  "Whether to enable SPICE folder sharing.",
 		},
 		{
 			Name: "video_streaming", Key: "spice_enhancements", Place: settings.Prop{Name: "videostreaming"},
 			Form: settings.Choice("off", "all", "filter"), Absent: types.StringValue("off"),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "SPICE video streaming, which compresses screen areas as video: `all`, only those that look like video (`filter`), or `off`.",
+			Root: settings.Always,
+			Doc:  "SPICE video streaming, which compresses screen areas as video: `all`, only those that look like video (`filter`), or `off`.",
 		},
 	},
 }
@@ -65,8 +65,8 @@ var sevGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "type", Source: settings.Required, Key: "amd-sev", Place: settings.Prop{Name: "type", Bare: true, Essential: true}, Form: settings.Choice("std", "es", "snp"),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The technology: `std` (SEV), `es` (SEV-ES) or `snp` (SEV-SNP).",
+			Root: settings.Always,
+			Doc:  "The technology: `std` (SEV), `es` (SEV-ES) or `snp` (SEV-SNP).",
 		},
 		sevSetting("no_debug", "no-debug", false, "Whether debugging of the guest is forbidden."),
 		sevSetting("no_key_sharing", "no-key-sharing", false, "Whether to forbid sharing the encryption key with other guests."),
@@ -78,7 +78,7 @@ var sevGroup = &settings.Group{
 func sevSetting(name, property string, absent bool, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Key: "amd-sev", Place: settings.Prop{Name: property}, Form: settings.Boolean{}, Absent: types.BoolValue(absent), Doc: doc,
-		ForGuest: settings.ForGuest{Root: settings.Always},
+		Root: settings.Always,
 	}
 }
 
@@ -88,23 +88,23 @@ var tdxGroup = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "type", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "type", Bare: true, Essential: true}, Form: settings.Choice("tdx"), Since: "9.1",
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The technology: `tdx`.",
+			Root: settings.Always,
+			Doc:  "The technology: `tdx`.",
 		},
 		{
 			Name: "attestation", Source: settings.Required, Key: "intel-tdx", Place: settings.Prop{Name: "attestation"}, Form: settings.Boolean{}, Since: "9.1",
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "Whether the VM can prove to a remote party that it runs under TDX (remote attestation). This needs Intel's Quote Generation Service on the node.",
+			Root: settings.Always,
+			Doc:  "Whether the VM can prove to a remote party that it runs under TDX (remote attestation). This needs Intel's Quote Generation Service on the node.",
 		},
 		{
 			Name: "vsock_cid", Key: "intel-tdx", Place: settings.Prop{Name: "vsock-cid"}, Form: settings.Integer{Least: 2}, Absent: types.Int64Value(2), Since: "9.1",
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The vsock CID of the quote generation service.",
+			Root: settings.Always,
+			Doc:  "The vsock CID of the quote generation service.",
 		},
 		{
 			Name: "vsock_port", Key: "intel-tdx", Place: settings.Prop{Name: "vsock-port"}, Form: settings.Integer{}, Absent: types.Int64Value(4050), Since: "9.1",
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The vsock port of the quote generation service.",
+			Root: settings.Always,
+			Doc:  "The vsock port of the quote generation service.",
 		},
 	},
 }

@@ -29,9 +29,9 @@ var Table = &settings.Group{
 	Settings: []settings.Setting{
 		{
 			Name: "name", Source: settings.Required, Key: "name", Place: settings.Whole{},
-			Form:     settings.Text{Validators: []validator.String{validators.DNSName()}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The VM's name, a valid DNS name. It need not be unique, and the provider does not identify the VM by it.",
+			Form: settings.Text{Validators: []validator.String{validators.DNSName()}},
+			Live: settings.Immediate,
+			Doc:  "The VM's name, a valid DNS name. It need not be unique, and the provider does not identify the VM by it.",
 		},
 		guestschema.Description("VM"),
 		guestschema.Tags("VM"), guestschema.OnBoot("VM"), guestschema.Protection("the VM and its disks"),
@@ -42,13 +42,13 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "bios", Key: "bios", Place: settings.Whole{}, Absent: types.StringValue("seabios"), Form: settings.Choice("seabios", "ovmf"),
-			ForGuest: settings.ForGuest{BootHardware: true},
-			Doc:      "The firmware: `seabios`, or `ovmf` (UEFI), which should have an `efi_disk`. An ARM VM that is created without a template gets `ovmf`.",
+			BootHardware: true,
+			Doc:          "The firmware: `seabios`, or `ovmf` (UEFI), which should have an `efi_disk`. An ARM VM that is created without a template gets `ovmf`.",
 		},
 		{
 			Name: "scsi_controller", Key: "scsihw", Place: settings.Whole{}, Absent: types.StringValue("lsi"),
-			Form:     settings.Choice("lsi", "lsi53c810", "virtio-scsi-pci", "virtio-scsi-single", "megasas", "pvscsi"),
-			ForGuest: settings.ForGuest{BootHardware: true, Uses: []settings.Use{hardware}},
+			Form:         settings.Choice("lsi", "lsi53c810", "virtio-scsi-pci", "virtio-scsi-single", "megasas", "pvscsi"),
+			BootHardware: true, Uses: []settings.Use{hardware},
 			Doc: "The SCSI controller model; `virtio-scsi-single` gives each disk its own controller. " +
 				"Defaults to `virtio-scsi-single` for a VM created without a template, because many images have no driver for PVE's default, `lsi`.",
 		},
@@ -62,15 +62,15 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "hotplug", Key: "hotplug", Place: settings.Whole{}, Absent: settings.TextSetOf(hotplugDefault...),
-			Form:     settings.TextSet{Spelling: hotplugList, Words: []string{"network", "disk", "usb", "cpu", "memory", "cloudinit"}},
-			ForGuest: settings.ForGuest{Live: settings.MostlyImmediate, Uses: []settings.Use{hardware}},
+			Form: settings.TextSet{Spelling: hotplugList, Words: []string{"network", "disk", "usb", "cpu", "memory", "cloudinit"}},
+			Live: settings.MostlyImmediate, Uses: []settings.Use{hardware},
 			Doc: "The hotplug features: `network`, `disk`, `usb`, `cpu`, `memory` (requires `cpu.numa`) and `cloudinit`. `[]` disables hotplug. " +
 				"A change that involves `cpu` or `memory` is pending until the next start.",
 		},
 		{
 			Name: "tablet", Key: "tablet", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			ForGuest: settings.ForGuest{Implied: impliedTablet, Live: settings.HotplugUSB, Uses: []settings.Use{hardware}},
-			Doc:      "Whether to add a USB tablet, which gives the console an absolute mouse pointer. Defaults to `true`, except with a SPICE or serial display.",
+			Implied: impliedTablet, Live: settings.HotplugUSB, Uses: []settings.Use{hardware},
+			Doc: "Whether to add a USB tablet, which gives the console an absolute mouse pointer. Defaults to `true`, except with a SPICE or serial display.",
 		},
 		{
 			Name: "keyboard", Key: "keyboard", Place: settings.Whole{},
@@ -80,8 +80,8 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "local_time", Key: "localtime", Place: settings.Whole{}, Form: settings.Boolean{},
-			ForGuest: settings.ForGuest{Implied: impliedLocalTime},
-			Doc:      "Whether the real-time clock uses the node's local time instead of UTC. Defaults to `false`, except for Windows.",
+			Implied: impliedLocalTime,
+			Doc:     "Whether the real-time clock uses the node's local time instead of UTC. Defaults to `false`, except for Windows.",
 		},
 		{
 			Name: "start_date", Key: "startdate", Place: settings.Whole{}, Absent: types.StringValue("now"),
@@ -91,18 +91,18 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "time_drift_fix", Key: "tdf", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			ForGuest: settings.ForGuest{Implied: impliedDriftFix},
-			Doc:      "Whether to enable the time drift fix, which delivers lost clock ticks later. Defaults to `false`, except for Windows.",
+			Implied: impliedDriftFix,
+			Doc:     "Whether to enable the time drift fix, which delivers lost clock ticks later. Defaults to `false`, except for Windows.",
 		},
 		{
 			Name: "acpi", Key: "acpi", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			ForGuest: settings.ForGuest{Uses: []settings.Use{hardware}},
-			Doc:      "Whether to enable ACPI.",
+			Uses: []settings.Use{hardware},
+			Doc:  "Whether to enable ACPI.",
 		},
 		{
 			Name: "kvm", Key: "kvm", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
-			ForGuest: settings.ForGuest{Implied: impliedKVM, Otherwise: kvmByArchitecture, Uses: []settings.Use{hardware}},
-			Doc:      "Whether to enable KVM hardware virtualization. A VM of another `architecture` than its node's runs without it.",
+			Implied: impliedKVM, Otherwise: kvmByArchitecture, Uses: []settings.Use{hardware},
+			Doc: "Whether to enable KVM hardware virtualization. A VM of another `architecture` than its node's runs without it.",
 		},
 		{
 			Name: "allow_reboot", Key: "reboot", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),
@@ -114,21 +114,21 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "vm_state_storage", Key: "vmstatestorage", Place: settings.Whole{},
-			Form:     settings.Text{Validators: []validator.String{validators.StorageName()}},
-			ForGuest: settings.ForGuest{Live: settings.Immediate},
-			Doc:      "The storage for the RAM state of snapshots and hibernation. If omitted, PVE chooses one.",
+			Form: settings.Text{Validators: []validator.String{validators.StorageName()}},
+			Live: settings.Immediate,
+			Doc:  "The storage for the RAM state of snapshots and hibernation. If omitted, PVE chooses one.",
 		},
 		guestschema.HookScript("The volume id of a hook script, which the node runs before and after the VM starts and stops, such as `local:snippets/hook.pl`."),
 		{
 			Name: "args", Key: "args", Place: settings.Whole{},
-			Form:     settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
-			ForGuest: settings.ForGuest{Root: settings.Always, Secrecy: settings.Masked},
-			Doc:      "Extra arguments for QEMU's command line, for experts.",
+			Form: settings.Text{Stored: settings.OneLine | settings.Bytes, Validators: []validator.String{stringvalidator.LengthAtLeast(1)}},
+			Root: settings.Always, Secrecy: settings.Masked,
+			Doc: "Extra arguments for QEMU's command line, for experts.",
 		},
 		{
 			Name: "architecture", Key: ArchitectureKey, Place: settings.Whole{}, Form: settings.Choice("x86_64", "aarch64"),
-			ForGuest: settings.ForGuest{Root: settings.Always},
-			Doc:      "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's. Another one is emulated, which is slow: see [ARM](../guides/arm.md).",
+			Root: settings.Always,
+			Doc:  "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's. Another one is emulated, which is slow: see [ARM](../guides/arm.md).",
 		},
 		guestschema.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
 			"With `cloud-init`, an error of cloud-init fails the apply, `status` is `installing` during the wait, and the token needs `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
