@@ -79,6 +79,8 @@ type guestProcess struct {
 	// setup is the run of the script in a container's entrypoint, or nil. lacksSetupTool is set if it cannot start.
 	setup          *setupRun
 	lacksSetupTool bool
+	// lacksSetupScript is set if the setup script is neither in the entrypoint nor in root's SSH keys.
+	lacksSetupScript bool
 	// lostNICs are the slots of the network devices that failed changes have left disconnected.
 	lostNICs []string
 	// links has how a container's interfaces work, once it was changed since its start. startedAs is its

@@ -21,6 +21,7 @@ type ctCreation struct {
 	c                       *call
 	vmid                    int
 	pool, storage, template string
+	sshKeys                 string
 	start                   bool
 	unprivileged            bool
 	// isRestore creates the container from a backup, and unique gives it new addresses.
@@ -40,14 +41,14 @@ func createCT(c *call) (any, error) {
 		storage: orDefault(c.params.str("storage"), "local"), start: c.params.boolean("start"),
 		unprivileged: !c.params.has("unprivileged") || c.params.boolean("unprivileged"),
 		isRestore:    c.params.boolean("restore"), unique: c.params.boolean("unique"), privilegeGiven: c.params.has("unprivileged"),
-		identity: c.restoredIdentity(),
+		identity: c.restoredIdentity(), sshKeys: c.params.str("ssh-public-keys"),
 	}
-	force, keys := c.params.boolean("force"), c.params.str("ssh-public-keys")
+	force := c.params.boolean("force")
 	for _, name := range ctCreateControl {
 		delete(c.params, name)
 	}
 	cr.split(c.settings())
-	if err := cr.check(cr.isRestore && force && c.lab.isCT(cr.vmid), keys); err != nil {
+	if err := cr.check(cr.isRestore && force && c.lab.isCT(cr.vmid)); err != nil {
 		return nil, err
 	}
 	if err := c.lab.recordVMID(cr.vmid); err != nil {
@@ -86,7 +87,7 @@ func (cr *ctCreation) split(all guestConfig) {
 
 // check runs the checks that PVE makes before it forks the task. Only a restore may overwrite a
 // container.
-func (cr *ctCreation) check(overwrite bool, sshKeys string) error {
+func (cr *ctCreation) check(overwrite bool) error {
 	c, l := cr.c, cr.c.lab
 	if !cr.unprivileged && !cr.isRestore {
 		if err := c.require("/", "Sys.Modify"); err != nil {
@@ -96,7 +97,7 @@ func (cr *ctCreation) check(overwrite bool, sshKeys string) error {
 	if err := l.checkUnused(cr.vmid); err != nil && !overwrite {
 		return err
 	}
-	if err := checkSSHKeys(url.PathEscape(sshKeys)); sshKeys != "" && err != nil {
+	if err := checkSSHKeys(url.PathEscape(cr.sshKeys)); cr.sshKeys != "" && err != nil {
 		return err
 	}
 	if cr.pool != "" && l.pools[cr.pool] == nil {
@@ -251,7 +252,10 @@ func (cr *ctCreation) build(t *task) error {
 		t.logf("Total bytes read: 2191360 (2.1MiB, 93MiB/s)")
 	}
 	cr.detect(t.logf, reference != "")
-	t.lab.locked(func() { cr.write(conf) })
+	t.lab.locked(func() {
+		cr.write(conf)
+		cr.writeRootKeys(conf)
+	})
 	if err := t.sleep(allocTime); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ const (
 	setupExited      = "127.83.69.%d/32"
 	setupInterrupted = "127.83.70.1/32"
 	setupNotStarted  = "127.83.70.2/32"
+	setupMissing     = "127.83.70.3/32"
 )
 
 // SetupRun is one run of a container's setup script.
@@ -62,6 +63,8 @@ type setupState struct {
 	setupRuns     []*setupRun
 	setupStatuses map[int]int
 	setupTimes    map[int]time.Duration
+	// rootKeys has root's authorized_keys, and is keyed by the [VolumeContents.Disk] of the root volume instead.
+	rootKeys map[int]string
 }
 
 // FailSetup makes each setup script that starts in a container from now on exit with a status. 0 clears the
@@ -98,15 +101,27 @@ func (l *Lab) SetupRuns() (runs []SetupRun) {
 	return runs
 }
 
-// parseSetup returns the run's ID and the script in an entrypoint, or false for another command.
-func parseSetup(entrypoint string) (id, script string, ok bool) {
+// parseSetup returns the run's ID and the packed script in an entrypoint, or false for another command.
+func parseSetup(entrypoint string) (id, packed string, ok bool) {
 	_, rest, _ := strings.Cut(entrypoint, "' terraform-setup ")
 	arguments := strings.Fields(rest)
 	if len(arguments) != 4 {
 		return "", "", false
 	}
-	packed, err := base64.StdEncoding.DecodeString(arguments[3])
-	return arguments[0], unpacked(string(packed)), err == nil
+	return arguments[0], arguments[3], true
+}
+
+// writeRootKeys writes the SSH keys of a creation to its root volume, as PVE does for each OS type that it manages.
+func (cr *ctCreation) writeRootKeys(conf guestConfig) {
+	l := cr.c.lab
+	root, err := l.volume(cr.c.node, guestconf.ParseMount(conf["rootfs"]).Volume())
+	if err != nil || cr.set["ostype"] == "unmanaged" {
+		return
+	}
+	if l.rootKeys == nil {
+		l.rootKeys = map[int]string{}
+	}
+	l.rootKeys[root.contents.Disk] = cr.sshKeys
 }
 
 // followSetup interrupts the script of a container that stops, and starts that of a container that boots as next.
@@ -114,7 +129,7 @@ func (l *Lab) followSetup(g *guest, next *guestProcess) {
 	if g.run != nil && g.run.setup != nil && !g.run.setup.hasExited(l.clock.Now()) {
 		g.run.setup.isInterrupted = true
 	}
-	id, script, isSetup := parseSetup(g.conf["entrypoint"])
+	id, packed, isSetup := parseSetup(g.conf["entrypoint"])
 	if next == nil || !isSetup {
 		return
 	}
@@ -132,6 +147,14 @@ func (l *Lab) followSetup(g *guest, next *guestProcess) {
 	if next.lacksSetupTool {
 		return
 	}
+	if packed == "-" { // The script is the comment of root's last key.
+		_, packed, _ = strings.Cut(l.rootKeys[root.contents.Disk], " terraform-setup-script:")
+	}
+	if next.lacksSetupScript = packed == ""; next.lacksSetupScript {
+		return
+	}
+	compressed, _ := base64.StdEncoding.DecodeString(packed) // The lab treats other text as a script without commands.
+	script := unpacked(string(compressed))
 	next.setup = &setupRun{
 		VMID: g.vmid, Disk: root.contents.Disk, Script: script, Mounts: g.conf.mounts(),
 		id: id, status: l.exitStatus(g.vmid, script), ends: l.clock.Now().Add(setupTime + l.clock.scale(l.setupTimes[g.vmid])),
@@ -189,6 +212,8 @@ func (l *Lab) loopbackAddresses(g *guest) []string {
 	switch run := g.run.setup; {
 	case g.run.lacksSetupTool:
 		addresses = append(addresses, setupNotStarted)
+	case g.run.lacksSetupScript:
+		addresses = append(addresses, setupMissing)
 	case run == nil:
 	case run.isInterrupted:
 		addresses = append(addresses, setupInterrupted)

@@ -35,6 +35,7 @@ func TestBoot(t *testing.T) {
 		"success": success, "failure": failure, "reboot": reboot, "last-reboot": lastReboot, "largest": largest,
 		"interpreter": missingInterpreter, "text": text, "clone": clone, "no-gzip": withoutGzip, "no-ip": withoutIP,
 		"surroundings": surroundings, "signals": signals, "own-signals": signalsToItself, "daemon": daemon, "mount": mountInDirectory,
+		"private": private, "private-missing": privateMissing,
 	} {
 		for init, root := range roots {
 			if init == "busybox" && strings.HasPrefix(name, "no-") {
@@ -98,6 +99,25 @@ func largest(t *testing.T, s *system) {
 	s.want(t, "copy", script)
 }
 
+func private(t *testing.T, s *system) {
+	const ownKeys = "# --- BEGIN PVE ---\nssh-ed25519 AAAA a\\b %s *\n"
+	random := make([]byte, MaxScript)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
+	script := Normalize("#!/bin/sh\ncat \"$0\" >/copy\nexit\n" + string(random))[:MaxScript-1] + "\n"
+	s.isPrivate = true
+	s.write(t, "etc/passwd", "root:x:0:0::/root:/bin/sh\n")
+	s.write(t, KeysFile, ownKeys+Script{Text: script, IsPrivate: true}.SSHKeys()[0]+"\n# --- END PVE ---\n")
+	s.boot(t, script, succeeded)
+	s.want(t, "copy", script)
+	s.want(t, KeysFile, ownKeys+"# --- END PVE ---\n")
+	s.boot(t, script, succeeded)
+}
+
+func privateMissing(t *testing.T, s *system) {
+	s.isPrivate = true
+	s.boot(t, "true\n", errMissing.Cause)
+}
+
 func text(t *testing.T, s *system) {
 	const line = "' \" `touch /injected` $(touch /injected) \\n %s é 日本 \t ' terraform-setup \r x\n"
 	s.boot(t, "\ufeff#!/bin/sh -e\r\ncat >/copy <<'END'\r\n"+line+"END\r\necho $- >/options\r\n", succeeded)
@@ -133,12 +153,13 @@ func withoutIP(t *testing.T, s *system) {
 type system struct {
 	root, directory, uid string
 	network              Network
+	isPrivate            bool
 }
 
 // boot boots the container once with a script, and checks the outcome, and that no file has the script.
 func (s *system) boot(t *testing.T, script, want string) {
 	t.Helper()
-	command := Command(s.uid, script, s.network)
+	command := Command(s.uid, Script{Text: script, IsPrivate: s.isPrivate}, s.network)
 	console, err := child.Command(t, "sh", append([]string{"testdata/boot.sh", s.root, s.directory}, argumentsOf(command)...)...).CombinedOutput()
 	got := stopped
 	if found, result := ResultIn(s.interfaces(t)); result != nil {
@@ -153,7 +174,7 @@ func (s *system) boot(t *testing.T, script, want string) {
 	must(t, filepath.WalkDir(s.path(""), func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() && entry.Name() != "copy" {
 			content, _ := os.ReadFile(name)
-			if string(content) == Normalize(script) || strings.Contains(string(content), command[strings.LastIndex(command, " "):]) {
+			if string(content) == Normalize(script) || strings.Contains(string(content), Script{Text: script}.packed()) {
 				t.Errorf("%s has the script", name)
 			}
 		}

@@ -36,9 +36,26 @@ type Network struct {
 	IPv4 int
 }
 
+// Script is a setup script.
+type Script struct {
+	Text string
+	// IsPrivate keeps the text out of the container's configuration. The container must then be created with the
+	// script's [Script.SSHKeys].
+	IsPrivate bool
+}
+
+// packed returns the script as one word.
+func (s Script) packed() string {
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, _ = w.Write([]byte(Normalize(s.Text))) // A buffer returns no error.
+	_ = w.Close()
+	return base64.StdEncoding.EncodeToString(packed.Bytes())
+}
+
 // Command returns the entrypoint that runs a setup script once in a container. uid is the UID in the container's
 // ownership marker.
-func Command(uid, script string, network Network) string {
+func Command(uid string, script Script, network Network) string {
 	var program []string
 	for line := range strings.Lines(wrapper) {
 		line = strings.TrimSpace(line)
@@ -50,11 +67,10 @@ func Command(uid, script string, network Network) string {
 	if network.HasAddress {
 		seconds = addressWait
 	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	_, _ = w.Write([]byte(Normalize(script))) // A buffer returns no error.
-	_ = w.Close()
-	encoded := base64.StdEncoding.EncodeToString(packed.Bytes())
+	encoded := "-"
+	if !script.IsPrivate {
+		encoded = script.packed()
+	}
 	return records.SetupCommand(strings.Join(program, " "), uid, strconv.Itoa(seconds), strconv.Itoa(network.IPv4), encoded)
 }
 
@@ -64,6 +80,7 @@ const (
 	resultNetwork     = 83
 	exited, noStatus  = 69, 70
 	reasonInterrupted = 1
+	reasonMissing     = 3
 )
 
 // errInterrupted reports a setup script that a stop or reboot of its container has interrupted.
@@ -89,6 +106,8 @@ func ResultIn(interfaces []proxmox.AgentInterface) (found bool, _ error) {
 				return true, &FailedError{Cause: fmt.Sprintf("its setup script exited with status %d", number)}
 			case kind == noStatus && number == reasonInterrupted:
 				return true, errInterrupted
+			case kind == noStatus && number == reasonMissing:
+				return true, errMissing
 			case kind == noStatus:
 				return true, &FailedError{Cause: "its setup script could not be unpacked", Hint: "The container needs base64 and gzip, and free space on its root volume."}
 			}

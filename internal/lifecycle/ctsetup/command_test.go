@@ -3,6 +3,8 @@ package ctsetup
 import (
 	"math/rand/v2"
 	"net/netip"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -42,7 +44,7 @@ func TestAnyScriptIsOneWordOfTheCommand(t *testing.T) {
 		"Windows": {"\ufeff#!/bin/sh\r\na\rb\ufeff\r\n", "#!/bin/sh\na\rb\ufeff\n"},
 		"largest": {string(random), strings.ReplaceAll(string(random), "\r\n", "\n")},
 	} {
-		command := Command(uid, test.script, Network{HasAddress: true, IPv4: 1})
+		command := Command(uid, Script{Text: test.script}, Network{HasAddress: true, IPv4: 1})
 		arguments := argumentsOf(command)
 		if len(arguments) != 8 || len(command) >= 128<<10 || regexp.MustCompile(`[^ -~]`).MatchString(command) {
 			t.Fatalf("%s: the command has %d words and %d bytes, want 8 words of printable ASCII below the kernel's limit", name, len(arguments), len(command))
@@ -67,6 +69,7 @@ func TestResults(t *testing.T) {
 		"127.83.69.255": "its setup script exited with status 255",
 		"127.83.70.1":   "the container was stopped or rebooted before its setup script ended",
 		"127.83.70.2":   "its setup script could not be unpacked",
+		"127.83.70.3":   "its write-only setup script was not on its root volume",
 		"127.83.70.0":   "its setup script could not be unpacked",
 		"127.83.71.0":   "none",
 		"127.84.69.0":   "none",
@@ -84,4 +87,21 @@ func TestResults(t *testing.T) {
 			t.Errorf("the result of %s is %q, want %q", address, got, want)
 		}
 	}
+}
+
+// Proxmox VE checks each line of a container's keys with ssh-keygen.
+func TestPrivateScriptIsTheCommentOfAValidKey(t *testing.T) {
+	t.Parallel()
+	random := make([]byte, MaxScript)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
+	script := Script{Text: string(random), IsPrivate: true}
+	if Command(uid, script, Network{}) != Command(uid, Script{IsPrivate: true}, Network{}) {
+		t.Error("the entrypoint depends on the private script")
+	}
+	if _, err := exec.LookPath("ssh-keygen"); err != nil {
+		t.Skip("needs ssh-keygen")
+	}
+	file := filepath.Join(t.TempDir(), "key")
+	writeFile(t, file, script.SSHKeys()[0])
+	must(t, child.Command(t, "ssh-keygen", "-l", "-f", file).Run())
 }

@@ -3,7 +3,7 @@
 // Proxmox VE has no API call for that. So the container boots once with a wrapper (wrapper.sh) as its entrypoint. The
 // wrapper starts init, runs the script beside it, and reports the result as an address of the loopback interface,
 // which the API lists. The root volume records that the script has started, and its result, so no later boot runs the
-// script again.
+// script again. The entrypoint contains the script, unless that is private: see [Script.SSHKeys].
 //
 // If a container has a setup script, its ownership marker has a [records.Setup] from its creation on. The remaining
 // work follows from the container's configuration alone, so the next run can resume after a kill:
@@ -48,9 +48,8 @@ const startHint = "If the script has not started, check that the container has /
 type Setup struct {
 	Client *proxmox.Client
 	Guest  proxmox.Guest
-	// Script is the text of the setup script. It is not used if an earlier run has already set the entrypoint: see
-	// [HasBegun].
-	Script string
+	// Script is not used if an earlier run has already set the entrypoint: see [HasBegun].
+	Script Script
 	// Network returns the IP addresses that a container with the given configuration is expected to get.
 	Network func(*guestconfig.Config) Network
 	// Timeout limits the wait for the script's result.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Starts a container's init, and runs a setup script once beside it: wrapper.sh UID SECONDS IPV4 SCRIPT
 # SECONDS limits the wait for an address, and IPV4 is how many IPv4 addresses it waits for.
-# SCRIPT is compressed with gzip, and encoded in base64.
+# SCRIPT is compressed with gzip, and encoded in base64. If it is "-", the script is in root's authorized_keys.
 #
 # command.go joins the lines, because an entrypoint has only one. So each command ends with a
 # semicolon, a comment has a line of its own, and there is no single quote.
@@ -107,6 +107,15 @@ remove_script() {
 	grep -q " ${directory}[ /]" /proc/mounts || rm -rf "$directory";
 };
 
+# Prints the script that private.go has put into the comment of a key, and removes that key.
+take_private_script() {
+	keys=~root/.ssh/authorized_keys;
+	tag=" terraform-setup-script:";
+	line=$(grep "$tag" "$keys") || return;
+	others=$(grep -v "$tag" "$keys");
+	printf "%s\n" "$others" >"$keys" && printf %s "${line#*"$tag"}";
+};
+
 # Runs the script with its output on descriptor 8, and reports its exit status.
 run_script() {
 	# Init sends this signal in a shutdown, which leaves the script without a result. The script may send it too.
@@ -139,6 +148,9 @@ main() {
 	log=/var/log/terraform-setup.log;
 
 	remove_script;
+	# The key goes first, so that no failure leaves it, and also if the configuration has another script by now.
+	packed=$(take_private_script);
+	[ "$4" = - ] || packed=$4;
 	if [ -d "$run" ]; then
 		await_init;
 		read -r status <"$run/status" && report "69.$status";
@@ -156,6 +168,10 @@ main() {
 		poweroff;
 		exit;
 	fi;
+	if [ -z "$packed" ]; then
+		say "the script was not run, because it is not in authorized_keys";
+		report 70.3;
+	fi;
 	seconds=$2;
 	[ "$seconds" = 0 ] || say "waiting for an address";
 	while [ "$seconds" -gt 0 ] && ! has_addresses "$3"; do
@@ -163,7 +179,7 @@ main() {
 		sleep 1;
 	done;
 
-	if ! (mkdir $directory && umask 077 && printf %s "$4" | base64 -d | gzip -d >"$file" && chmod 700 "$file" && mkdir "$run") 2>>$log; then
+	if ! (mkdir $directory && umask 077 && printf %s "$packed" | base64 -d | gzip -d >"$file" && chmod 700 "$file" && mkdir "$run") 2>>$log; then
 		remove_script;
 		say "the script was not run, because it could not be unpacked";
 		report 70.2;

@@ -93,7 +93,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	return lifecycle.ContainerSpec{
 		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Location.Pool(),
 		Name: name, Description: description, Source: ctmodel.NewProgress(a.Plan, keepsVolumes),
-		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"]),
+		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: a.sshKeys(),
 		Privileged: !ctmodel.IsUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil
 }

@@ -30,13 +30,18 @@ func (a *containerApply) allowForSetup() {
 }
 
 // script returns the setup script, or false if there is none.
-func (a *containerApply) script() (string, bool) {
-	for _, name := range []string{"script", "script_wo"} {
-		if value := settings.Field(a.Managed.Values[ctmodel.SetupName], name); settings.IsKnown(value) {
-			return settings.TextOf(value), true
-		}
+func (a *containerApply) script() (ctsetup.Script, bool) {
+	setup := settings.Fields(a.Managed.Values[ctmodel.SetupName])
+	if private := setup["script_wo"]; settings.IsKnown(private) {
+		return ctsetup.Script{Text: settings.TextOf(private), IsPrivate: true}, true
 	}
-	return "", false
+	return ctsetup.Script{Text: settings.TextOf(setup["script"])}, settings.IsKnown(setup["script"])
+}
+
+// sshKeys returns root's keys for a new root volume, with the key that carries a write-only script.
+func (a *containerApply) sshKeys() []string {
+	script, _ := a.script()
+	return slices.Concat(settings.KeyList.Items(a.Plan.Values["ssh_keys"]), script.SSHKeys())
 }
 
 // checkScript returns an error if ignore_changes has kept a write-only script that the configuration no longer has.

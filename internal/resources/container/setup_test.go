@@ -408,7 +408,7 @@ func TestInterruptedApplyLetsTheScriptRun(t *testing.T) {
 	})
 }
 
-// While the script is in Proxmox VE, no reader of the container gets it.
+// No reader of the container gets the script, not even while it runs.
 func TestWriteOnlySetupIsKeptNowhere(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
@@ -429,9 +429,10 @@ func TestWriteOnlySetupIsKeptNowhere(t *testing.T) {
 	saved := guest.Run(t, protocol.Step{Config: config})
 	saved.Applying.Errors().Single(t, "not now")
 	accept()
-	if !strings.Contains(configOf(t, lab, 20000)["entrypoint"], "H4sI") {
-		t.Fatal("the script has left the container's configuration")
+	if configOf(t, lab, 20000)["entrypoint"] == "" {
+		t.Fatal("the setup has ended")
 	}
+	wantSecret("the container's configuration", configOf(t, lab, 20000))
 	wantSecret("the failed apply", []any{saved.After, saved.Diagnostics().String(), guest.State})
 	refresh(t, lab, guest)
 	wantSecret("the refresh", []any{guest.State, guest.Private(t, "inheritance")})

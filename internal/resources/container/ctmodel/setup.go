@@ -38,13 +38,14 @@ var setupGroup = &settings.Group{
 			Doc: "The script, of at most 64 KiB. Without a `#!` line, it runs with `sh`. " +
 				"A byte order mark is removed, as are blank lines and indentation before `#!`, and CRLF becomes LF. " +
 				"The plan rejects UTF-16, CR line endings and `#cloud-config`, and warns of an empty script. " +
+				"While it runs, everybody with `VM.Audit` on the container can read it in Proxmox VE. " +
 				"Its output goes to `" + ctsetup.Log + "` in the container. Set either this or `script_wo`.",
 		},
 		{
 			Name: "script_wo", Source: settings.Secret,
 			Form: settings.Text{Sensitive: true, Validators: []validator.String{scriptSize{}}},
-			Doc: "Like `script`, but write-only: it is never stored in the state or the plan. " +
-				"While it runs, everybody with `VM.Audit` on the container can read it in Proxmox VE.",
+			Doc: "Like `script`, but write-only: it is never stored in the state or the plan, and Proxmox VE does not show it. " +
+				"It reaches the container with root's SSH keys, so it does not work in a clone, or with `os_type = \"unmanaged\"`.",
 		},
 		{
 			Name: "script_wo_version", Source: settings.Local, Form: settings.Integer{},

@@ -38,6 +38,7 @@ var checks = guestplan.Checks{
 		checkCreateOnly,
 		checkSetup,
 		checkScript,
+		checkPrivateScript,
 		warnOfUnusedSource,
 		warnOfLostImageSettings,
 		guestcheck.KeptSettings,

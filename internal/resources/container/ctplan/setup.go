@@ -3,6 +3,7 @@ package ctplan
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -69,23 +70,41 @@ func addSetupSteps(c *guestplan.Change, steps *predict.Steps) {
 	}
 }
 
-// warnOfEditedScript warns that the apply does not run a script which was added or edited.
-func (d *containerDraft) warnOfEditedScript() {
+// editsScript reports whether the plan adds or changes the script. That of an imported container is only recorded.
+func (d *containerDraft) editsScript() bool {
 	planned, prior := d.Plan.Values[ctmodel.SetupName], d.State.Values[ctmodel.SetupName]
-	differs := func(name string) bool {
+	switch {
+	case !settings.IsKnown(planned):
+		return false
+	case settings.IsNull(prior):
+		return !d.Imported && d.Adopting == ""
+	}
+	return slices.ContainsFunc([]string{"script", "script_wo_version"}, func(name string) bool {
 		value := settings.Field(planned, name)
 		return !settings.IsUnknown(value) && !settings.IsSame(value, settings.Field(prior, name))
+	})
+}
+
+// getsRootVolume reports whether the apply gives an existing container a new root volume, and not one from a backup.
+func (d *containerDraft) getsRootVolume() bool {
+	switch {
+	case len(d.Replaces) > 0, d.IsGone():
+		return true
+	case d.Unfinished() && (d.IsLost() || d.setupStage.HasFailed()):
+		return true
 	}
-	hasOtherScript := settings.IsNull(prior) || differs("script") || differs("script_wo_version")
-	isEdited := settings.IsKnown(planned) && hasOtherScript
-	isFirstRecorded := settings.IsNull(prior) && (d.Imported || d.Adopting != "")
-	isCreatedAgain := len(d.Replaces) > 0 || d.IsGone()
-	isReinstalled := (d.RunsReinstall || d.ResumesReinstall) && !restores(d.Change)
-	isLostUnfinished := d.Unfinished() && d.IsLost()
-	getsRootVolume := isCreatedAgain || isReinstalled || isLostUnfinished
-	isDue := d.Unfinished() && (d.setupStage == ctmodel.SetupDue || d.setupStage.HasFailed())
-	runsScript := getsRootVolume || isDue
-	if !isEdited || isFirstRecorded || runsScript {
+	return (d.RunsReinstall || d.ResumesReinstall) && !restores(d.Change)
+}
+
+// awaitsScript reports whether an unfinished container has yet to be given its script. A write-only script is on its
+// root volume already.
+func (d *containerDraft) awaitsScript() bool {
+	return d.Unfinished() && d.setupStage == ctmodel.SetupDue && !hasPrivateScript(d.Change)
+}
+
+// warnOfEditedScript warns that the apply does not run a script which was added or edited.
+func (d *containerDraft) warnOfEditedScript() {
+	if !d.editsScript() || d.getsRootVolume() || d.awaitsScript() {
 		return
 	}
 	effect := "This apply only records the script, because " + ctmodel.Kind.Describe(d.State) + " already has its root volume."
@@ -126,6 +145,46 @@ func checkSetup(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		f.AddAttributeError(settings.At("entrypoint"), "Cannot use setup with entrypoint",
 			"A setup script runs through the container's entrypoint, beside "+ctsetup.DefaultInit+". Remove one of the two attributes.")
 	}
+}
+
+func hasPrivateScript(c *guestplan.Change) bool {
+	return settings.IsKnown(settings.Field(c.Config.Values[ctmodel.SetupName], "script_wo"))
+}
+
+// checkPrivateScript rejects a write-only script that cannot reach the new root volume with root's SSH keys.
+func checkPrivateScript(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !mayRunSetup(c) || !hasPrivateScript(c) {
+		return
+	}
+	reject := func(situation, remedy, cause string) {
+		f.AddError("Cannot use setup.script_wo "+situation,
+			"Use setup.script, which the state stores and everybody with VM.Audit can read while it runs, or "+remedy+". "+
+				"A write-only script reaches the container in "+ctsetup.KeysFile+", "+cause+".")
+	}
+	switch {
+	case c.Creates() && ctmodel.IsClone(c.Config):
+		reject("in a clone", "set template instead of clone_from", "which Proxmox VE does not write for a clone")
+	case !unpacksTemplate(c) && !c.Decided.ReplacesVolumes: // The script is on the root volume already.
+	case c.Config.Text("os_type") == ctmodel.UnmanagedOS:
+		reject(`with os_type = "unmanaged"`, "remove os_type", "which Proxmox VE does not write for this OS type")
+	default:
+		if slot := mountOverKeys(c); slot != "" {
+			reject("with an existing volume or directory on root's home", "change the path of "+slot, "which "+slot+" would hide or keep")
+		}
+	}
+}
+
+// mountOverKeys returns the slot of a mount point that covers root's SSH keys, or "". A volume that is created together
+// with the root volume does not count, because Proxmox VE writes the keys into it.
+func mountOverKeys(c *guestplan.Change) string {
+	for slot, mount := range c.Elements("mount_points") {
+		at := strings.Trim(settings.TextOf(mount["path"]), "/")
+		isNew := settings.IsNull(mount["volume"]) && (isNewVolume(c, slot) || isErased(c, slot) != predict.No)
+		if !isNew && strings.HasPrefix(ctsetup.KeysFile+"/", "/"+at+"/") {
+			return slot
+		}
+	}
+	return ""
 }
 
 // checkScript rejects a setup script that no shell can run, and warns of a doubtful one. An unchanged script that
