@@ -8,8 +8,6 @@ resource "proxmox_backup_job" "nightly" {
   all      = true
   exclude  = [9000]
 
-  compress       = "zstd"
-  notes_template = "{{guestname}}"
   retention = {
     keep_daily  = 7
     keep_weekly = 4

@@ -27,8 +27,6 @@ resource "proxmox_realm" "directory" {
 
   ldap = {
     server    = "ldap.example.com"
-    mode      = "ldaps"
-    verify    = true
     base_dn   = "ou=people,dc=example,dc=com"
     user_attr = "uid"
   }

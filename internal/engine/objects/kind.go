@@ -118,6 +118,9 @@ type Kind struct {
 
 	// Validate checks a configuration without access to the cluster.
 	Validate func(config settings.Document, diags *diag.Diagnostics)
+	// Initial returns the values that a new object gets where its configuration has none. Their rows name them in
+	// [settings.Setting.Default].
+	Initial func(config settings.Document) []InitialValue
 	// Adjust corrects the plan of a new or existing object where the correction needs data from the cluster, or
 	// compares the object with the other objects of the run. Unlike Check, it also runs in a plan without changes.
 	Adjust func(context.Context, *Change)

@@ -51,6 +51,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	r.Kind.Settings.CheckTexts(config, change.State, &resp.Diagnostics)
+	config = r.Kind.withInitialValues(config, change.State)
 	change.Config, change.Plan = config, config.Clone()
 	change.Displaced = privateDisplaced.Get(ctx, req.Private, change.Diags)
 	var mayKeep path.Paths

@@ -19,7 +19,7 @@ var realm = objects.Kind{
 	Doc: "Manages an authentication realm: OpenID Connect, LDAP or Active Directory.\n\n" +
 		"Destroying it keeps its users, who can then no longer log in.",
 	List: realmsPath, Item: realmPath, Lookup: objects.ItemAlways, Updates: objects.WithDigest,
-	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"}, Check: recordChangedRealm,
+	Types: []string{"openid", "ldap", "ad"}, ShownSecrets: []string{"client-key"}, Check: recordChangedRealm, Initial: initialRealm,
 	HideInQuery: func(realm proxmox.Object) bool { return realm["type"] == "pam" || realm["type"] == "pve" },
 	Deletion: objects.Deletion{
 		Warn:    checkRealmDeletion,
@@ -71,9 +71,10 @@ var directory = []settings.Setting{
 	{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port of the protocol set in `mode`."},
 	{
 		Name: "mode", Key: "mode", Place: settings.Whole{}, Absent: types.StringValue("ldap"), Form: settings.Choice("ldap", "ldaps", "ldap+starttls"),
-		Doc: "The protocol: `ldap` (not encrypted), `ldaps` or `ldap+starttls`.",
+		Doc: "The protocol: `ldap` (not encrypted), `ldaps` or `ldap+starttls`.", Default: "`ldaps` for a new realm, or to `ldap+starttls` if `port` is 389 or 3268",
 	},
-	realmFlag("verify", "verify", false, "Whether the server's certificate is verified."),
+	realmFlag("verify", "verify", false, "Whether the server's certificate is verified. Each node must trust its CA, so add a private one with `update-ca-certificates`. "+
+		"Defaults to `true` for a new realm."),
 	realmText("bind_dn", "bind_dn", "The DN with which Proxmox VE binds to the directory.", realmShort),
 	realmSecret("bind_password_wo", "password", "The password for `bind_dn`, write-only."),
 	realmVersion("bind_password_wo"),
@@ -83,6 +84,31 @@ var directory = []settings.Setting{
 	realmText("sync_attributes", "sync_attributes", "The mapping of user properties to LDAP attributes, such as `email=mail`.",
 		settings.Matching(`\w+=[^,]+(,\s*\w+=[^,]+)*`, `a list such as "email=mail,firstname=givenName"`)),
 	realmFlag("case_sensitive", "case-sensitive", true, "Whether user names are case-sensitive."),
+}
+
+// initialRealm makes a new LDAP or AD realm encrypt its connections, and verify its server.
+func initialRealm(config settings.Document) (values []objects.InitialValue) {
+	for _, name := range []string{"ldap", "ad"} {
+		if server := config.Values[name]; settings.IsKnown(server) {
+			port, _ := settings.Field(server, "port").(types.Int64)
+			values = append(values,
+				objects.InitialValue{At: settings.At(name).AtName("mode"), Value: encryptedMode(port)},
+				objects.InitialValue{At: settings.At(name).AtName("verify"), Value: types.BoolValue(true)})
+		}
+	}
+	return values
+}
+
+// encryptedMode returns the encrypted protocol that a directory offers on a port.
+func encryptedMode(port types.Int64) types.String {
+	const plainLDAP, plainGlobalCatalog = 389, 3268
+	switch number := port.ValueInt64(); {
+	case port.IsUnknown():
+		return types.StringUnknown()
+	case number == plainLDAP, number == plainGlobalCatalog:
+		return types.StringValue("ldap+starttls")
+	}
+	return types.StringValue("ldaps")
 }
 
 // realmValue is how PVE stores the texts of a realm: as raw bytes on one line.

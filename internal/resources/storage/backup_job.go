@@ -23,12 +23,12 @@ import (
 var backupJob = objects.Kind{
 	Name: "backup_job", Noun: "backup job", Plural: "backup_jobs", ID: "{id}",
 	Doc: "Manages a scheduled backup job for a list of guests (`guests`), the guests of a pool (`pool`), or all guests (`all`).\n\nDestroying the job deletes no backups. " +
-		"The options for email, excluded files, performance, waiting and paths on the nodes, and `notification_mode`, `prune` and `retention`, keep their values in Proxmox VE until you configure them. After an import, the first plan with such an option shows an update, which only records that you have configured it. The options default to those of `/etc/vzdump.conf`. Any other attribute that you omit, such as `enabled`, is reset, also after an import.",
+		"The options for email, excluded files, performance, waiting and paths on the nodes, and `notification_mode`, `prune` and `retention`, keep their values in Proxmox VE until you configure them. After an import, the first plan with such an option shows an update, which only records that you have configured it. The options default to those of `/etc/vzdump.conf`. Any other attribute that you omit, such as `enabled`, is reset, also after an import. An existing job without compression or notes stays so.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}",
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
-	Decode: decodeBackupJob, Encode: encodeBackupJob,
+	Decode: decodeBackupJob, Encode: encodeBackupJob, Initial: initialJob,
 	Deletion: objects.Deletion{Options: objects.Keys("bwlimit dumpdir exclude-path ionice lockwait mailnotification mailto maxfiles notification-mode notification-policy " +
 		"notification-target pbs-change-detection-mode performance pigz quiet remove script stdexcludes stopwait tmpdir zstd")},
 	Settings: settings.Group{
@@ -67,11 +67,13 @@ var backupJob = objects.Kind{
 			},
 			{
 				Name: "compress", Key: "compress", Place: settings.Whole{}, Form: settings.Choice("0", "gzip", "lzo", "zstd"), Absent: types.StringValue("0"),
-				Doc: "The compression: `zstd`, `lzo`, `gzip`, or `0` for none. Proxmox Backup Server always compresses by itself.",
+				Default: "`zstd` for a new job",
+				Doc:     "The compression: `zstd`, `lzo`, `gzip`, or `0` for none. Proxmox Backup Server always compresses by itself.",
 			},
 			{
 				Name: "notes_template", Key: "notes-template", Place: settings.Whole{}, Form: rows.Formatted(jobText, settings.AtMost(1024), notesTemplate),
-				Doc: "The notes of each backup. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded, and from Proxmox VE 9.3 on `{{uid}}`, its own id of the guest. It must be one " +
+				Default: "`{{guestname}}` for a new job",
+				Doc: "The notes of each backup, or `\"\"` for none. `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are expanded, and from Proxmox VE 9.3 on `{{uid}}`, its own id of the guest. It must be one " +
 					"line: write a backslash and `n` for a line break, and two backslashes for a literal backslash.",
 			},
 			{Name: "protected", Key: "protected", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether the backups are protected from deletion, including by `retention`."},
@@ -103,6 +105,14 @@ var backupJob = objects.Kind{
 			},
 		},
 	},
+}
+
+// initialJob returns the values that the web interface gives a new job.
+func initialJob(settings.Document) []objects.InitialValue {
+	return []objects.InitialValue{
+		{At: settings.At("compress"), Value: types.StringValue("zstd")},
+		{At: settings.At("notes_template"), Value: types.StringValue("{{guestname}}")},
+	}
 }
 
 var notesPart = lazyregexp.New(`\\.|\{\{[^\s{}]+\}\}`)
