@@ -42,11 +42,24 @@ const (
 	Unread
 )
 
+// Verdict is how likely a dropped key is a mistake.
+type Verdict int
+
+const (
+	// Suspect is a key that may be meant for another reader, or that is in a module which the user cannot edit.
+	Suspect Verdict = iota
+	// Wrong is a key that is written in a resource of a local module.
+	Wrong
+	// Spare is a key in a variable's value that resembles no attribute.
+	Spare
+)
+
 // Finding is a wrong name. File is relative to the root module.
 type Finding struct {
 	File    string
 	Line    int
 	Kind    Kind
+	Verdict Verdict
 	Message string
 }
 
@@ -63,6 +76,7 @@ func Check(dir string, options Options) ([]Finding, error) {
 	for _, object := range config.schema {
 		object.addDecoyNames(c.decoyNames)
 	}
+	c.findOrigins()
 	for _, m := range config.modules {
 		top := c.enter(instance{module: m})
 		for _, block := range m.blocks {
@@ -106,7 +120,10 @@ type checker struct {
 	droppedNames map[string]bool
 	usedKeys     map[hcl.Range]bool
 	// advice has the right names by the path of the wrong one, since finding them is slow.
-	advice map[string]string
+	advice map[string]advice
+	// inResources has the objects that are written in the resources of local modules, and inVariables those that are written
+	// as values of variables.
+	inResources, inVariables map[hclsyntax.Expression]bool
 }
 
 type checked struct {
@@ -117,14 +134,53 @@ type checked struct {
 func newChecker(config *Config) *checker {
 	return &checker{
 		config: config, found: map[traced][]located{}, instances: map[instance]*instance{},
-		findings: map[hcl.Range]Finding{}, checked: map[checked]bool{}, decoyNames: map[string]bool{}, advice: map[string]string{},
+		findings: map[hcl.Range]Finding{}, checked: map[checked]bool{}, decoyNames: map[string]bool{}, advice: map[string]advice{},
 		droppedNames: map[string]bool{}, usedKeys: map[hcl.Range]bool{},
 	}
 }
 
-func (c *checker) report(at hcl.Range, kind Kind, message string) {
-	if earlier, found := c.findings[at]; !found || message < earlier.Message {
-		c.findings[at] = Finding{File: at.Filename, Line: at.Start.Line, Kind: kind, Message: message}
+// findOrigins fills inResources and inVariables.
+func (c *checker) findOrigins() {
+	c.inResources, c.inVariables = map[hclsyntax.Expression]bool{}, map[hclsyntax.Expression]bool{}
+	addArguments := func(objects map[hclsyntax.Expression]bool, body *hclsyntax.Body) {
+		for name, attribute := range body.Attributes {
+			if name != "for_each" { // Its objects are read through each.value.
+				addInPlace(objects, attribute.Expr)
+			}
+		}
+	}
+	for _, body := range c.config.values {
+		addArguments(c.inVariables, body)
+	}
+	for _, m := range c.config.modules {
+		for _, block := range m.blocks {
+			switch {
+			case block.Type == "variable", block.Type == "module":
+				addArguments(c.inVariables, block.Body)
+			case block.Type == "resource" && !m.isDownloaded:
+				addArguments(c.inResources, block.Body)
+			}
+		}
+	}
+}
+
+// verdictOn judges a dropped key of an object.
+func (c *checker) verdictOn(object hclsyntax.Expression, given advice) Verdict {
+	switch {
+	case c.inResources[object]:
+		return Wrong
+	case c.inVariables[object] && !given.resembles:
+		return Spare
+	}
+	return Suspect
+}
+
+// report keeps one finding for a position. A key is only spare if it is so for all its readers.
+func (c *checker) report(at hcl.Range, f Finding) {
+	f.File, f.Line = at.Filename, at.Start.Line
+	earlier, found := c.findings[at]
+	if !found || cmp.Or(cmp.Compare(f.Verdict, earlier.Verdict), cmp.Compare(f.Message, earlier.Message)) < 0 {
+		c.findings[at] = f
 	}
 }
 
@@ -168,30 +224,30 @@ func (c *checker) checkAttribute(value located, owner, name string, attribute At
 			case !literal:
 			case inner.Decoy != "" && isNull(entry.ValueExpr): // Generated configurations have null decoys.
 			case inner.Decoy != "":
-				c.report(entry.KeyExpr.Range(), SetsDecoy, path+"."+key+": "+inner.Decoy)
+				c.report(entry.KeyExpr.Range(), Finding{Kind: SetsDecoy, Message: path + "." + key + ": " + inner.Decoy})
 			case known:
 				c.usedKeys[entry.KeyExpr.Range()] = true
 				c.checkAttribute(located{entry.ValueExpr, each.env}, path, key, inner)
 			default:
 				c.droppedNames[key] = true
 				wrong := path + "." + key
-				if c.advice[wrong] == "" {
+				if _, isKnown := c.advice[wrong]; !isKnown {
 					c.advice[wrong] = c.rightName(path, key, attribute.Nested)
 				}
-				c.report(entry.KeyExpr.Range(), Dropped, dropped(path, key)+c.advice[wrong])
+				c.report(entry.KeyExpr.Range(), Finding{Kind: Dropped, Verdict: c.verdictOn(object, c.advice[wrong]), Message: dropped(path, key) + c.advice[wrong].text})
 			}
 		}
 	}
 }
 
 // rightName names the attribute that another provider's name maps to, or one that is spelled alike.
-func (c *checker) rightName(path, name string, object Object) string {
+func (c *checker) rightName(path, name string, object Object) advice {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(object)), func(each string) bool { return object[each].Decoy != "" })
 	if newNames := c.config.options.NewNames; newNames != nil {
 		typ, _, _ := strings.Cut(path, ".")
 		for _, renamed := range newNames(typ, name) {
 			if slices.Contains(names, renamed) {
-				return ": use " + renamed
+				return advice{": use " + renamed, true}
 			}
 		}
 	}

@@ -45,6 +45,8 @@ type module struct {
 	callers []*call
 	// ours has the blocks of this provider.
 	ours map[*hclsyntax.Block]Object
+	// isDownloaded is set for a module that `init` has installed, and for the modules that it calls.
+	isDownloaded bool
 }
 
 type blockName struct{ kind, first, second string }
@@ -69,7 +71,7 @@ func Load(dir string, options Options) (*Config, error) {
 	}
 	c := &Config{options: options, dir: actual, byDir: map[string]*module{}, silenced: map[fileLine]bool{}}
 	c.readManifest()
-	if _, err := c.loadModule(actual, ""); err != nil {
+	if _, err := c.loadModule(actual, "", false); err != nil {
 		return nil, err
 	}
 	if c.files == 0 && len(c.unread) == 0 {
@@ -129,7 +131,7 @@ func (c *Config) readManifest() {
 }
 
 // loadModule reads a directory. The prefix has the names of the calls that lead to it.
-func (c *Config) loadModule(dir, prefix string) (*module, error) {
+func (c *Config) loadModule(dir, prefix string, isDownloaded bool) (*module, error) {
 	dir, err := hclinput.ModuleDir(dir)
 	if err != nil {
 		return nil, err
@@ -137,7 +139,7 @@ func (c *Config) loadModule(dir, prefix string) (*module, error) {
 	if m := c.byDir[dir]; m != nil {
 		return m, nil
 	}
-	m := &module{named: map[blockName]*hclsyntax.Block{}, locals: map[string]hclsyntax.Expression{}, calls: map[string]*call{}}
+	m := &module{named: map[blockName]*hclsyntax.Block{}, locals: map[string]hclsyntax.Expression{}, calls: map[string]*call{}, isDownloaded: isDownloaded}
 	c.byDir[dir], c.modules = m, append(c.modules, m)
 	files, err := c.readFiles(dir)
 	if err != nil {
@@ -169,13 +171,14 @@ func (c *Config) loadCall(parent *module, block *hclsyntax.Block, dir, prefix st
 	source, _ := textOf(argument(block, "source"))
 	source = strings.ReplaceAll(source, `\`, "/")
 	childDir := filepath.Join(dir, source)
-	if !strings.HasPrefix(source, "./") && !strings.HasPrefix(source, "../") {
+	isRemote := !strings.HasPrefix(source, "./") && !strings.HasPrefix(source, "../")
+	if isRemote {
 		childDir = c.installed[key]
 		if _, err := os.Stat(childDir); err != nil {
 			return nil //nolint:nilerr // The module is not installed.
 		}
 	}
-	child, err := c.loadModule(childDir, key+".")
+	child, err := c.loadModule(childDir, key+".", isRemote || parent.isDownloaded)
 	if err != nil {
 		return err
 	}

@@ -129,7 +129,7 @@ func (r *reads) checkSteps(values []located, steps hcl.Traversal) {
 		}
 	}
 	if message != "" {
-		r.report(last.SourceRange(), ReadsDecoy, message)
+		r.report(last.SourceRange(), Finding{Kind: ReadsDecoy, Message: message})
 	}
 }
 

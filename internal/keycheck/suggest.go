@@ -18,18 +18,24 @@ func dropped(owner, name string) string {
 	return owner + " has no " + name + ", which the CLI would drop"
 }
 
+// advice ends the message about an unknown key. resembles is set if it names one attribute.
+type advice struct {
+	text      string
+	resembles bool
+}
+
 // suggestion names the attribute that is spelled alike, or else all.
-func suggestion(name string, names []string) string {
+func suggestion(name string, names []string) advice {
 	best := closest(name, names, len(name)/3+1, func(each string) bool {
 		return strings.HasPrefix(each, name+"_") || strings.HasPrefix(name, each+"_")
 	})
 	switch {
 	case best != "":
-		return ": did you mean " + best + "?"
+		return advice{": did you mean " + best + "?", true}
 	case len(names) == 0:
-		return ""
+		return advice{}
 	}
-	return ": it has " + strings.Join(names, ", ")
+	return advice{text: ": it has " + strings.Join(names, ", ")}
 }
 
 // misspelled returns the name that differs only by a slip, or "".

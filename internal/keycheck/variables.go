@@ -72,7 +72,8 @@ func (c *checker) checkKeys(node hclsyntax.Expression, names []string, path stri
 		meant := misspelled(name, names)
 		isTypo := func() bool { return meant != "" && entryOf(object, meant) == nil && !c.isRead(name) }
 		if inPlace || isTypo() {
-			c.report(entry.KeyExpr.Range(), Dropped, dropped("the type of "+path, name)+suggestion(name, names))
+			given := suggestion(name, names)
+			c.report(entry.KeyExpr.Range(), Finding{Kind: Dropped, Verdict: c.verdictOn(object, given), Message: dropped("the type of "+path, name) + given.text})
 		}
 	}
 }

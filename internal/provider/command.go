@@ -78,6 +78,7 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 	}
 	destroys, isKnown := isDestroy(args[1:], os.Getenv)
 	found.Destroys, found.StateFile = destroys, stateFileIn(args[1:], os.Getenv)
+	found.PlansChanges = plansChanges(args[1:], os.Getenv)
 	found.RefreshesMinimally = refreshesMinimally(args[1:], os.Getenv)
 	found.PlanFile, found.OnlyPlans = planFileIn(args[1:], os.Getenv)
 	if started, err := cli.CreateTimeWithContext(ctx); err == nil && isKnown {
@@ -162,6 +163,14 @@ func isDestroy(args []string, getenv func(string) string) (destroys, isKnown boo
 		return command == "destroy", command == "destroy"
 	}
 	return isSwitchedOn(flags, "-destroy"), true
+}
+
+// plansChanges returns [handover.Command.PlansChanges].
+func plansChanges(args []string, getenv func(string) string) bool {
+	command, flags := splitArguments(args, getenv)
+	plans := command == "plan" || (command == "apply" && firstOperand(flags) == "")
+	hasOtherMode := isSwitchedOn(flags, "-destroy") || isSwitchedOn(flags, "-refresh-only") || fileOption(flags, "-invoke") != ""
+	return plans && !hasOtherMode
 }
 
 // refreshesMinimally reports whether the CLI's arguments have -minimal-refresh.

@@ -76,3 +76,16 @@ func TestPlanFileIsFoundInTheArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAPlanOfTheConfigurationPlansChanges(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{
+		"plan": true, "apply": true, "-chdir=a apply -auto-approve -target a.b": true, "plan -out saved": true, "plan -destroy=false": true,
+		"destroy": false, "plan -destroy": false, "apply saved": false, "apply -refresh-only": false, "refresh": false,
+		"apply -invoke=action.a.b": false, "import a.b 1": false, "test": false, "query": false,
+	} {
+		if got := plansChanges(strings.Fields(line), func(string) string { return "" }); got != want {
+			t.Errorf("%s: got %t", line, got)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 const (
@@ -24,9 +25,9 @@ const (
 	maxKeysText = 10_000
 )
 
-// warnOfKeys warns of the keys that the CLI drops, and of references to decoys. It needs no other
+// reportKeys reports the keys that the CLI drops, and references to decoys. It needs no other
 // setting, so it also runs while those are unknown.
-func (p *proxmoxProvider) warnOfKeys(ctx context.Context, req provider.ConfigureRequest, diags *diag.Diagnostics) {
+func (p *proxmoxProvider) reportKeys(ctx context.Context, req provider.ConfigureRequest, diags *diag.Diagnostics) {
 	var configured types.Bool
 	diags.Append(req.Config.GetAttribute(ctx, path.Root(checkKeysAttribute), &configured)...)
 	check := root(checkKeysAttribute, checkKeysVariable, nil)
@@ -43,11 +44,26 @@ func (p *proxmoxProvider) warnOfKeys(ctx context.Context, req provider.Configure
 		return
 	}
 	const turnOff = "\nTo accept a line as it is, end it with the comment # " + keycheck.IgnoreComment + ". To turn this check off, set " + checkKeysAttribute + " = false in the provider block."
-	if list := listOf(findings, keycheck.Dropped); list != "" {
-		diags.AddWarning("Unknown keys have no effect", list+"\nRename or remove each key."+turnOff)
+	var wrong, suspect, null []keycheck.Finding
+	for _, finding := range findings {
+		switch {
+		case finding.Kind == keycheck.ReadsDecoy:
+			null = append(null, finding)
+		case finding.Kind != keycheck.Dropped, finding.Verdict == keycheck.Spare:
+		case finding.Verdict == keycheck.Wrong && handover.CommandOf(ctx).PlansChanges:
+			wrong = append(wrong, finding)
+		default:
+			suspect = append(suspect, finding)
+		}
 	}
-	if list := listOf(findings, keycheck.ReadsDecoy); list != "" {
-		diags.AddWarning("References to unsupported attributes are null", list+turnOff)
+	if len(wrong) > 0 {
+		diags.AddError("A resource has unknown keys", listOf(wrong)+"\nRename or remove each key."+turnOff)
+	}
+	if len(suspect) > 0 {
+		diags.AddWarning("Unknown keys have no effect", listOf(suspect)+"\nRename or remove each key."+turnOff)
+	}
+	if len(null) > 0 {
+		diags.AddWarning("References to unsupported attributes are null", listOf(null)+turnOff)
 	}
 }
 
@@ -62,17 +78,15 @@ func (p *proxmoxProvider) checkKeys(ctx context.Context, cliVersion string) ([]k
 	})
 }
 
-// listOf returns a line for each finding of a kind. They share one warning, because the CLI shows only
-// the first of those with the same summary, and it does not wrap an indented line.
-func listOf(findings []keycheck.Finding, kind keycheck.Kind) string {
+// listOf returns a line for each finding. They share one message, because the CLI shows only
+// the first of the warnings with the same summary, and it does not wrap an indented line.
+func listOf(findings []keycheck.Finding) string {
 	var list strings.Builder
 	omitted := 0
 	for _, finding := range findings {
-		switch {
-		case finding.Kind != kind:
-		case list.Len() > maxKeysText:
+		if list.Len() > maxKeysText {
 			omitted++
-		default:
+		} else {
 			fmt.Fprintf(&list, "  %s\n", finding)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/keycheck"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // configureIn returns the diagnostics of a provider whose endpoint is unknown, in a module's directory.
@@ -63,6 +64,58 @@ func TestWarnsOfDroppedKeysAndNullReferences(t *testing.T) {
 	}
 	if text := got.String(); strings.Contains(text, "hunter") || strings.Contains(text, "8192") {
 		t.Errorf("a warning has a value:\n%s", text)
+	}
+}
+
+func TestOnlyAKeyInALocalResourceFailsThePlan(t *testing.T) {
+	t.Parallel()
+	const fails, warns = "A resource has unknown keys", "Unknown keys have no effect"
+	vm := func(network string) string {
+		return "resource \"proxmox_vm\" \"a\" {\n  network = { net0 = " + network + " }\n}\n"
+	}
+	variable := func(typ, value string) string {
+		return "variable \"nic\" {\n  type = " + typ + "\n  default = " + value + "\n}\n" + vm("var.nic")
+	}
+	const literal, manifest = `{ bridge = "vmbr0", vlan_tag = 30 }`, `{"Modules":[{"Key":"m","Dir":"m"}]}`
+	plan := handover.Command{PlansChanges: true}
+	calls := func(source string) string { return `module "m" { source = "` + source + `" }` }
+	for name, c := range map[string]struct {
+		files   map[string]string
+		command handover.Command
+		want    string
+	}{
+		"literal":          {map[string]string{"main.tf": vm(literal)}, plan, fails},
+		"merged":           {map[string]string{"main.tf": vm("merge(var.x, " + literal + ")")}, plan, fails},
+		"JSON":             {map[string]string{"main.tf.json": `{"resource":{"proxmox_vm":{"a":{"cpu":{"zzz":1}}}}}`}, plan, fails},
+		"local module":     {map[string]string{"main.tf": calls("./m"), "m/main.tf": vm(literal)}, plan, fails},
+		"corrected":        {map[string]string{"main.tf": vm(`{ bridge = "vmbr0", vlan = 30 }`)}, plan, ""},
+		"accepted":         {map[string]string{"main.tf": vm("{\nzzz = 1 # " + keycheck.IgnoreComment + "\n}")}, plan, ""},
+		"destroy":          {map[string]string{"main.tf": vm(literal)}, handover.Command{Destroys: true}, warns},
+		"local value":      {map[string]string{"main.tf": "locals { nic = { zzz = 1 } }\n" + vm("local.nic")}, plan, warns},
+		"variable":         {map[string]string{"main.tf": variable("any", literal)}, plan, warns},
+		"spare":            {map[string]string{"main.tf": variable("any", `{ owner = "ops" }`)}, plan, ""},
+		"spare for a type": {map[string]string{"main.tf": variable("object({ bridge = string })", `{ owner = "ops" }`)}, plan, ""},
+		"downloaded": {map[string]string{
+			"main.tf": calls("git::x"), ".terraform/modules/modules.json": manifest, "m/main.tf": calls("./n"), "m/n/main.tf": vm(literal),
+		}, plan, warns},
+	} {
+		dir := t.TempDir()
+		for file, text := range c.files {
+			protocol.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, file)), 0o750))
+			protocol.Must(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
+		}
+		p := &proxmoxProvider{version: "test", env: environment(nil).get}
+		serveIn(t.Context(), dir, p)
+		server := protocol.New(t, p)
+		server.Command, server.Destroys = c.command, c.command.Destroys
+		got := server.Configure(t, protocol.Object{"endpoint": protocol.Unknown})
+		summaries := ""
+		for _, each := range got {
+			summaries += each.Summary
+		}
+		if summaries != c.want || (len(got.Errors()) > 0) != (c.want == fails) {
+			t.Errorf("%s: want %q, got: %s", name, c.want, got)
+		}
 	}
 }
 

@@ -103,7 +103,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	resp.EphemeralResourceData = data
 	resp.ListResourceData = data
 
-	p.warnOfKeys(ctx, req, &resp.Diagnostics)
+	p.reportKeys(ctx, req, &resp.Diagnostics)
 	data.IgnoredChecks = ignoredChecks(ctx, req.Config, p.env, &resp.Diagnostics)
 	data.Unknown = unknownAttributes(req.Config, &resp.Diagnostics)
 	if len(data.Unknown) > 0 {

@@ -50,7 +50,7 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			},
 			checkKeysAttribute: schema.BoolAttribute{
 				Optional: true,
-				MarkdownDescription: "Whether each plan and apply reads the configuration's files, and warns of the unknown keys inside `{ }` that Terraform and OpenTofu drop. " +
+				MarkdownDescription: "Whether each plan and apply reads the configuration's files, and reports the unknown keys inside `{ }` that Terraform and OpenTofu drop. One that is written in a resource of a local module fails the plan. " +
 					"Defaults to `true`. Environment: `PROXMOX_CHECK_KEYS`.",
 			},
 			"insecure": schema.BoolAttribute{

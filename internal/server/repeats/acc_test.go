@@ -16,11 +16,14 @@ func TestAccEachWarningIsPrintedOnce(t *testing.T) {
 	workspace := target.Workspace(t)
 	write := func(more string) {
 		acctest.Must(t, workspace.Write(target.Provider()+`
+locals {
+  memory = { mib = 512, colour = "red" }
+}
 resource "proxmox_vm" "web" {
   name     = "web"
   template = 9000
   power    = "stopped"
-  memory   = { mib = 512, colour = "red" }
+  memory   = local.memory
   `+more+`
 }`))
 	}

@@ -8,6 +8,8 @@ type Command struct {
 	ID string
 	// Destroys is set for a destroy or its plan. The CLI then refreshes with an ordinary plan, which it discards.
 	Destroys bool
+	// PlansChanges is set for a plan, or an apply that makes one, unless it only destroys, refreshes or invokes an action.
+	PlansChanges bool
 	// RefreshesMinimally is set by -minimal-refresh. The CLI then plans each resource without a refresh first, and stops at an error.
 	RefreshesMinimally bool
 	// StateFile is the value of the option -state, or "".
