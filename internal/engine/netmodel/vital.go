@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -53,7 +52,8 @@ type Vitals struct {
 // ReadVitals reads the vital addresses of a node. With an error, it returns those that it could read.
 func ReadVitals(ctx context.Context, client *proxmox.Client, node string) (Vitals, error) {
 	v := Vitals{Own: map[netip.Addr]VitalLink{}, peers: map[netip.Addr]VitalLink{}}
-	linksErr := v.readCorosyncLinks(ctx, client, node)
+	links, linksErr := ReadCorosyncLinks(ctx, client, node)
+	v.addCorosyncLinks(links, node)
 	endpoint, err := client.EndpointAddress(ctx)
 	if err != nil {
 		return v, err
@@ -94,47 +94,17 @@ func (v Vitals) LinkOn(n Network, each proxmox.Object) (link VitalLink, isVital 
 	return link, link.Why != ""
 }
 
-// maxCorosyncLinks is the maximum number of corosync links.
-const maxCorosyncLinks = 8
-
-// readCorosyncLinks adds the links of all nodes. A host name is resolved with the given node's /etc/hosts.
-func (v Vitals) readCorosyncLinks(ctx context.Context, client *proxmox.Client, node string) error {
-	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
-	for _, member := range members {
-		for number := range maxCorosyncLinks {
-			host := member[fmt.Sprintf("ring%d_addr", number)]
-			address, err := netip.ParseAddr(host)
-			if err != nil && host != "" {
-				if address, err = lookUpHost(ctx, client, node, host); err != nil {
-					return err
-				}
-			}
+// addCorosyncLinks adds the links of all nodes.
+func (v Vitals) addCorosyncLinks(links CorosyncLinks, node string) {
+	for number, addresses := range links {
+		for member, address := range addresses {
 			link := VitalLink{Why: fmt.Sprintf("%s, the address of corosync link %d", address, number), IsCorosync: true}
-			switch {
-			case !address.IsValid():
-			case member["node"] == node:
+			if member == node {
 				v.Own[address] = link
-			default:
-				link.Why += " of node " + member["node"]
+			} else {
+				link.Why += " of node " + member
 				v.peers[address] = link
 			}
 		}
 	}
-	return err
-}
-
-// lookUpHost resolves a name with a node's /etc/hosts. It returns the zero address if the name is
-// not in it.
-func lookUpHost(ctx context.Context, client *proxmox.Client, node, host string) (netip.Addr, error) {
-	files, err := client.View.List(ctx, "/nodes/{node}/hosts", map[string]string{"node": node}, nil)
-	for _, file := range files {
-		for line := range strings.Lines(file["data"]) {
-			entry, _, _ := strings.Cut(line, "#")
-			if words := strings.Fields(strings.ToLower(entry)); slices.Contains(words, strings.ToLower(host)) {
-				address, _ := netip.ParseAddr(words[0])
-				return address, nil
-			}
-		}
-	}
-	return netip.Addr{}, err
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -58,9 +60,6 @@ func flowsBetween(addresses []nodeAddress, services ...service) (flows []flow) {
 	return flows
 }
 
-// maxCorosyncLinks is the maximum number of corosync links.
-const maxCorosyncLinks = 8
-
 // readFlows returns the connections that the nodes of a cluster need.
 func readFlows(ctx context.Context, client *proxmox.Client, nodes []proxmox.ClusterNode) ([]flow, error) {
 	var own []nodeAddress
@@ -68,20 +67,17 @@ func readFlows(ctx context.Context, client *proxmox.Client, nodes []proxmox.Clus
 		own = withAddress(own, node.Name, node.IP)
 	}
 	flows, known := flowsBetween(own, managementServices...), slices.Clone(own)
-	members, err := client.View.List(ctx, "/cluster/config/nodes", nil, nil)
+	local := max(slices.IndexFunc(nodes, func(node proxmox.ClusterNode) bool { return node.Local }), 0)
+	links, err := netmodel.ReadCorosyncLinks(ctx, client, nodes[local].Name)
 	if err != nil {
 		return nil, err
 	}
-	for number := range maxCorosyncLinks {
-		var link []nodeAddress
-		for _, member := range members {
-			host := member[fmt.Sprintf("ring%d_addr", number)]
-			if at := slices.IndexFunc(nodes, func(node proxmox.ClusterNode) bool { return node.Name == host }); at >= 0 {
-				host = nodes[at].IP
-			}
-			link = withAddress(link, member["node"], host)
+	for _, link := range links {
+		var onLink []nodeAddress
+		for _, node := range slices.Sorted(maps.Keys(link)) {
+			onLink = append(onLink, nodeAddress{node, link[node]})
 		}
-		flows, known = append(flows, flowsBetween(link, corosyncService)...), append(known, link...)
+		flows, known = append(flows, flowsBetween(onLink, corosyncService)...), append(known, onLink...)
 	}
 	ofCeph, err := readCephFlows(ctx, client, nodes, known)
 	return append(flows, ofCeph...), err
