@@ -185,7 +185,7 @@ func OnDestroyGroup(kind, when, unknown string) *settings.Group {
 func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 	turn := func(name, property, doc string) settings.Setting {
 		return settings.Setting{
-			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order"}, Form: settings.Integer{}, Doc: doc,
+			Name: name, Key: "startup", Place: settings.Prop{Name: property, Bare: property == "order", Named: true}, Form: settings.Integer{}, Doc: doc,
 			Live: settings.Immediate,
 		}
 	}

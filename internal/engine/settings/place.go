@@ -46,6 +46,9 @@ type Prop struct {
 	Aliases []string
 	// Bare is set if the property may be written first, without its name.
 	Bare bool
+	// Named is set for a bare property that PVE's web interface only understands with its name. A value that is already
+	// there without the name stays as it is.
+	Named bool
 	// Off is set for a property that PVE requires whenever the string has any other property. It is the value to write
 	// instead of dropping the property in that case.
 	Off string
@@ -80,7 +83,12 @@ func (p Prop) Put(value, text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := props.Set(p.keyIn(props), text); err != nil {
+	key := p.keyIn(props)
+	if had, _ := props.Get(key); p.Named && key == "" && had != text {
+		props.Delete(key)
+		key = p.Name
+	}
+	if err := props.Set(key, text); err != nil {
 		return "", err
 	}
 	return Render(props), nil

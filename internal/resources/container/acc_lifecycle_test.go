@@ -93,7 +93,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 						"mp1":        acctest.Contains("mp=/cache,backup=0,mountoptions=noatime;nodev,size=2G"),
 						"net0":       acctest.HasPrefix("name=eth0,bridge=vmbr0,firewall=1,gw=10.99.0.1,hwaddr="),
 						"nameserver": acctest.Equal("10.99.0.1 10.99.0.2"), "searchdomain": acctest.Equal("lab.invalid"),
-						"timezone": acctest.Equal("Europe/Paris"), "startup": acctest.Equal("3,up=10"), "cmode": acctest.Equal("shell"),
+						"timezone": acctest.Equal("Europe/Paris"), "startup": acctest.Equal("order=3,up=10"), "cmode": acctest.Equal("shell"),
 						"tty": acctest.Equal("1"), "onboot": acctest.Equal("1"), "features": acctest.Equal("nesting=1"),
 					}),
 				),

@@ -38,7 +38,7 @@ func TestSettingsRoundTrip(t *testing.T) {
 	for name, values := range map[string]map[string]string{
 		"everything": {
 			"hostname": "db", "tags": "a;b", "onboot": "1", "memory": "1024", "swap": "0", "cores": "2", "cpulimit": "1.5",
-			"features": "nesting=1,mount=cifs;nfs", "nameserver": "10.0.0.1 10.0.0.2", "startup": "3,up=10", "cmode": "shell",
+			"features": "nesting=1,mount=cifs;nfs", "nameserver": "10.0.0.1 10.0.0.2", "startup": "order=3,up=10", "cmode": "shell",
 			"net0": "name=eth0,hwaddr=BC:24:11:00:00:01,bridge=vmbr0,tag=7,firewall=1,rate=3.5,mtu=1400,ip=10.0.0.5/24,gw=10.0.0.1,ip6=auto",
 			"dev0": "/dev/null,mode=0660", "env": "A=1\x00B=two words",
 		},

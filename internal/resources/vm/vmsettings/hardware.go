@@ -183,7 +183,7 @@ var rngGroup = &settings.Group{
 	Doc: "The VirtIO random number generator (RNG).",
 	Settings: []settings.Setting{
 		{
-			Name: "source", Source: settings.Required, Key: "rng0", Place: settings.Prop{Name: "source", Bare: true, Essential: true}, Form: settings.Choice("/dev/urandom", "/dev/random", "/dev/hwrng"),
+			Name: "source", Source: settings.Required, Key: "rng0", Place: settings.Prop{Name: "source", Bare: true, Named: true, Essential: true}, Form: settings.Choice("/dev/urandom", "/dev/random", "/dev/hwrng"),
 			Doc: "The entropy source on the node; `/dev/hwrng` requires `Mapping.Use` on `/mapping/hwrng`.",
 		},
 		{
