@@ -86,6 +86,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	d.recordNeeds(ctx, planner, resp.Private)
 	d.allowPriorValues(ctx, req, resp)
 	d.recordOutlook(ctx)
+	d.recordFiltering()
 	d.explainMissingGuest(ctx)
 	d.deferWarnings(ctx)
 }

@@ -2,8 +2,10 @@ package firewall_test
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/provider"
 )
@@ -29,6 +31,7 @@ func long(t testing.TB) protocol.Round {
 	t.Helper()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", object{"vmid_range": object{"first": 20000, "last": 20099}})
 	createManagedVM(t, lab, 20000, filtered)
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, clusterFirewall+"/options", byhand.Params{"enable": "1"}, nil))
 	var rules []any
 	for i := range 200 {
 		rules = append(rules, port(fmt.Sprint(1000+i), object{"source": "10.0.0.0/8", "comment": fmt.Sprint("number ", i)}))

@@ -20,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // check holds the inputs for checking a plan.
@@ -121,28 +120,13 @@ func otherKind(ctx context.Context, client *proxmox.Client, scope proxmox.Firewa
 	return fmt.Errorf("guest %d is a %s, so its firewall needs scope.%s", scope.VMID, kind, strings.ToLower(kind.String()))
 }
 
-// guest checks the network devices of an existing guest, and records its node for later requests. If the
-// run changes the guest, only the apply sees the devices that count.
+// guest records the node of an existing guest for later requests.
 func (c *check) guest(ctx context.Context) {
 	if !c.scope.IsGuest() {
 		return
 	}
-	listed, ok, err := c.client.View.Guest(ctx, c.scope.VMID)
-	if err != nil || !ok {
-		return
-	}
-	c.scope.Node = listed.Node
-	if planned := run.Of(c.client.Facts).Guest(c.scope.VMID); c.want.options[keyEnable] != "1" || planned.Update != nil || planned.IsReplaced {
-		return
-	}
-	var config *guestconfig.Config
-	if c.scope.GuestKind() == guestconfig.KindContainer {
-		config, err = c.client.Containers.Config(ctx, listed.Node, c.scope.VMID)
-	} else {
-		config, err = c.client.VMs.Config(ctx, listed.Node, c.scope.VMID)
-	}
-	if err == nil {
-		warnUnfilteredNICs(c.scope, config, c.diags)
+	if listed, isListed, _ := c.client.View.Guest(ctx, c.scope.VMID); isListed { // Without the list, the apply finds the node.
+		c.scope.Node = listed.Node
 	}
 }
 

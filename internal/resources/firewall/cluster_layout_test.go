@@ -25,6 +25,11 @@ var enabledWithGroup = ofCluster(object{
 // planned returns the diagnostics of a configuration's plan.
 func planned(t *testing.T, r *protocol.Resource, config object) protocol.Diagnostics {
 	t.Helper()
+	return allOfPlan(t, r, config).Without(withoutEffect)
+}
+
+func allOfPlan(t *testing.T, r *protocol.Resource, config object) protocol.Diagnostics {
+	t.Helper()
 	plan, said := r.Plan(t, config)
 	if plan == nil {
 		t.Fatal(said)

@@ -3,15 +3,12 @@ package firewall
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
@@ -46,8 +43,6 @@ type job struct {
 	createdGroup bool
 	// groupNote is the fact by which a replacement inherits createdGroup.
 	groupNote string
-	// warned is set once the network devices have been checked.
-	warned bool
 	// destroying is set if the resource is being destroyed.
 	destroying bool
 	// kept are names that were not removed because others still use them.
@@ -122,19 +117,7 @@ func (j *job) permission(ctx context.Context) (proxmox.FirewallPermission, error
 		return nil, err
 	}
 	j.scope.Node, j.guest.Node = own.Node(), own.Node()
-	if config := own.Config(); !j.warned && config != nil && j.want.options[keyEnable] == "1" {
-		j.warned = true
-		warnUnfilteredNICs(j.scope, config, j.diags)
-	}
 	return own, nil
-}
-
-func warnUnfilteredNICs(scope proxmox.FirewallScope, config *guestconfig.Config, diags *diag.Diagnostics) {
-	if slots := config.UnfilteredNICs(); len(slots) > 0 {
-		diags.AddWarning("The firewall does not filter every network device",
-			fmt.Sprintf("The firewall of %s does not filter %s. A guest's firewall applies only to network devices that have it enabled: set "+
-				"firewall = true in the guest's network attribute, for each of these devices.", scope, strings.Join(slots, ", ")))
-	}
 }
 
 // attempt reads the firewall and makes all changes.

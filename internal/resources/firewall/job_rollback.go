@@ -44,7 +44,7 @@ func (j *job) rollBack(ctx context.Context) {
 		}
 	}
 	j.was, j.want = j.want, *j.before
-	j.update, j.restoring, j.warned = nil, true, true
+	j.update, j.restoring = nil, true
 	if isNewGroup {
 		explain.AddWarningAs(j.diags, "Cannot remove a new security group", "remove "+j.scope.String()+", which this apply created", j.clear(ctx))
 		return

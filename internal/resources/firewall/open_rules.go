@@ -40,7 +40,7 @@ func acceptsAll(rule map[string]tftypes.Value) bool {
 	limits := func(name string) bool {
 		return !rule[name].IsNull() && !rule[name].Equal(emptyText)
 	}
-	isEnabled := rule["enabled"].IsNull() || rule["enabled"].Equal(tftypes.NewValue(tftypes.Bool, true))
+	isEnabled := rule["enabled"].IsNull() || rule["enabled"].Equal(isTrue)
 	return !slices.ContainsFunc(conditions, limits) && textOf(rule["action"]) == actionAccept && isEnabled
 }
 
@@ -50,7 +50,7 @@ var emptyText = tftypes.NewValue(tftypes.String, "")
 // none, or if it is unknown.
 func (d *draft) blockingPolicy(direction string) string {
 	scope, options := fields(d.plan["scope"]), fields(d.plan["options"])
-	if !d.plan["options"].IsKnown() || options["enabled"].Equal(tftypes.NewValue(tftypes.Bool, false)) {
+	if !d.plan["options"].IsKnown() || options["enabled"].Equal(isFalse) {
 		return ""
 	}
 	if !scope["node"].IsNull() || !scope["security_group"].IsNull() {

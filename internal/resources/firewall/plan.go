@@ -21,7 +21,7 @@ import (
 func (r *Resource) OmitDefaults(context.Context, *tfsdk.State, *diag.Diagnostics) {}
 
 // ModifyPlan plans the configured values and runs the checks that are possible before apply. An
-// empty plan makes no API call.
+// empty plan only finds out whether the firewall filters.
 func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if req.Plan.Raw.IsNull() {
 		r.MayChange(ctx, req, resp)
@@ -34,6 +34,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.state != nil {
 		r.AddDeferredWarnings(ctx, d.diags)
 	}
+	r.warnWithoutEffect(ctx, req.Config, d.diags)
 	guestReplaced := r.IsReplaced(d.guestID(ctx))
 	if !d.changes() && !guestReplaced {
 		resp.Plan.Raw = req.State.Raw
@@ -222,5 +223,5 @@ func (d *draft) keepEnabled(want, was []proxmox.FirewallRule) {
 }
 
 func storesEnabled(rule tftypes.Value) bool {
-	return fields(rule)["enabled"].Equal(tftypes.NewValue(tftypes.Bool, true))
+	return fields(rule)["enabled"].Equal(isTrue)
 }

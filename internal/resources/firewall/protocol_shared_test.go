@@ -41,7 +41,7 @@ func TestNodeFirewall(t *testing.T) {
 	}
 	diagnostics.Warnings().WantContains(t, "may lock the provider out", "port 8006 for 127.0.0.1")
 	shut["accept_lockout_risk"] = true
-	if _, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut)); len(diagnostics) != 0 {
+	if _, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut)); len(diagnostics.Without(withoutEffect)) != 0 {
 		t.Errorf("with accept_lockout_risk: got %s, want no diagnostics", diagnostics)
 	}
 	imported, diagnostics := lab.Import(t, "proxmox_firewall", "node/pve2", nil)

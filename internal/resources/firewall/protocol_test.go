@@ -61,7 +61,7 @@ func port(ports string, attributes object) object {
 // apply applies a configuration and expects no diagnostics.
 func apply(t *testing.T, r *protocol.Resource, config object) {
 	t.Helper()
-	if diagnostics := r.Apply(t, config); len(diagnostics) != 0 {
+	if diagnostics := r.Apply(t, config).Without(withoutEffect); len(diagnostics) != 0 {
 		t.Fatal(diagnostics)
 	}
 }

@@ -33,7 +33,7 @@ func TestVNetFirewall(t *testing.T) {
 	lab := withPendingVNet(t)
 	firewall := lab.Manage(t, "proxmox_firewall")
 	_, diagnostics := firewall.Plan(t, forwarding("192.0.2.1"))
-	diagnostics.Single(t, "web does not exist, or is still pending", "depends_on")
+	diagnostics.Errors().Single(t, "web does not exist, or is still pending", "depends_on")
 
 	applySDN.Send(t, lab)
 	for _, source := range []string{"192.0.2.1", "192.0.2.2"} {

@@ -34,8 +34,9 @@ type Guest struct {
 	// ChangedVolumes is nil unless an update changes the slots, storages or formats of the guest's volumes.
 	ChangedVolumes *Layout
 	// Failover is nil unless the run creates or changes an HA guest that wants the warnings about its failover.
-	Failover *failover.Guest
-	Template Template
+	Failover  *failover.Guest
+	Template  Template
+	Filtering Filtering
 	// Outlook is nil until the guest is planned. IsApplied is set once its update or destroy has ended, even with an error.
 	Outlook   *Outlook
 	IsApplied bool

@@ -143,6 +143,16 @@ func (r *Run) RecordChangedVolumes(vmid int, layout Layout) {
 	r.change(vmid, func(g *Guest) { g.ChangedVolumes = &layout })
 }
 
+// RecordFiltering sets [Guest.Filtering]. The guests without a VMID share their exempt devices.
+func (r *Run) RecordFiltering(vmid int, filtering Filtering) {
+	r.change(vmid, func(g *Guest) {
+		if vmid == 0 {
+			filtering = Filtering{Exempt: slices.Concat(g.Filtering.Exempt, g.Filtering.WithoutExempt(filtering.Exempt))}
+		}
+		g.Filtering = filtering
+	})
+}
+
 // RecordFailover sets [Guest.Failover].
 func (r *Run) RecordFailover(guest failover.Guest) {
 	r.change(guest.VMID, func(g *Guest) { g.Failover = &guest })
