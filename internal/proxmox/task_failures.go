@@ -22,7 +22,7 @@ import (
 //	qmtemplate, vztemplate                               a volume is not converted: the configuration
 //	qmstart, vzstart, vzreboot                           a pending change is not applied: reboot_required
 //	qmreboot, hastart, hastop, hamigrate                 another task does the work: the guest's status and node
-//	reloadnetworkall                                     a node does not reload: the status of its zones
+//	reloadnetworkall                                     a node does not reload: its last srvreload, and its zones
 //	auth-realm-sync                                      a user or group is skipped: the dry run in the plan
 //
 // Where only the log shows it, [loggedFailures] has a row.

@@ -2,6 +2,7 @@ package netmodel
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/netip"
 	"net/url"
@@ -144,6 +145,18 @@ func (n Network) WithSDN(sdn SDN, node string) Network {
 func isOnNode(zone proxmox.Object, node string) bool {
 	nodes := codec.SplitList(zone["nodes"])
 	return len(nodes) == 0 || slices.Contains(nodes, node)
+}
+
+// OversizedZones describes the zones of a node whose MTU exceeds that of their bridge.
+func (s SDN) OversizedZones(n Network, node string) (lines []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.zones)) {
+		zone := s.zones[name]
+		size, _ := strconv.Atoi(zone["mtu"])
+		if bridge := zone["bridge"]; isOnNode(zone, node) && n[bridge]["type"] == "bridge" && size > n.MTU(bridge) {
+			lines = append(lines, fmt.Sprintf("Zone %s has the MTU %d, but its bridge %s on node %s has %d.", name, size, bridge, node, n.MTU(bridge)))
+		}
+	}
+	return lines
 }
 
 // VNetsOn returns the VNets whose zone needs a bridge of a node.

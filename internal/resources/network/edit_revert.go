@@ -122,7 +122,7 @@ func (s *staging) remains(failure error, situation string) error {
 
 func failsWithoutChange(node string, reloadErr error) string {
 	return "The reload fails without the change too (" + reloadErr.Error() + "), so the cause may be another interface of node " +
-		node + ". The task's log names it. Repair that interface, and apply again"
+		node + ", or the SDN. The task's log names it. Repair that, and apply again"
 }
 
 // describeLines has a sentence for the lines of some interfaces that a revert has left, and one for those that it has lost.

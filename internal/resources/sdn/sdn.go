@@ -51,7 +51,7 @@ var (
 			},
 			Groups: []*settings.Group{
 				{Name: "simple", Doc: "A simple zone: an isolated bridge on each node.", Settings: []settings.Setting{
-					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "The DHCP server. `dnsmasq` assigns addresses to guests from the zone's IPAM."},
+					{Name: "dhcp", Key: "dhcp", Place: settings.Whole{}, Form: settings.Choice("dnsmasq"), Doc: "The DHCP server. `dnsmasq` assigns addresses to guests from the zone's IPAM. Each node of the zone needs the package `dnsmasq`, with its default service disabled."},
 				}},
 				{Name: "vlan", Doc: "A VLAN zone on an existing bridge.", Settings: []settings.Setting{rows.Required("bridge", "bridge", "The bridge to use, which must exist on each node.")}},
 				{Name: "qinq", Doc: "A QinQ zone: VLANs stacked in a service VLAN of a bridge.", Settings: []settings.Setting{

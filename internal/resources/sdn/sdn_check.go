@@ -276,8 +276,21 @@ func checkSubnet(ctx context.Context, c *objects.Change) {
 			"Proxmox VE does not remove the rules for "+c.State.Text("cidr")+", so its guests still reach other networks. Reboot the nodes, or "+
 				"delete on each node the rules that `iptables -t nat -S POSTROUTING` shows for it.")
 	}
-	if vnet, _ := c.Client.View.Planned().Object(ctx, vnetsPath, "vnet", name); vnet["vlanaware"] == "1" { // PVE checks again.
+	vnet, _ := c.Client.View.Planned().Object(ctx, vnetsPath, "vnet", name) // PVE checks again.
+	if vnet["vlanaware"] == "1" {
 		c.Diags.AddAttributeError(path.Root("vnet"), "A VLAN-aware VNet cannot have subnets", "Remove vlan_aware from VNet "+name+", or choose another VNet.")
+	}
+	if settings.IsTrue(snat) && vnet["zone"] != "" {
+		warnOfIdleSNAT(ctx, c, vnet["zone"])
+	}
+}
+
+// warnOfIdleSNAT warns of NAT in a zone in which the nodes do not route.
+func warnOfIdleSNAT(ctx context.Context, c *objects.Change, name string) {
+	zone, _ := c.Client.View.Planned().Object(ctx, inuse.ZonesPath, "zone", name) // A zone that cannot be read gets no warning.
+	if kind := zone["type"]; slices.Contains([]string{"vlan", "qinq", "vxlan"}, kind) {
+		c.Diags.AddAttributeWarning(path.Root("snat"), "snat has no effect in this type of SDN zone",
+			fmt.Sprintf("Zone %s is of type %s, in which the nodes do not route. Remove snat, and translate addresses on the subnet's router, or use a simple zone.", name, kind))
 	}
 }
 

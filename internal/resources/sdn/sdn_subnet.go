@@ -35,7 +35,7 @@ var sdnSubnet = objects.Kind{
 		},
 		{
 			Name: "snat", Key: "snat", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether outgoing traffic is translated to the node's address (SNAT). After you turn it off, or delete the subnet, Proxmox VE keeps the rules on each node until it reboots.",
+			Doc: "Whether outgoing traffic is translated to the node's address (SNAT), in `simple` and `evpn` zones. After you turn it off, or delete the subnet, Proxmox VE keeps the rules on each node until it reboots.",
 		},
 		{
 			Name: "dns_zone_prefix", Key: "dnszoneprefix", Place: settings.Whole{}, Form: settings.Text{Formats: []settings.Format{settings.Matching(rows.HostName, "a DNS name")}},

@@ -68,6 +68,7 @@ func (a *activation) run(ctx context.Context) error {
 	}
 	var lockouts diag.Diagnostics // The check may read all guests, which must not delay what follows the next read.
 	lockoutCheck{client: a.client, diags: &lockouts, allowsLockout: a.allowsLockout}.run(ctx, nodes)
+	hasFailedReload := len(failedReloads(ctx, a.client, nodes)) > 0
 	now, err := readStatus(ctx, a.client, nodes, func(ctx context.Context, client *proxmox.Client, node string) (proxmox.NetworkConfig, error) {
 		return client.Nodes.NetworkConfig(ctx, node)
 	})
@@ -76,7 +77,7 @@ func (a *activation) run(ctx context.Context) error {
 	}
 	var others []change
 	a.own, others = a.split(now.pending)
-	if !a.isNeeded(now, others) {
+	if !a.isNeeded(now, others) && (a.isDestroy || !hasFailedReload) {
 		return nil
 	}
 	if a.refuseOthers(now.pending, others); a.diags.HasError() {
@@ -93,6 +94,11 @@ func (a *activation) run(ctx context.Context) error {
 	after, err := readZones(ctx, a.client, nodes) // PVE's task succeeds even if a node's reload fails.
 	explain.AddWarning(a.diags, "check the SDN status of the nodes", err)
 	warnOfZones(ctx, a.client, after.unavailable, a.diags)
+	if failed := failedReloads(ctx, a.client, after.responding); len(failed) > 0 {
+		a.diags.AddError("The SDN was applied, but a node has failed to load it",
+			"Remove the cause on each of these nodes, or take the change back, and apply again. The log of the node's task \"SRV networking - Reload\" has details.\n  "+
+				strings.Join(failed, "\n  "))
+	}
 	return nil
 }
 

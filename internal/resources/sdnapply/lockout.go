@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -49,6 +50,7 @@ func (c lockoutCheck) run(ctx context.Context, nodes []string) {
 		if err == nil && !reflect.DeepEqual(before, after) {
 			c.checkNode(ctx, node, before, after)
 			c.checkGuests(ctx, node, before, after)
+			c.warnOfMTU(configured.OversizedZones(network, node))
 		}
 	}
 }
@@ -76,6 +78,12 @@ func (c lockoutCheck) checkNode(ctx context.Context, node string, before, after 
 	vitals, _ := netmodel.ReadVitals(ctx, c.client, node) // The SDN needs no privilege to read the cluster's addresses.
 	for _, cut := range slices.Concat(vitals.Rewired(before, after), vitals.Diversions(before, after)) {
 		c.report(cut.Link.Risk(node), cut.Cause+" Change that VNet or its subnet.")
+	}
+}
+
+func (c lockoutCheck) warnOfMTU(zones []string) {
+	if c.isPlan && len(zones) > 0 {
+		c.diags.AddWarning("The guests of an SDN zone lose their large packets", strings.Join(zones, " ")+" Lower the zone's mtu, or raise that of the bridge and its ports.")
 	}
 }
 

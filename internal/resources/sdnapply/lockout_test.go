@@ -201,6 +201,15 @@ func TestSubnetInThatOfAnotherAddress(t *testing.T) {
 	w.wantRefusal(apart.with(bridge, o{"ipv4": o{"address": "10.8.0.2/25"}}), "an address of node pve1 off from its subnet", "overlaps that of vmbr7")
 }
 
+func TestSettingsWithoutEffectInAVLANZoneWarn(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t)
+	w.settle(example().with(subnet, o{"snat": true})).Single(t, "snat has no effect", "of type vlan")
+	w = newWorkspace(t)
+	w.settle(example().with(zone, o{"mtu": 9000})).WantContains(t, "lose their large packets", "vmbr0 on node pve1 has 1500")
+	w.settleQuietly(example().with(zone, o{"mtu": 1400}))
+}
+
 func TestEndOfSNATWarns(t *testing.T) {
 	t.Parallel()
 	w, config := newWorkspace(t), simpleSubnet("10.7.0.0/24", "10.7.0.1")

@@ -50,14 +50,14 @@ func TestApplyWaiting(t *testing.T) {
 	})
 }
 
-// TestFailedNodeReloadWarns expects a warning for a failed reload, although PVE's own task succeeds.
-func TestFailedNodeReloadWarns(t *testing.T) {
+// TestFailedNodeReloadNamesItsZones expects a warning for a failed reload, although PVE's own task succeeds.
+func TestFailedNodeReloadNamesItsZones(t *testing.T) {
 	t.Parallel()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
 	labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "ifreload failed"})
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
 	plan, _ := lab.Manage(t, "proxmox_sdn_apply").Plan(t, waiting(nil))
-	plan.Apply(t).Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
+	plan.Apply(t).Warnings().Single(t, "is not available on all nodes", "zone lab on node pve1 (pending)")
 }
 
 // TestUnfinishedApplyIsRepeated fails an apply after PVE has marked the changes as applied.
@@ -79,4 +79,23 @@ func TestUnfinishedApplyIsRepeated(t *testing.T) {
 		}
 		networks.WantSettled(t, step)
 	}
+}
+
+// TestFailedReloadOfANodeFailsTheApply changes a zone in a way that does not show in its status.
+func TestFailedReloadOfANodeFailsTheApply(t *testing.T) {
+	t.Parallel()
+	lab := protocol.NewLab(t, provider.New("test")(), "full", protocol.Object{})
+	networks := lab.Manage(t, "proxmox_sdn_apply")
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}, nil))
+	networks.Run(t, protocol.Step{Config: waiting("first")})
+	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/cluster/sdn/zones/lab", byhand.Params{"dhcp": "dnsmasq"}, nil))
+	step := protocol.Step{Config: waiting("second")}
+	for range 2 {
+		labtest.InjectTask(t, lab.Lab, pvelab.TaskFault{Type: "srvreload", Exit: "missing package"})
+		networks.Run(t, step).Applying.Errors().Single(t, "has failed to load it", "node pve1: missing package")
+	}
+	if said := networks.Run(t, step).Diagnostics(); len(said) != 0 {
+		t.Error(said)
+	}
+	networks.WantSettled(t, step)
 }

@@ -73,3 +73,16 @@ func probeNodes(ctx context.Context, client *proxmox.Client, nodes []string) err
 	}
 	return silence
 }
+
+// failedReloads returns a line for each node whose last reload has failed. PVE's task for the SDN succeeds anyway, and a
+// zone stays available if only its DHCP server or its routes are missing.
+func failedReloads(ctx context.Context, client *proxmox.Client, nodes []string) (lines []string) {
+	for _, node := range nodes {
+		// Without the list, the status of the zones has to do.
+		tasks, _ := client.Objects.TasksOf(ctx, proxmox.NodeTask{Node: node, Type: "srvreload", ID: "networking"})
+		if len(tasks) > 0 && !tasks[0].Running && !tasks[0].Succeeded() {
+			lines = append(lines, "node "+node+": "+strings.TrimSpace(tasks[0].Status))
+		}
+	}
+	return lines
+}

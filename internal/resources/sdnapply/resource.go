@@ -114,7 +114,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	known := privateObjects.Get(ctx, req.Private, &resp.Diagnostics).refreshed(client, now.objects, r.objectsIn(ctx, state.Triggers))
 	privateObjects.Set(ctx, resp.Private, known, &resp.Diagnostics)
 	own, _ := r.ownerOf(ctx, known, state.Triggers).split(now.pending)
-	state.Applied = types.BoolValue(len(own) == 0 && !now.hasUnloadedNode())
+	isStillFailed := state.Applied.Equal(types.BoolValue(false)) && len(failedReloads(ctx, client, now.responding)) > 0
+	state.Applied = types.BoolValue(len(own) == 0 && !now.hasUnloadedNode() && !isStillFailed)
 	// A node that has not loaded the SDN is a diff. Another apply would not repair a zone that has failed.
 	if failed := slices.DeleteFunc(now.unavailable, nodeZone.isNotLoaded); len(failed) > 0 {
 		client.Facts.WarnOnce("failed SDN zones", func() { warnOfZones(ctx, client, failed, &resp.Diagnostics) })
