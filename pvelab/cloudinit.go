@@ -128,7 +128,7 @@ func (l *Lab) generateImage(g *guest) error {
 		return err
 	}
 	g.imageValues, g.imageAdded = guestConfig{}, map[string]bool{}
-	g.image = guestConfig{"name": g.name(), imageInstance: g.driveInstance()}
+	g.image = guestConfig{"name": g.name(), imageInstance: l.driveInstance(g)}
 	for key, value := range g.conf {
 		if isCloudInitOption[key] || ipconfigRE.MatchString(key) {
 			g.image[key] = value
@@ -172,7 +172,7 @@ func cloudInitDump(c *call) (any, error) {
 		return nil, err
 	}
 	user := g.userData(!c.can(guestPath(g.vmid), "VM.Config.Cloudinit"))
-	network := g.networkConfig()
+	network := c.lab.networkConfig(g)
 	switch c.params.str("type") {
 	case "user":
 		return user, nil
@@ -256,14 +256,17 @@ func (o guestConfig) ipConfig(index string) guestconf.Props {
 	return p
 }
 
-func (g *guest) networkConfig() string {
+// networkConfig returns the network data of a VM, which has the DNS settings of its node where the VM has none.
+func (l *Lab) networkConfig(g *guest) string {
+	node := l.nodes[g.node].nodeSettings
+	servers, search := orDefault(g.conf["nameserver"], strings.Join(node.resolvers, " ")), orDefault(g.conf["searchdomain"], node.search)
 	if g.imageFormat() == "nocloud" {
-		return g.noCloudNetwork()
+		return g.noCloudNetwork(servers, search)
 	}
-	return g.debianNetwork()
+	return g.debianNetwork(servers, search)
 }
 
-func (g *guest) noCloudNetwork() string {
+func (g *guest) noCloudNetwork(servers, search string) string {
 	var b strings.Builder
 	b.WriteString("version: 1\nconfig:\n")
 	for _, index := range g.configuredNICs() {
@@ -291,8 +294,8 @@ func (g *guest) noCloudNetwork() string {
 		}
 	}
 	b.WriteString("    - type: nameserver\n")
-	writeList(&b, "      address:\n", g.conf["nameserver"])
-	writeList(&b, "      search:\n", g.conf["searchdomain"])
+	writeList(&b, "      address:\n", servers)
+	writeList(&b, "      search:\n", search)
 	return b.String()
 }
 
@@ -313,11 +316,11 @@ func writeList(b *strings.Builder, head, values string) {
 	}
 }
 
-func (g *guest) debianNetwork() string {
+func (g *guest) debianNetwork(servers, search string) string {
 	var b strings.Builder
 	b.WriteString("auto lo\niface lo inet loopback\n\n")
-	writeIf(&b, "        dns_nameservers %s\n", strings.Join(strings.Fields(g.conf["nameserver"]), " "))
-	writeIf(&b, "        dns_search %s\n", strings.Join(strings.Fields(g.conf["searchdomain"]), " "))
+	writeIf(&b, "        dns_nameservers %s\n", strings.Join(strings.Fields(servers), " "))
+	writeIf(&b, "        dns_search %s\n", strings.Join(strings.Fields(search), " "))
 	for _, index := range g.configuredNICs() {
 		p, dev := g.conf.ipConfig(index), "eth"+index
 		fmt.Fprintf(&b, "auto %s\n", dev)

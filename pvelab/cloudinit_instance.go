@@ -24,6 +24,8 @@ type cloudInitState struct {
 	// updatesNetwork is set if the data of the last boot asked for the network at each boot. cloud-init
 	// decides on the network before it reads the data of the current boot.
 	updatesNetwork bool
+	// seedKeys are the SSH keys that the provider's boothook has recorded, or nil.
+	seedKeys []string
 }
 
 // instanceData is what cloud-init applies once for each instance ID.
@@ -43,9 +45,9 @@ const cloudInitDisabledFile = "/etc/cloud/cloud-init.disabled"
 const imageInstance = "instance-id"
 
 // driveInstance returns the instance ID of PVE's own drive. A snippet's name stands for its content.
-func (g *guest) driveInstance() string {
+func (l *Lab) driveInstance(g *guest) string {
 	custom := guestconf.ParseProps(strings.TrimSpace(g.conf["cicustom"]), "user")
-	data := orDefault(custom["user"], g.userData(false)) + orDefault(custom["network"], g.networkConfig())
+	data := orDefault(custom["user"], g.userData(false)) + orDefault(custom["network"], l.networkConfig(g))
 	return fmt.Sprintf("%x", sha1.Sum([]byte(orDefault(custom["meta"], data))))
 }
 
@@ -64,15 +66,37 @@ func (s *guestSystem) runInstance(data instanceData) {
 	if data.disablesCloudInit {
 		s.files[cloudInitDisabledFile] = []byte{}
 	}
-	file := "/home/" + orDefault(data.user, "debian") + "/.ssh/authorized_keys"
-	if data.user == "root" {
-		file = strings.TrimPrefix(file, "/home")
+	s.addKeys(data.user, data.keys)
+}
+
+func keysFile(user string) string {
+	if user == "root" {
+		return "/root/.ssh/authorized_keys"
 	}
-	for _, key := range data.keys {
-		if !strings.Contains(string(s.files[file]), key+"\n") {
+	return "/home/" + orDefault(user, "debian") + "/.ssh/authorized_keys"
+}
+
+func (s *guestSystem) addKeys(user string, keys []string) {
+	for _, key := range keys {
+		if file := keysFile(user); !strings.Contains(string(s.files[file]), key+"\n") {
 			s.files[file] = append(s.files[file], key+"\n"...)
 		}
 	}
+}
+
+// followKeys does what the provider's boothook does: it applies the change of the keys in the meta data.
+func (s *guestSystem) followKeys(seed *guestSeed) {
+	former, file := s.cloudInit.seedKeys, keysFile(seed.user)
+	if former == nil {
+		former = seed.firstKeys
+	}
+	for _, key := range former {
+		if content, exists := s.files[file]; exists && !slices.Contains(seed.keys, key) {
+			s.files[file] = []byte(strings.ReplaceAll(string(content), key+"\n", ""))
+		}
+	}
+	s.addKeys(seed.user, slices.DeleteFunc(slices.Clone(seed.metaKeys), func(key string) bool { return slices.Contains(former, key) }))
+	s.cloudInit.seedKeys = append([]string{}, seed.metaKeys...)
 }
 
 // runDrive boots a guest's system with PVE's own drive.
@@ -80,7 +104,7 @@ func (g *guest) runDrive() {
 	image, system := g.run.image, g.run.system
 	system.runInstance(instanceData{instance: image[imageInstance], user: image["ciuser"], keys: sshKeyLines(image["sshkeys"])})
 	written := &guestSeed{}
-	written.network(g.noCloudNetwork())
+	written.network(g.noCloudNetwork("", ""))
 	system.cloudInit.devices, system.cloudInit.updatesNetwork = written.devices, false
 }
 
@@ -99,6 +123,9 @@ func (g *guest) runSeed(seed *guestSeed) {
 		}
 	}
 	seed.devices, state.updatesNetwork = state.devices, seed.updatesNetwork
+	if seed.firstKeys != nil {
+		g.run.system.followKeys(seed)
+	}
 	g.run.system.runInstance(seed.instanceData)
 }
 

@@ -21,6 +21,8 @@ import (
 // guestSeed is what cloud-init read at boot from the NoCloud seed in a guest's CD-ROM drive.
 type guestSeed struct {
 	instanceData
+	// metaKeys are the SSH keys in the meta data. firstKeys are those in the provider's boothook, or nil without one.
+	metaKeys, firstKeys []string
 	// host is the hostname that the seed sets, if any.
 	host string
 	// updatesNetwork is set if its data asks for the network at each boot, and networkDisabled if
@@ -121,7 +123,8 @@ func applySeed(files map[string]string) *guestSeed {
 	}
 	s.instance, s.host = about.InstanceID, about.HostName
 	s.network(files["network-config"])
-	_ = about.Keys.Decode(&s.keys) // The lab reads only a list.
+	_ = about.Keys.Decode(&s.metaKeys) // The lab reads only a list.
+	s.keys = slices.Clone(s.metaKeys)
 	for _, name := range []string{"vendor-data", "user-data"} {
 		if name == "vendor-data" && disablesVendorData(unpacked(files["user-data"])) {
 			continue
@@ -170,6 +173,9 @@ func disablesVendorData(userData string) bool {
 // config applies a cloud-config. Invalid YAML is recorded as an error and changes nothing else.
 func (s *guestSeed) config(what, content string) {
 	content = strings.TrimSpace(content)
+	if _, rest, isKeysHook := strings.Cut(content, "\nFIRST_KEYS = "); isKeysHook {
+		_ = json.NewDecoder(strings.NewReader(rest)).Decode(&s.firstKeys) // Any other script has no effect.
+	}
 	if content == "" || strings.HasPrefix(content, "#!") {
 		return
 	}

@@ -286,11 +286,6 @@ func (m Model) dataInputs() []attr.Value {
 	return append(m.userDataInputs(), m.VendorData, m.VendorDataWOVersion)
 }
 
-// instanceInputs returns the values that the instance ID is derived from, as far as a state contains them.
-func (m Model) instanceInputs() []attr.Value {
-	return append(m.dataInputs(), m.User, m.SSHKeys, m.PasswordWOVersion)
-}
-
 func (m Model) networkInputs() []attr.Value {
 	return append(m.networkConfigInputs(), m.Interfaces, m.DNS)
 }
@@ -311,6 +306,7 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	}
 	if !c.State.IsImported() {
 		boot.Before, boot.After = c.State.Login(), c.Config.Login()
+		boot.followsKeys = !c.Windows && seed.CanFollowKeys(files)
 		boot.NewPassword = isSet(c.Config.PasswordWOVersion) && !c.Config.PasswordWOVersion.Equal(c.State.PasswordWOVersion)
 		boot.removesPassword = isSet(c.State.PasswordWOVersion) && c.Config.PasswordWOVersion.IsNull()
 		boot.otherData = !sameValues(c.Config.dataInputs(), c.State.dataInputs())
@@ -338,10 +334,6 @@ func (c Change) nextBoot(ctx context.Context, files seed.Files) NextBoot {
 	return boot
 }
 
-func (m Model) derivesInstanceID() bool {
-	return !isSet(m.InstanceID) && !isSet(m.MetaData) && !isSet(m.MetaDataWOVersion)
-}
-
 // plannedID returns the instance ID that the guest will read, or "" if it is not known. It knows the ID in more cases
 // than the planned state, which for example leaves the ID unknown if the seed has a write-only value.
 func (c Change) plannedID(ctx context.Context, files seed.Files) string {
@@ -354,5 +346,5 @@ func (c Change) plannedID(ctx context.Context, files seed.Files) string {
 	case m.hidesSecret() || !areKnown(ctx, append(m.instanceInputs(), m.UserDataWO, m.VendorDataWO)...):
 		return ""
 	}
-	return m.instanceID(c.Prior.Scope, files)
+	return m.instanceID(Context{Scope: c.Prior.Scope, Former: c.State}, files)
 }

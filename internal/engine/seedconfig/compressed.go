@@ -77,15 +77,6 @@ func isSameDecoded(a, b types.String) bool {
 	return errA == nil && errB == nil && seed.IsSameUnpacked(string(decodedA), string(decodedB))
 }
 
-// keepsIDOfCompressedSecret reports whether a new seed image reuses the instance ID in the state instead of deriving it
-// again. It does if the ID was derived from write-only data with compressed parts, whose bytes vary with the CLI's
-// version, and no input of the ID has changed. For the write-only data, only its version attribute can show a change.
-func (d *Draft) keepsIDOfCompressedSecret() bool {
-	isDerived := d.Config.derivesInstanceID() && !d.HadInstanceID && isSet(d.State.InstanceID)
-	isCompressed := seed.HasCompressed(d.Config.UserDataWO.ValueString()) || seed.HasCompressed(d.Config.VendorDataWO.ValueString())
-	return isDerived && isCompressed && sameValues(d.Config.instanceInputs(), d.State.instanceInputs())
-}
-
 // hasCompressedSecret reports whether a write-only file has compressed parts.
 func (m Model) hasCompressedSecret() bool {
 	secrets := slices.AppendSeq([]attr.Value{m.UserDataWO, m.VendorDataWO, m.MetaDataWO}, maps.Values(m.Extra.FilesWO.Elements()))

@@ -60,7 +60,7 @@ func (m Model) inputsDigest(c Context, files seed.Files, mark string) string {
 		add("content", files.More[name])
 	}
 	if files.MetaData == "" {
-		add("instance_id", m.instanceID(c.Scope, files))
+		add("instance_id", m.instanceID(c, files))
 		add("host_name", m.hostName(c))
 	}
 	login := m.login(c)

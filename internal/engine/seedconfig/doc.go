@@ -4,7 +4,8 @@
 // # Changing what a seed contains
 //
 // Package seed writes the files, and a scenario in suites/seeds boots them. A plan compares digests of the inputs, so
-// existing images stay when only the bytes change. A new input needs a label in digest.go. former.go recognizes the
+// existing images stay when only the bytes change. A new input needs a label in digest.go. instance.go decides the
+// instance ID. former.go recognizes the
 // images of earlier releases. compressed.go recognizes data that another version of the CLI has compressed.
 //
 // The plan warns if a change makes cloud-init run again, or would lose a login (next_boot.go).

@@ -48,7 +48,7 @@ func (d *Draft) Plan(ctx context.Context) (Model, error) {
 	if err := d.Config.CheckSize(); err != nil {
 		return planned, err
 	}
-	if d.keepsIDOfCompressedSecret() {
+	if d.keepsDerivedID() {
 		d.Config.InstanceID = d.State.InstanceID
 		planned.InstanceID = d.State.InstanceID
 	}

@@ -75,7 +75,7 @@ func TestDraftPlansImageAndInstanceID(t *testing.T) {
 		"custom id added":          {config: named(given(script), "mine"), state: placed(t, given(script)), sameContext: true, image: fresh, instance: "mine"},
 		"custom id kept":           {config: named(given(other), "mine"), state: placed(t, named(given(script), "mine")), wasGiven: true, sameContext: true, image: fresh, instance: "mine"},
 		"custom id removed":        {config: given(script), state: placed(t, named(given(script), "mine")), wasGiven: true, sameContext: true, image: fresh},
-		"unknown context":          {config: given(script), state: placed(t, given(script)), noContext: true, image: fresh, instance: "unknown"},
+		"unknown context":          {config: given(script), state: placed(t, given(script)), noContext: true, image: fresh, instance: "old"},
 		"new context, same image":  {config: given(script), state: placed(t, given(script)), image: same},
 		"the same secret":          {config: secret(script, 1), state: placed(t, secret(script, 1)), sameContext: true, image: same, instance: "old"},
 		"new secret, same version": {config: secret(other, 1), state: placed(t, secret(script, 1)), sameContext: true, image: same, instance: "old"},

@@ -16,6 +16,9 @@ type Former struct {
 	Digest string
 	// HasGuest is set if the seed image belongs to a guest that may already have booted, with or without a seed image.
 	HasGuest bool
+	// FirstKeys are the SSH keys that the guest may have from a seed without [seed.FollowKeys], or nil until an apply has
+	// recorded them: see [Former.FirstKeysWith].
+	FirstKeys []string
 	// NotLegacy is set if the seed image is recorded as written by release 3128b596. Such an image does not have the
 	// oldest (legacy) format.
 	NotLegacy bool

@@ -61,7 +61,7 @@ func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (i
 		defaults.Domain = search[0]
 	}
 	if files.MetaData == "" {
-		image.InstanceID, defaults.HostName = m.instanceID(c.Scope, files), m.hostName(c)
+		image.InstanceID, defaults.HostName = m.instanceID(c, files), m.hostName(c)
 		if files.MetaData, err = seed.MetaData(image.InstanceID, defaults.HostName, login.Keys...); err != nil {
 			return image, err
 		}
@@ -75,7 +75,7 @@ func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (i
 	case system == seed.CloudInit && f != legacy:
 		files.NetworkConfig = seed.LowerMACs(files.NetworkConfig)
 	}
-	var below, cleanup string
+	var below, cleanup, keys string
 	if f != legacy && !c.ForTemplate {
 		if below, err = defaults.VendorData(files); err != nil {
 			return image, err
@@ -84,7 +84,12 @@ func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (i
 	if f == withCleanup && system == seed.CloudInit {
 		cleanup = seed.ProfileCleanup
 	}
-	if files.VendorData, err = login.VendorData(below, cleanup, files.VendorData); err != nil {
+	if f == current || f == withCleanup {
+		if keys, err = m.followKeys(c, files); err != nil {
+			return image, err
+		}
+	}
+	if files.VendorData, err = login.VendorData(below, cleanup, keys, files.VendorData); err != nil {
 		return image, err
 	}
 	if f == legacy {
@@ -102,14 +107,3 @@ func (m Model) hasOnlyFiles() bool {
 }
 
 func (m Model) hostName(c Context) string { return cmp.Or(m.HostName.ValueString(), c.HostName) }
-
-// instanceID returns the ID that the guest reads, given the configured files.
-func (m Model) instanceID(scope string, files seed.Files) string {
-	switch {
-	case files.MetaData != "":
-		return seed.InstanceIDIn(files.MetaData)
-	case m.InstanceID.ValueString() != "":
-		return m.InstanceID.ValueString()
-	}
-	return seed.InstanceID(scope, files, m.loginID()...)
-}

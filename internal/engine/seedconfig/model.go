@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -174,15 +173,6 @@ func (m Model) userData() (string, error) {
 // login returns the configured login.
 func (m Model) login(c Context) seed.Login {
 	return seed.Login{User: m.User.ValueString(), Password: textfile.Decode(m.PasswordWO.ValueString()), Owner: c.Owner, Keys: settings.KeyList.Items(m.SSHKeys)}
-}
-
-// loginID returns the parts of the login that go into the instance ID, so that cloud-init applies a
-// new user, new keys or a new password version.
-func (m Model) loginID() []string {
-	if m.User.IsNull() && m.SSHKeys.IsNull() && m.PasswordWOVersion.IsNull() {
-		return nil
-	}
-	return []string{m.User.ValueString(), strings.Join(settings.KeyList.Items(m.SSHKeys), "\n"), m.PasswordWOVersion.String()}
 }
 
 // CheckSize returns an error if the known parts of a configuration exceed the size limit of a seed.

@@ -57,6 +57,8 @@ type NextBoot struct {
 
 	Before, After Login
 	NewPassword   bool
+	// followsKeys is set if the guest applies a change of the attribute ssh_keys, whatever its instance ID.
+	followsKeys bool
 	// removesPassword is set if the seed no longer has a password.
 	removesPassword bool
 	// otherData is set if the seed's user data or vendor data changes.
@@ -101,7 +103,7 @@ func (b NextBoot) warnOfRun(diags *diag.Diagnostics, holds predict.Fact, detail 
 // guest.
 func (b NextBoot) warnOfFormerLogin(diags *diag.Diagnostics) {
 	const guide = `"Revoke a key" in the guide "Cloud-init seeds"`
-	if b.Before.hasKeyBeyond(b.After) {
+	if b.onceOnly(b.Before).hasKeyBeyond(b.After) {
 		summary := "A removed SSH key stays valid in the guest"
 		if isPartlyUnknown(b.After.Keys) || b.After.hidesData {
 			summary = "An SSH key that an unknown value replaces may stay valid in the guest"
@@ -140,19 +142,27 @@ func (b NextBoot) loginAdditions() []string {
 	if b.changesUser() || settings.IsUnknown(b.After.User) {
 		parts = append(parts, "a new user")
 	}
-	after := b.After
+	after := b.onceOnly(b.After)
 	if b.Before.hidesData {
 		// The old user data and vendor data are not available, so their SSH keys may be the same as the new ones.
 		after.dataKeys = nil
 	}
 	addsKnownKey := b.Before.Keys != nil && after.hasKeyBeyond(b.Before)
-	if addsKnownKey || isPartlyUnknown(b.After.Keys) {
+	if addsKnownKey || isPartlyUnknown(after.Keys) {
 		parts = append(parts, "a new SSH key")
 	}
 	if b.NewPassword {
 		parts = append(parts, "a new password")
 	}
 	return parts
+}
+
+// onceOnly returns the part of a login that is set up once for each instance ID, and never removed.
+func (b NextBoot) onceOnly(login Login) Login {
+	if b.followsKeys {
+		login.Keys = nil
+	}
+	return login
 }
 
 func isPartlyUnknown(value attr.Value) bool {

@@ -45,8 +45,9 @@ func TestDigestOfInputsStays(t *testing.T) {
 	m.Interfaces = types.MapValueMust(device.Type(t.Context()), map[string]attr.Value{"net0": device})
 	m.DNS = object(map[string]attr.Value{"servers": list("10.0.0.53"), "domain": types.StringValue("lan")})
 	m.Extra.Files = types.MapValueMust(types.StringType, map[string]attr.Value{"ks.cfg": types.StringValue("text\n")})
-	image, err := m.Image(Context{Scope: "uid", HostName: "web", MACs: map[string]string{"net0": "BC:24:11:00:00:01"}})
-	if want := "09e5823db02f55170b3e2b6cc9bdd4fea9166db0207a2be2076b49205eed0000"; err != nil || image.Digest != want {
+	const want = "09e5823db02f55170b3e2b6cc9bdd4fea9166db0207a2be2076b49205eed0000"
+	image, err := m.Image(Context{Scope: "uid", HostName: "web", MACs: map[string]string{"net0": "BC:24:11:00:00:01"}, Former: Former{Digest: want}})
+	if err != nil || image.Digest != want {
 		t.Errorf("got %q (error: %v), want %q", image.Digest, err, want)
 	}
 }

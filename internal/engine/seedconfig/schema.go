@@ -45,7 +45,7 @@ func (f Form) Attributes() map[string]schema.Attribute {
 			Optional: true, Computed: true, Validators: []validator.String{stringvalidator.LengthBetween(1, 64)},
 			MarkdownDescription: "The cloud-init instance id. When it changes, cloud-init runs the user data again at the next boot as " +
 				"on a new machine, and generates new SSH host keys. Defaults to a value derived from the user data, the vendor " +
-				"data, `user`, `ssh_keys` and `password_wo_version`. While it is constant, no new user, key or password reaches the guest.",
+				"data, `user` and `password_wo_version`. While it is constant, no new user or password reaches the guest.",
 		},
 		"host_name": schema.StringAttribute{
 			Optional: true, Validators: []validator.String{validators.DNSName()},
@@ -99,7 +99,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 	attributes["ssh_keys"] = schema.ListAttribute{
 		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
 		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them. " +
-			"A key that you remove stays valid in the guest until you [revoke it](../guides/seeds.md#revoke-a-key).",
+			"At the next boot, [added keys work and removed ones do not](../guides/seeds.md#revoke-a-key), and the user data does not run again.",
 	}
 	attributes[secret] = schema.StringAttribute{
 		Optional: true, WriteOnly: true, Validators: []validator.String{stringvalidator.LengthAtLeast(1), validators.Password(), alsoRequires(version(secret)), login{seed.Login{Password: given}}},

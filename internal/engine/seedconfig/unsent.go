@@ -69,7 +69,7 @@ func (d *Draft) derivesOtherID() bool {
 	if err != nil || d.Context == nil || !isSet(d.State.InstanceID) {
 		return false
 	}
-	return d.Config.instanceID(d.Context.Scope, files) != d.State.InstanceID.ValueString()
+	return d.Config.instanceID(Context{Scope: d.Context.Scope, Former: d.State}, files) != d.State.InstanceID.ValueString()
 }
 
 // fileVersions returns the names of the version attributes of the configured write-only files. It returns none if

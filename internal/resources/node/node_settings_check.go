@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
@@ -32,10 +33,11 @@ func warnOfInheritedDNS(ctx context.Context, c *objects.Change) {
 				return codec.Disk{Volume: codec.VolumeIn(value)}.IsCloudInit()
 			})
 			inherits := slices.ContainsFunc(keys, func(key string) bool { return config.Wanted(key) == "" })
-			usesGeneratedData := hasDrive && config.Wanted("cicustom") == ""
+			snippets := config.Wanted("cicustom")
+			usesGeneratedData := hasDrive && !strings.Contains(snippets, "network=") && !strings.Contains(snippets, "meta=")
 			return usesGeneratedData && inherits && !config.Template()
 		},
 	}
 	use.Warn(ctx, c, "VMs that use the node's DNS settings run their user data again at their next start", "the DNS settings of node "+node+" through cloud-init",
-		"They then create new SSH host keys. To avoid that, first give them the former values in cloud_init.dns.")
+		"They then create new SSH host keys. To avoid that, first give them the former name servers in cloud_init.dns.servers. For a new search domain, set ssh_deletekeys: false in their /etc/cloud/cloud.cfg.d.")
 }

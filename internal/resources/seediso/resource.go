@@ -130,6 +130,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	outdated = k.deleteUnused(ctx, state, outdated)
 	if plan.VolumeID.IsUnknown() {
 		k.former = state.former(ctx, req.Private, &resp.Diagnostics)
+		if keys := k.former.FirstKeysWith(plan.seed()); keys != nil {
+			privateFirstKeys.Set(ctx, resp.Private, keys, &resp.Diagnostics)
+		}
 		k.isRelocated = state.VolumeID.IsNull() || !plan.Node.Equal(state.Node) || !plan.Storage.Equal(state.Storage)
 		outdated = k.replace(ctx, contents(plan, writeOnly), state, &plan, outdated)
 		privateCTime.Set(ctx, resp.Private, k.ctime, &resp.Diagnostics)

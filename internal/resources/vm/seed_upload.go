@@ -106,6 +106,7 @@ func (s *seedWork) buildImage(ctx context.Context, config *guestconfig.Config, n
 	c := seedconfig.Context{
 		Owner: s.Guest.UID, Scope: s.Guest.UID, HostName: s.Plan.Name(), MACs: s.chooseMACs(config, given), NodeResolver: resolver, Former: s.saved.Former(s.State, prior),
 	}
+	s.saved.FirstKeys = c.Former.FirstKeysWith(given.Model)
 	repeats, builtFor := planned.Repeats(prior.Model), given.BuiltFor(c)
 	c.RepeatsSecrets = repeats && planned.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: s.State.Name(), MACs: guestnet.MACs(s.State)})
 	s.isRepeated = c.RepeatsSecrets || (repeats && builtFor == s.saved.WasBuiltFor(s.State, prior))

@@ -57,6 +57,9 @@ func TestBoot(t *testing.T) {
 		{"own", ownFiles, debian13},
 		{"ipv6", automaticIPv6, latest},
 		{"logins", changedLogins, latest},
+		{"keys", changedKeys, []string{netplan12, netplan13}},
+		{"keys-stored", storedKeys, []string{netplan12, netplan13}},
+		{"keys-root", keysOfRoot, latest},
 		{"yescrypt", hashedPassword, []string{netplan12, netplan13}},
 		{"vendor", vendorUsers, latest},
 		{"pinned", pinnedInstance, latest},
@@ -198,12 +201,6 @@ func userDataOfGuide(t *testing.T, section string) string {
 	return string(found[1])
 }
 
-// revocation returns the user data with which the guide revokes a key.
-func revocation(t *testing.T, key string) string {
-	t.Helper()
-	return regexp.MustCompile(`AAAA\w+`).ReplaceAllLiteralString(userDataOfGuide(t, "Revoke a key"), strings.Fields(key)[1])
-}
-
 // ejectedSeed follows the guide for clusters without shared storage, with an image whose cloud-init also runs
 // without a seed. The guest then enables cloud-init again, and gets what the plan would have warned of.
 func ejectedSeed(t *testing.T, g *guest) {
@@ -223,16 +220,16 @@ func ejectedSeed(t *testing.T, g *guest) {
 	}
 }
 
-// changedLogins replaces the key, the password and the user, and then revokes the key as the guide does.
+// changedLogins replaces the key, the password and the user, and then removes the key from both users.
 func changedLogins(t *testing.T, g *guest) {
 	g.apply(t, o{"seed.user": "ops", "seed.ssh_keys": []any{g.one}, "seed.password_wo": "first", "seed.password_wo_version": 1})
 	g.boot(t, facts{"logins": "ops:one", "passwords": "ops:first"})
-	g.apply(t, o{"seed.ssh_keys": []any{g.two}, "seed.password_wo": "second", "seed.password_wo_version": 2}, newInstance, keyStays)
-	g.boot(t, facts{"logins": "ops:one ops:two", "passwords": "ops:second"})
-	g.apply(t, o{"seed.user_data": revocation(t, g.one), "seed.instance_id": g.State.Get(t, "seed.instance_id")})
-	g.boot(t, facts{"logins": "ops:two"})
-	g.apply(t, o{"seed.user": "ann", "seed.instance_id": nil}, newInstance, userStays)
+	g.apply(t, o{"seed.ssh_keys": []any{g.two}, "seed.password_wo": "second", "seed.password_wo_version": 2}, newInstance)
+	g.boot(t, facts{"logins": "ops:two", "passwords": "ops:second"})
+	g.apply(t, o{"seed.user": "ann"}, newInstance, userStays)
 	g.boot(t, facts{"logins": "ann:two ops:two", "passwords": "ann:second ops:second"})
+	g.apply(t, o{"seed.ssh_keys": []any{g.one}})
+	g.boot(t, facts{"logins": "ann:one"})
 }
 
 // hashedPassword gives the default user, and then another, a hash of the kind that mkpasswd prints.
@@ -262,7 +259,7 @@ func pinnedInstance(t *testing.T, g *guest) {
 	g.apply(t, o{
 		"seed.ssh_keys": []any{g.one, g.two}, "seed.password_wo": "second", "seed.password_wo_version": 2, "seed.interfaces": onNet0("10.0.0.12"),
 	}, loginLost, networkLost)
-	g.boot(t, facts{"addresses": "10.0.0.11/24", "logins": "debian:one", "passwords": "debian:first", "runs": "user"})
+	g.boot(t, facts{"addresses": "10.0.0.11/24", "logins": "debian:one debian:two", "passwords": "debian:first", "runs": "user"})
 	g.apply(t, o{"seed.instance_id": "two"}, newInstance)
 	g.boot(t, facts{"addresses": "10.0.0.12/24", "logins": "debian:one debian:two", "passwords": "debian:second", "runs": "user user"})
 }
@@ -279,6 +276,6 @@ func sharedImage(t *testing.T, g *guest) {
 	}
 	insert([]any{g.one})
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "devices": "lan:1500", "lookup": mirror, "name": "image", "runs": "user"})
-	insert([]any{g.one, g.two}, newInstance)
-	g.boot(t, facts{"logins": "debian:one debian:two", "runs": "user user"})
+	insert([]any{g.one, g.two})
+	g.boot(t, facts{"logins": "debian:one debian:two", "runs": "user"})
 }

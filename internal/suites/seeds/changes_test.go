@@ -13,7 +13,7 @@ import (
 // file returns a file of the lab's running guest.
 func (v *vm) file(t *testing.T, name string) string {
 	t.Helper()
-	response, err := v.lab.Do(http.MethodGet, fmt.Sprintf("/nodes/pve1/qemu/%d/agent/file-read", vmid), map[string]string{"file": name})
+	response, err := v.lab.Do(http.MethodGet, fmt.Sprintf("/nodes/%s/qemu/%d/agent/file-read", v.State["node"], vmid), map[string]string{"file": name})
 	protocol.Must(t, err)
 	return fmt.Sprint(response)
 }
@@ -45,11 +45,14 @@ func TestNewInstanceIsAnnounced(t *testing.T) {
 		"seed: meta data removed":    {meta, o{"seed.meta_data": nil}, []string{newInstance}},
 		"seed: id moved":             {meta, o{"seed.meta_data": nil, "seed.instance_id": "one"}, nil},
 		"seed: password, meta data":  {meta, o{"seed.password_wo": "first", "seed.password_wo_version": 1}, []string{loginLost, "in the meta data"}},
-		"seed: key, constant id":     {pinned, o{"seed.ssh_keys": []any{keyTwo}}, []string{loginLost, keyStays, "seed.instance_id to a new value"}},
+		"seed: key, constant id":     {pinned, o{"seed.ssh_keys": []any{keyTwo}}, nil},
+		"seed: key, cloudbase-init":  {o{"seed.user_data": cloudbase, "seed.ssh_keys": []any{keyOne}}, o{"seed.ssh_keys": []any{keyTwo}}, []string{loginLost, keyStays, "seed.instance_id to a new value"}},
+		"seed: key, no vendor data":  {o{"seed.user_data": "#cloud-config\nvendor_data: {enabled: false}\n"}, o{"seed.ssh_keys": []any{keyTwo}}, []string{loginLost}},
+		"seed: key, other secret":    {secret, o{"seed.ssh_keys": []any{keyTwo}, "seed.user_data_wo": "#!/bin/sh\n"}, nil},
 		"seed: comment of a key":     {pinned, o{"seed.ssh_keys": []any{keyOne + "@laptop"}}, nil},
 		"seed: id removed":           {pinned, o{"seed.instance_id": nil}, []string{newInstance}},
 		"seed: same secret":          {secret, o{"name": "www"}, nil},
-		"seed: other secret":         {secret, o{"name": "www", "seed.user_data_wo": "#!/bin/sh\n"}, []string{newInstance}},
+		"seed: other secret":         {secret, o{"seed.user_data_wo_version": 2, "seed.user_data_wo": "#!/bin/sh\n"}, []string{newInstance}},
 		"seed: other secret, moved":  {secret, o{"seed.storage": "local", "seed.user_data_wo": "#!/bin/sh\n"}, nil},
 		"seed: other secret, device": {secret, o{`network["net1"]`: device(secondMAC), "seed.user_data_wo": "#!/bin/sh\n"}, nil},
 		"seed: key in data":          {keyInData(keyOne), keyInData(keyTwo), []string{newInstance, keyStays}},
@@ -98,7 +101,7 @@ func TestNewKeyIsAddedWithoutAdviceToKeepTheInstance(t *testing.T) {
 	v := newVM(t)
 	v.config = with(t, v.config, running)
 	v.change(t, o{"seed.user": "ops", "seed.ssh_keys": []any{keyOne}})
-	if plan := v.change(t, o{"seed.ssh_keys": []any{keyTwo}}); plan.Contains("instance_id") {
+	if plan := v.change(t, o{"seed.user_data": "#cloud-config\nssh_authorized_keys: [" + keyTwo + "]\n"}); plan.Contains("instance_id") {
 		t.Errorf("the plan advises what would lose the key: %s", plan)
 	}
 	if keys := v.file(t, "/home/ops/.ssh/authorized_keys"); !strings.Contains(keys, keyOne+"\n"+keyTwo) {
@@ -167,7 +170,7 @@ func TestSharedSeedIsPendingUntilTheBoot(t *testing.T) {
 func TestKeyThatBecomesUnknownMayStay(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
-	v.change(t, o{"seed.ssh_keys": []any{keyOne}})
+	v.change(t, o{"seed.user_data": cloudbase, "seed.ssh_keys": []any{keyOne}})
 	for want, keys := range map[bool][]any{true: {protocol.Unknown}, false: {keyOne, protocol.Unknown}} {
 		if _, plan := v.Plan(t, v.config.With(t, "seed.ssh_keys", keys)); plan.Contains("may stay valid") != want {
 			t.Errorf("want a warning: %t, got %s", want, plan)

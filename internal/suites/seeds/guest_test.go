@@ -31,9 +31,9 @@ type facts map[string]string
 type guest struct {
 	*vm
 	root, directory string
-	// one and two are public SSH keys, with which the guest tries to log in to itself.
-	one, two string
-	hostKey  string
+	// one, two and hand are public SSH keys, with which the guest tries to log in to itself.
+	one, two, hand string
+	hostKey        string
 	// announced is set if a plan has warned of new host keys since the last boot.
 	announced bool
 	// used collects the attributes of seed that guests were configured with.
@@ -44,7 +44,7 @@ func newGuest(t *testing.T, root string, used *sync.Map) *guest {
 	t.Helper()
 	g := &guest{vm: newVM(t), root: filepath.Join(os.Getenv(rootsVariable), root), directory: t.TempDir(), used: used}
 	g.write(t, "test/facts", "")
-	g.one, g.two = g.newKey(t, "one"), g.newKey(t, "two")
+	g.one, g.two, g.hand = g.newKey(t, "one"), g.newKey(t, "two"), g.newKey(t, "hand")
 	return g
 }
 

@@ -31,17 +31,24 @@ ethernets:
 func (v *vm) adoptReleased(t *testing.T, key string) {
 	t.Helper()
 	v.change(t, o{"seed.user_data": countsRuns, "seed.user": "root", "seed.ssh_keys": []any{key}, "seed.interfaces": onNet0("10.0.0.11")})
+	v.deriveWithKey(t, "root", key)
 	v.adopt(t, seed.Files{UserData: countsRuns, VendorData: "#cloud-config\nuser:\n    name: root\n", NetworkConfig: releasedNetwork})
+}
+
+func (v *vm) store(t *testing.T, volid string, image *seed.Image) {
+	t.Helper()
+	content, err := io.ReadAll(image.Open())
+	protocol.Must(t, err)
+	protocol.Must(t, v.lab.Hand.UploadImage(t.Context(), "pve1", volid, content))
 }
 
 // upload stores an image under the digest of its bytes, as releases did.
 func (v *vm) upload(t *testing.T, name records.Seed, image *seed.Image) records.Seed {
 	t.Helper()
-	content, err := io.ReadAll(image.Open())
-	protocol.Must(t, err)
+	var err error
 	name.Digest, err = image.SHA256()
 	protocol.Must(t, err)
-	protocol.Must(t, v.lab.Hand.UploadImage(t.Context(), "pve1", name.String(), content))
+	v.store(t, name.String(), image)
 	return name
 }
 
@@ -110,7 +117,7 @@ func TestReleasedSeedWithANewInstance(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
 	v.adoptReleased(t, keyOne)
-	wantWarnings(t, v.change(t, o{"seed.ssh_keys": []any{keyOne, keyTwo}}), newInstance, "postponed changes")
+	wantWarnings(t, v.change(t, o{"seed.user_data": countsRuns + "# Again.\n"}), newInstance, "postponed changes")
 }
 
 func TestReleasedSeedWithANewMAC(t *testing.T) {

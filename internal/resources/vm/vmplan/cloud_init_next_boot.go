@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -39,7 +37,7 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 	case insertsOtherSeed(c):
 		boot.At, boot.Instance = settings.At(vmsettings.CDROMGroup.Name), seedconfig.MaybeNewInstance
 	case vmmodel.DriveInState(c.State).Slot != "" || !settings.IsNull(c.Config.Values[vmsettings.CloudInitGroup.Name]):
-		v.describeOwnDrive(c, &boot)
+		v.describeOwnDrive(ctx, c, &boot)
 	case losesSeed(c):
 		warnOfRemovedSeed(ctx, c, f)
 	}
@@ -91,17 +89,13 @@ func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestp
 	}
 }
 
-func loginIn(fields map[string]attr.Value) seedconfig.Login {
-	return seedconfig.Login{User: fields["user"], Keys: fields["ssh_keys"]}
-}
-
 // describeFirstSeed describes the boot of a VM that had no seed.
 func describeFirstSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, boot *seedconfig.NextBoot) {
 	configured := c.Config.Seed()
 	hasLogin := !settings.IsNull(configured["user"]) || !settings.IsNull(configured["ssh_keys"]) // Otherwise it may be in the user data.
 	if vmmodel.DriveInState(c.State).Slot != "" && hasLogin {
 		given, _ := vmmodel.SeedOf(ctx, c.Config.Values["seed"], &f.Diagnostics)
-		boot.Before, boot.After = loginIn(settings.Fields(c.State.Values[vmmodel.EffectiveName])), given.Login()
+		boot.Before, boot.After = readOwnDrive(ctx, c).loginBefore(), given.Login()
 	}
 	if slices.ContainsFunc([]string{"instance_id", "meta_data", "meta_data_wo_version"}, func(name string) bool { return !settings.IsNull(configured[name]) }) {
 		boot.Instance = seedconfig.MaybeNewInstance
@@ -124,54 +118,4 @@ func formerMACs(c *guestplan.Change) []string {
 	}
 	slices.Sort(macs)
 	return macs
-}
-
-// describeOwnDrive describes the boot of a VM with Proxmox VE's cloud-init drive. Its instance id is a
-// digest of the user data and the network configuration, unless a snippet has the meta data.
-func (v *vmFacts) describeOwnDrive(c *guestplan.Change, boot *seedconfig.NextBoot) {
-	name := vmsettings.CloudInitGroup.Name
-	boot.At, boot.Renew = settings.At(name), "change the instance-id in the snippet of cloud_init.custom.meta"
-	boot.KeepHostKeys = "Proxmox VE derives the id from the VM's name, its MAC addresses and the settings of cloud_init. " +
-		"To keep the host keys, set ssh_deletekeys: false in the guest's /etc/cloud/cloud.cfg.d."
-	before := settings.Fields(c.State.Values[vmmodel.EffectiveName])
-	after := before
-	if c.Differs(name) {
-		after = plannedEffective(c)
-	}
-	// Proxmox VE's user data asks for the upgrade by default, and cloud-init runs it once for each instance id.
-	if !settings.IsFalse(after["upgrade"]) && settings.IsNull(settings.Fields(after["custom"])["user"]) && !plansWindows(c) {
-		boot.KeepHostKeys += " That boot also upgrades all packages, unless cloud_init.upgrade is false."
-	}
-	if before == nil || after == nil {
-		if c.Differs(name, "name") {
-			boot.Instance = seedconfig.MaybeNewInstance
-		}
-		return
-	}
-	differ := func(before, after map[string]attr.Value, names ...string) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return !settings.IsSame(before[name], after[name]) })
-	}
-	snippets, priorSnippets := settings.Fields(after["custom"]), settings.Fields(before["custom"])
-	changes := differ(priorSnippets, snippets, "user", "network")
-	if settings.IsNull(snippets["user"]) {
-		boot.Before, boot.After = loginIn(before), loginIn(after)
-		boot.NewPassword = v.changesPassword(c) && !settings.IsNull(settings.Fields(c.Config.Values[name])["password_wo"])
-		changesHostName := c.Differs("name") || differ(settings.Fields(before["dns"]), settings.Fields(after["dns"]), "domain")
-		changesUserSettings := changesHostName || differ(before, after, "user", "ssh_keys", "upgrade")
-		changes = changes || changesUserSettings || v.getsOtherPassword(c)
-	}
-	if settings.IsNull(snippets["network"]) {
-		changes = changes || differ(before, after, "interfaces", "dns") || changesMAC(c, maps.Keys(settings.Entries(after["interfaces"])))
-	}
-	switch {
-	case vmmodel.DriveInState(c.State).Slot == "":
-		boot.Before, boot.Instance = loginIn(c.State.Seed()), seedconfig.NewInstance
-	case differ(priorSnippets, snippets, "meta") || settings.IsUnknown(after["custom"]):
-		boot.Instance = seedconfig.MaybeNewInstance
-	case !settings.IsNull(snippets["meta"]):
-	case changes:
-		boot.Instance = seedconfig.NewInstance
-	case differ(before, after, "type"): // It may have been the default.
-		boot.Instance = seedconfig.MaybeNewInstance
-	}
 }

@@ -30,6 +30,9 @@ else
 	printf 'noarp\nnodelay\n' >>etc/dhcpcd.conf
 fi
 
+# probe.sh tries each key with each account, and a recent SSH server blocks a client after a few failures.
+! grep -qi PerSourcePenalties usr/sbin/sshd || echo 'PerSourcePenalties no' >etc/ssh/sshd_config.d/test.conf
+
 cat >etc/cloud/cloud.cfg.d/99_test.cfg <<'END'
 datasource_list: [NoCloud]
 ssh_genkeytypes: [ed25519]

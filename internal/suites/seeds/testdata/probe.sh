@@ -26,7 +26,7 @@ accounts() { echo root && ls /home; }
 # Each user:key that can log in and become root.
 logins() {
 	for user in $(accounts); do
-		for key in one two; do
+		for key in one two hand; do
 			id=$(ssh -nq -i /test/$key -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null \
 				-o KexAlgorithms=curve25519-sha256 "$user@127.0.0.1" sudo -n id -u)
 			[ "$id" != 0 ] || echo "$user:$key"
