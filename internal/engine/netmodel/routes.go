@@ -21,6 +21,16 @@ func prefixesOf(each proxmox.Object) []netip.Prefix {
 	return prefixes
 }
 
+// LostAddresses returns the addresses that an interface has, and no longer has in another network.
+func (n Network) LostAddresses(after Network, name string) (lost []string) {
+	for _, was := range prefixesOf(n[name]) {
+		if !slices.ContainsFunc(prefixesOf(after[name]), func(is netip.Prefix) bool { return is.Addr() == was.Addr() }) {
+			lost = append(lost, was.Addr().String())
+		}
+	}
+	return lost
+}
+
 // Gateway returns the node's default gateway for the IP version of an address, and its interface. That is "" without one.
 func (n Network) Gateway(like netip.Addr) (uplink string, gateway netip.Addr) {
 	key := "gateway"

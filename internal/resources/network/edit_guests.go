@@ -26,6 +26,8 @@ type guestDevice struct {
 	// vlan and mtu are 0 if the device has none.
 	vlan, mtu int
 	trunks    string
+	// gateways are those that PVE configures in the guest.
+	gateways []string
 	// isPending is set if the guest gets the device at its next start.
 	isPending bool
 }
@@ -75,10 +77,18 @@ func devicesOf(guest *guestconfig.Config, values map[string]string, isPending bo
 		}
 		isUnplugged := guest.Kind == guestconfig.KindContainer && number("link_down") == 1
 		if port := guestnet.PortOf(values[slot]); guestconfig.NetworkSlots.Has(slot) && !isUnplugged {
-			devices = append(devices, guestDevice{guest: guest, bridge: port.Bridge, vlan: number("tag"), mtu: number("mtu"), trunks: port.Trunks, isPending: isPending})
+			devices = append(devices, guestDevice{guest: guest, bridge: port.Bridge, vlan: number("tag"), mtu: number("mtu"), trunks: port.Trunks, gateways: gatewaysOf(values, slot), isPending: isPending})
 		}
 	}
 	return devices
+}
+
+// gatewaysOf reads a container's device, or the cloud-init settings of a VM's.
+func gatewaysOf(values map[string]string, slot string) []string {
+	addressing := cmp.Or(values["ipconfig"+strings.TrimPrefix(slot, "net")], values[slot])
+	ipv4, _ := settings.Prop{Name: "gw"}.Get(addressing)
+	ipv6, _ := settings.Prop{Name: "gw6"}.Get(addressing)
+	return []string{ipv4, ipv6}
 }
 
 // guestBridges returns the bridges that PVE builds for the VLANs of the devices.
@@ -177,6 +187,7 @@ func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.N
 	for _, device := range devices {
 		effects := []guestEffect{
 			device.effectOnPath(before, after), device.effectOnFiltering(before, after), device.effectOnVLANDevice(before, after), device.effectOnMTU(before, after),
+			device.effectOnGateway(before, after),
 		}
 		for _, effect := range effects {
 			if effect.summary == "" {
@@ -213,7 +224,7 @@ func (d guestDevice) effectOnPath(before, after netmodel.Network) guestEffect {
 		return guestEffect{summary: guestsAreCutOff, what: "cannot start any more", remedy: "Their trunks need a VLAN-aware bridge, and their vlan needs that or a port. Remove these settings, or keep the bridge as it is."}
 	}
 	if before[d.bridge]["autostart"] == "1" && after[d.bridge]["autostart"] != "1" {
-		return guestEffect{summary: guestsAreCutOff, what: "cannot start after the node's next reboot, which does not create the bridge", remedy: "Give them another bridge, or keep autostart."}
+		return guestEffect{summary: guestsAreCutOff, what: "cannot start after the node's next reboot, which does not create the bridge", remedy: "While one of them runs, the bridge gets no other change either. Give them another bridge, or keep autostart."}
 	}
 	for _, vlan := range append([]int{d.vlan}, netmodel.VLANsIn(d.trunks)...) {
 		switch was, is := before.GuestPath(d.bridge, vlan), after.GuestPath(d.bridge, vlan); {
@@ -271,6 +282,17 @@ func (d guestDevice) effectOnMTU(before, after netmodel.Network) guestEffect {
 		return guestEffect{summary: guestsAreCutOff, what: fmt.Sprintf("lose their large packets and cannot start any more, because their mtu exceeds %d", is), remedy: "Lower their mtu, or keep that of the bridge."}
 	case d.mtu <= 1 && is != was:
 		return guestEffect{summary: guestsNeedRestart, what: fmt.Sprintf("keep their MTU while the bridge's changes from %d to %d", was, is), remedy: "Stop and start them after the apply.", onlyIfConnected: true}
+	}
+	return guestEffect{}
+}
+
+// effectOnGateway reports that a bridge loses an address through which a guest routes. On a bridge without a way to the
+// switch, every guest does.
+func (d guestDevice) effectOnGateway(before, after netmodel.Network) guestEffect {
+	for _, address := range before.LostAddresses(after, d.bridge) {
+		if slices.Contains(d.gateways, address) || len(before.Ports(d.bridge)) == 0 {
+			return guestEffect{summary: guestsAreCutOff, what: "lose " + address + " as their gateway", remedy: "Give them another gateway, or keep that address."}
+		}
 	}
 	return guestEffect{}
 }

@@ -203,6 +203,22 @@ func TestBridgeEditNamesItsGuests(t *testing.T) {
 	planOf(t, lab, object, with("bridge", o{"ports": []any{"eth1"}})).Single(t, "cannot start any more: 102 (db).")
 }
 
+func TestRenumberedBridgeNamesTheGuestsThatRouteThroughIt(t *testing.T) {
+	t.Parallel()
+	lab := labWithCards(t)
+	with := func(address string, ports ...any) o {
+		return networkOf(o{"vmbr5": o{"bridge": o{"ports": ports}, "ipv4": o{"address": address}}})
+	}
+	object := objecttest.Created(t, lab, nodeNetwork, with("10.8.0.1/24"))
+	runGuest(t, lab, 101, "bridge=vmbr5")
+	planOf(t, lab, object, with("10.9.0.1/24")).Single(t, "lose 10.8.0.1 as their gateway: 101 (db).")
+	wantRun(t, object, with("10.8.0.1/23", "eth1"))
+	wantRun(t, object, with("10.8.0.2/23", "eth1"))
+	objecttest.Put(t, lab, "/nodes/pve1/qemu/101/config", byhand.Params{"ipconfig0": "ip=10.8.0.9/23,gw=10.8.0.2"})
+	power(t, lab, 101, "stop")
+	planOf(t, lab, object, with("10.9.0.1/24", "eth1")).Single(t, "lose 10.8.0.2 as their gateway: 101 (db).")
+}
+
 func TestVLANDeviceOnAVLANAwareBridgeReadsNoGuest(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
