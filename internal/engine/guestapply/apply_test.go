@@ -58,11 +58,10 @@ func TestApplyOutcomes(t *testing.T) {
 			defer cancel()
 			var diags diag.Diagnostics
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
-			a := &Apply{
-				Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store),
-				Plan: plan, action: "create it", timeout: time.Minute, Guest: test.guest, Unprovisioned: test.first,
-			}
-			finished := a.WithParts().Run(ctx, func(context.Context) error {
+			job := &Job{Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store), Plan: plan, action: "create it"}
+			a := New(&Shared{Job: job, Guest: test.guest, Unprovisioned: test.first})
+			a.Deadline.Extend(time.Minute)
+			finished := a.Run(ctx, func(context.Context) error {
 				if test.cancelled {
 					cancel()
 				}

@@ -8,37 +8,55 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
+// NextBoot is the part of an apply that tracks the changes that a running guest gets only at its next boot, although
+// PVE does not list them as pending.
+type NextBoot struct {
+	*Shared
+	Power *Power
+
+	cloudInit guests.PendingCloudInit
+}
+
+// load reads the changes of earlier applies from the private state.
+func (n *NextBoot) load(ctx context.Context, private tfbase.PrivateReader) {
+	n.cloudInit = guests.PrivateCloudInit.Get(ctx, private, n.Diags)
+}
+
+// forget drops all changes, because the guest has been down.
+func (n *NextBoot) forget() { n.cloudInit = guests.PendingCloudInit{} }
+
 // RecordCloudInit records the cloud-init changes that were written to a running VM.
-func (a *Apply) RecordCloudInit(ctx context.Context, changes guests.CloudInitChanges) {
-	if observeRunningGuest(ctx, a, len(changes.Keys) > 0) {
-		a.cloudInit.Add(changes)
+func (n *NextBoot) RecordCloudInit(ctx context.Context, changes guests.CloudInitChanges) {
+	if n.observeRunningGuest(ctx, len(changes.Keys) > 0) {
+		n.cloudInit.Add(changes)
 	}
 }
 
 // RecordStale records the changes that PVE has stored, but that a running container does not use until its next start.
 // The argument configs has the container's PVE configurations, from the oldest to the newest.
-func RecordStale(ctx context.Context, a *Apply, configs ...map[string]string) {
+func (n *NextBoot) RecordStale(ctx context.Context, configs ...map[string]string) {
 	follow := func(stale predict.Stale) predict.Stale {
 		for i, after := range configs[1:] {
-			stale = stale.After(configs[i], after, a.Decided.StandardBridges)
+			stale = stale.After(configs[i], after, n.Decided.StandardBridges)
 		}
 		return stale
 	}
-	if observeRunningGuest(ctx, a, len(follow(nil)) > 0) {
-		a.cloudInit.Stale = follow(a.cloudInit.Stale)
+	if n.observeRunningGuest(ctx, len(follow(nil)) > 0) {
+		n.cloudInit.Stale = follow(n.cloudInit.Stale)
 	}
 }
 
-// StaleSaver returns a function that calls [RecordStale] for a failed update, whose write may have taken effect despite
+// StaleSaver returns a function that calls [NextBoot.RecordStale] for a failed update, whose write may have taken effect despite
 // the error.
-func StaleSaver(a *Apply) WriteSaver {
-	isRecorded := a.Configured
+func (n *NextBoot) StaleSaver() WriteSaver {
+	isRecorded := n.Configured
 	return func(ctx context.Context, _ settings.Document, after *guestconfig.Config) {
-		if writes := a.writes(); !isRecorded && !a.Decided.RunsReinstall && !writes.Has(proxmox.OpStop) {
-			RecordStale(ctx, a, writes[0].Before.Current, after.Current)
+		if writes := n.writes(); !isRecorded && !n.Decided.RunsReinstall && !writes.Has(proxmox.OpStop) {
+			n.RecordStale(ctx, writes[0].Before.Current, after.Current)
 		}
 	}
 }
@@ -46,23 +64,23 @@ func StaleSaver(a *Apply) WriteSaver {
 // observeRunningGuest forgets the pending cloud-init changes if the guest was stopped or restarted since they were
 // written. It reports whether the guest may be running, so that new changes have to be recorded. It makes one API call
 // if a change is pending.
-func observeRunningGuest(ctx context.Context, a *Apply, hasChanges bool) bool {
-	wasDown := a.Power.Status() == "" || a.Power.Status() == guests.PowerStopped
+func (n *NextBoot) observeRunningGuest(ctx context.Context, hasChanges bool) bool {
+	wasDown := n.Power.Status() == "" || n.Power.Status() == guests.PowerStopped
 	if wasDown {
-		a.cloudInit = guests.PendingCloudInit{}
+		n.forget()
 	}
-	isPowerUntouched := a.Power.reached == "" && a.State.Provisioned() && !a.Decided.RunsReinstall
+	isPowerUntouched := n.Power.reached == "" && n.State.Provisioned() && !n.Decided.RunsReinstall
 	// Somebody may have started the guest since the state was read.
-	mayRun := !wasDown || (isPowerUntouched && !a.Kind.IsTemplate(a.Plan))
-	hasPendingChanges := hasChanges || !a.cloudInit.IsEmpty()
+	mayRun := !wasDown || (isPowerUntouched && !n.Kind.IsTemplate(n.Plan))
+	hasPendingChanges := hasChanges || !n.cloudInit.IsEmpty()
 	if !mayRun || !hasPendingChanges {
 		return false
 	}
-	status, err := a.Client.Status(ctx, a.Kind.Kind, a.Guest.Node, a.Guest.VMID)
+	status, err := n.Client.Status(ctx, n.Kind.Kind, n.Guest.Node, n.Guest.VMID)
 	if err != nil {
-		explain.AddWarning(a.Diags, "read the "+a.Kind.String()+"'s status, so reboot_required may miss its next reboot", err)
+		explain.AddWarning(n.Diags, "read the "+n.Kind.String()+"'s status, so reboot_required may miss its next reboot", err)
 		return !wasDown
 	}
-	a.cloudInit.Observe(a.Guest.Node, status)
+	n.cloudInit.Observe(n.Guest.Node, status)
 	return status.Running()
 }

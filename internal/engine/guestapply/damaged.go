@@ -19,7 +19,7 @@ const privateDamaged tfbase.PrivateKey[string] = "damaged"
 
 // checkResumedCopy fails if the clone or restore that an earlier run has started may have damaged volumes. It does not
 // destroy the guest, because the plan has not shown a destroy, and somebody may have used the guest since.
-func (c *createdGuest) checkResumedCopy(ctx context.Context) error {
+func (c *Creation) checkResumedCopy(ctx context.Context) error {
 	if c.damagedOn != "" {
 		return c.recordDamage(ctx, &proxmox.DamagedCopyError{Node: c.Guest.Node, Storage: c.damagedOn})
 	}
@@ -37,7 +37,7 @@ func (c *createdGuest) checkResumedCopy(ctx context.Context) error {
 
 // recordDamage checks whether err reports that the volumes of a new guest may be damaged. If so, it records that the
 // guest has to be replaced, and returns err with that advice. Any other error is returned unchanged.
-func (c *createdGuest) recordDamage(ctx context.Context, err error) error {
+func (c *Creation) recordDamage(ctx context.Context, err error) error {
 	damaged, isDamaged := errors.AsType[*proxmox.DamagedCopyError](err)
 	if !isDamaged {
 		return err

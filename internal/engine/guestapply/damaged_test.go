@@ -24,7 +24,7 @@ func TestFullPoolCondemnsOnlyAnUncheckedCopy(t *testing.T) {
 		cluster["/nodes/pve1/storage"] = []clienttest.Entry{{"storage": "tank", "type": "lvmthin", "active": 1, "total": 1 << 30, "avail": 0}}
 		a := volumeApply(cluster.Client(t))
 		a.WasConfigured, a.Plan.Values = test.wasConfigured, map[string]attr.Value{"linked_clone": types.BoolValue(test.isLinked)}
-		if err := a.createdGuest.checkResumedCopy(t.Context()); (err != nil) != test.isDamaged || proxmox.IsDamagedCopy(err) != test.isDamaged {
+		if err := a.Creation.checkResumedCopy(t.Context()); (err != nil) != test.isDamaged || proxmox.IsDamagedCopy(err) != test.isDamaged {
 			t.Errorf("%s: got %v, want a damaged copy: %t", name, err, test.isDamaged)
 		}
 	}

@@ -20,22 +20,15 @@ import (
 // fingerprintTimeout is the timeout for reading the fingerprints of detached volumes, which may list a storage.
 const fingerprintTimeout = 30 * time.Second
 
-// withDetached wraps the function work, so that it keeps [guests.PrivateDetached] up to date, also if it fails.
-func (v *Volumes) withDetached(work func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		if !v.State.Exists() {
-			return work(ctx)
-		}
-		detached := map[string]guests.Detached{}
-		maps.Copy(detached, guests.PrivateDetached.Get(ctx, v.Private, v.Diags))
-		proven, err := v.proveDetached(ctx, detached)
-		if err != nil {
-			return err
-		}
-		err = work(ctx)
-		v.recordDetached(ctx, detached, proven)
-		return err
+// loadDetached reads [guests.PrivateDetached] before an update, and proves the volumes that the update needs.
+func (v *Volumes) loadDetached(ctx context.Context) (err error) {
+	if !v.State.Exists() {
+		return nil
 	}
+	v.detached = map[string]guests.Detached{}
+	maps.Copy(v.detached, guests.PrivateDetached.Get(ctx, v.Private, v.Diags))
+	v.proven, err = v.proveDetached(ctx, v.detached)
+	return err
 }
 
 // proveDetached returns the former slots of the detached volumes that the update may change, and that are proven to be
@@ -68,7 +61,7 @@ func (v *Volumes) recreates() bool {
 	return v.Kind.Kind == guestconfig.KindContainer && v.Decided.ReplacesVolumes
 }
 
-func (v *Volumes) renamesVolumes() bool { return v.Location.Moves() || v.recreates() }
+func (v *Volumes) renamesVolumes() bool { return v.Moves() || v.recreates() }
 
 // FollowReinstall finds the new IDs of a reinstalled container's volumes by their slots, if some of them are or will be
 // detached. The argument before is the old container's configuration. After an error, these volumes are unproven.
@@ -90,14 +83,18 @@ func (v *Volumes) FollowReinstall(ctx context.Context, before map[string]string)
 }
 
 // recordDetached records the volumes that the update has detached. If it has stopped, reinstalled or migrated the guest,
-// which changes fingerprints, it also renews those of the volumes from the slots in proven.
-func (v *Volumes) recordDetached(ctx context.Context, detached map[string]guests.Detached, proven []string) {
+// which changes fingerprints, it also renews those of the proven volumes. It runs after a failure too.
+func (v *Volumes) recordDetached(ctx context.Context) {
+	if !v.State.Exists() {
+		return
+	}
 	if v.recreates() && v.reinstalled == nil {
 		return // A former ID may be another volume's now, whose fingerprint must not be recorded.
 	}
+	detached := v.detached
 	var due []string
 	if v.writes().Has(proxmox.OpStop) || v.Guest.Node != v.State.Node() || v.recreates() {
-		due = proven
+		due = v.proven
 	}
 	for slot, device := range guests.DevicesIn(v.State) {
 		if v.hasDetached(slot, device) {

@@ -3,9 +3,39 @@
 //
 // # Parts
 //
-// [Apply] has what all steps share. Each subject is a part with its own fields, such as [Turn], [Power] or [Volumes].
-// The parts embed the apply. They are not separate packages, because they call each other: a reboot waits for the
-// guest's turn in a rolling update, and a turn writes tags.
+// An apply has three levels, and each uses only those before it:
+//
+//  1. What all parts share. The [Job] is the approved plan, with the client and the diagnostics. [Shared] adds which
+//     guest it is for, its latest configuration, and the two flags Unprovisioned and Configured.
+//  2. The parts. Each is a struct for one subject. Its first fields are the parts that it may call, and the rest is its
+//     state, which only its own methods change. [New] creates them in an order in which each needs only earlier ones.
+//  3. The operation, [Apply]. It has all parts and no state of its own. Its methods are the steps that need several
+//     parts (steps.go, steps_power.go, save.go). Apply.perform has the order of every create and update, and calls the
+//     resource's function for the rest.
+//
+// The VM and the container extend the operation with parts and steps of their own, by the same rules. Package
+// suites/tree checks that no part has the operation, is in a cycle, or assigns a field of another.
+//
+//	part         changes in PVE                          remembers
+//	Deadline     nothing                                 the timeout, and whether it is an error
+//	Permission   a missing ownership marker              unused proofs of ownership
+//	Inheritance  nothing                                 the values from before the configured ones
+//	Power        the power state                         the state that was reached, and whether by a start
+//	NextBoot     nothing                                 changes that wait for a boot, such as cloud-init's
+//	Location     the pool; the node after a move by HA   the node that was chosen for a new guest
+//	Services     HA and replication                      that both are removed for a reinstall
+//	Config       settings and protection                 which attributes are not written; lost network devices
+//	Volumes      sizes, storages, deletions              the own, detached and leftover volumes; what may be deleted
+//	Creation     a restored guest; its marker            the creation's task, room, namesakes and damage
+//	drift        nothing                                 the guest as the plan showed it
+//	Turn         the group's tags                        the guest's turn and readiness in a rolling update
+//	Readiness    nothing                                 the addresses that the guest has reported
+//	DiskSwap     a VM's disks, and its power meanwhile   the staged disks and their room
+//	response     nothing                                 where the new state goes
+//
+// # Errors
+//
+// [Apply.Run] lets the error report itself. A new kind of error needs only the method report (report.go).
 //
 // # Changes since the plan
 //
@@ -21,6 +51,10 @@
 //
 // # Adding a step
 //
+// Write the step as a method of the part for its subject, or of a new part at the end of [New], and call it from the
+// operation. If it needs a part that is created later, it is a method of the operation instead. A step that handles
+// a failed update belongs at the end of Apply.perform, where the guest still has its turn.
+//
 //   - Call [Turn.Take] before the step stops or disconnects the guest.
 //   - Run a step that waits without changing the guest in [Permission.Wait], so that the next change reads
 //     the guest again.
@@ -35,7 +69,7 @@
 // # Protection
 //
 // An update that turns protection off does so before it deletes volumes. An update that turns protection on does so
-// afterwards (remove.go).
+// afterwards (protection.go, remove.go).
 //
 // # Network devices
 //

@@ -15,34 +15,34 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// drift finds what has changed in a guest since its plan.
+// drift is the part of an apply that finds what has changed in a guest since its plan.
 type drift struct {
-	*Apply
+	*Shared
+	Permission *Permission
+	Config     *Config
+	Volumes    *Volumes
+
 	// shown is the guest as the plan showed it. It is nil unless each ownership check compares the guest with the plan.
 	shown *guests.Expected
 }
 
-// asPlanned wraps the function work, so that it runs only if the guest has not changed since the plan.
-func (d *drift) asPlanned(work func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		if len(d.Decided.Missing) > 0 {
-			return fmt.Errorf("%s. Nothing was changed. First %s", guests.DescribeMissing(d.Decided.Missing), explain.MissingVolumeRemedy("the new volumes"))
-		}
-		if err := d.compareWithPlan(ctx); err != nil {
-			return err
-		}
-		return work(ctx)
+// check fails if the guest has changed since the plan. The argument hasCreationTask is set if the task that creates the
+// guest may still be running.
+func (d *drift) check(ctx context.Context, hasCreationTask bool) error {
+	if len(d.Decided.Missing) > 0 {
+		return fmt.Errorf("%s. Nothing was changed. First %s", guests.DescribeMissing(d.Decided.Missing), explain.MissingVolumeRemedy("the new volumes"))
 	}
+	return d.compareWithPlan(ctx, hasCreationTask)
 }
 
 // compareWithPlan makes every later ownership check compare the guest with the plan, and runs one such check before the
 // first change. The first change reuses the proof of ownership from that check.
-func (d *drift) compareWithPlan(ctx context.Context) error {
+func (d *drift) compareWithPlan(ctx context.Context, hasCreationTask bool) error {
 	// A guest that is still being created or recreated is not compared with the plan, because the creation still
 	// changes its devices. A container has all of its devices as soon as it has any, because a single task creates
 	// them.
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil
-	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.Volumes.givesUp)
+	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.givesUp)
 	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
 	recreates := d.Decided.ReplacesVolumes && d.Kind.Kind == guestconfig.KindContainer
 	wasConfigured := hasItsDevices && !recreates
@@ -54,20 +54,20 @@ func (d *drift) compareWithPlan(ctx context.Context) error {
 	}
 	d.shown = d.Kind.Expect(d.State)
 	d.shown.Destroys = recreates
-	d.journal.Compare = d.shown.Comparing(func(config *guestconfig.Config, writes proxmox.Writes) []string {
-		d.shown.Deletes = d.Decided.Deletes // A migration may have renamed the volumes that are to be deleted.
+	d.compareAtEachCheck(d.shown.Comparing(func(config *guestconfig.Config, writes proxmox.Writes) []string {
+		d.shown.Deletes = d.Volumes.Deletes // A migration may have renamed the volumes that are to be deleted.
 		changes := d.shown.Differences(config, d.slotsToChange(config))
 		if d.Configured {
 			return changes
 		}
 		return slices.Concat(changes, d.addedTags(config, writes), d.addedProtection(config, writes))
-	})
+	}))
 	switch _, err := d.Permission.Obtain(ctx); {
 	case proxmox.HasOwnership(err, proxmox.Gone):
 		// If a container is gone, its reinstall continues with the volumes in the holder container. Any other update of
 		// a missing guest fails at its next ownership check.
 		return nil
-	case proxmox.HasOwnership(err, proxmox.Stub) && !d.task.IsZero():
+	case proxmox.HasOwnership(err, proxmox.Stub) && hasCreationTask:
 		// The update first waits for the task that creates the guest. The next ownership check compares the guest.
 		return nil
 	case err != nil && !proxmox.HasOwnership(err, proxmox.Damaged):
@@ -82,7 +82,7 @@ func (d *drift) slotsToChange(config *guestconfig.Config) []string {
 	slots := slices.Clone(d.Decided.Touches)
 	if d.Configured { // All settings are written, so only pending volumes may still have to grow.
 		return slices.DeleteFunc(slots, func(slot string) bool {
-			size := d.Volumes.plannedChange(slot, "size_gib")
+			size := d.plannedChange(slot, "size_gib")
 			return !guests.MustGrow(guestconfig.SizeIn(d.shown.Devices[slot]), size) && !guests.MustGrow(guestconfig.SizeIn(config.Wanted(slot)), size)
 		})
 	}
@@ -102,7 +102,7 @@ func (d *drift) slotsToChange(config *guestconfig.Config) []string {
 // prevents the update.
 func (d *drift) addedProtection(config *guestconfig.Config, writes proxmox.Writes) []string {
 	blocksUpdate := config.Get(guests.ProtectionName) == "1" && len(d.Decided.NeedsUnprotected) > 0
-	if !blocksUpdate || d.turnsProtectionOff() || writes.Sets(guests.ProtectionName) {
+	if !blocksUpdate || d.Config.turnsProtectionOff() || writes.Sets(guests.ProtectionName) {
 		return nil
 	}
 	return []string{"it is protected now, which does not allow the change of " + strings.Join(d.Decided.NeedsUnprotected, ", ")}
@@ -125,7 +125,7 @@ func (d *drift) checkPower(ctx context.Context) error {
 // found stopped has to stay so: a running container would be restarted for a migration, and can neither move nor remove
 // a volume. A guest that is stopped for the move of a volume has to be running, because it is started afterwards.
 func (d *drift) neededPower() string {
-	movesOrDeletes := d.Location.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
+	movesOrDeletes := d.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
 	switch {
 	case guests.Stops(d.Plan, d.State), d.Decided.Resumes, d.Unprovisioned && !d.Decided.UndoesReinstall:
 		return ""

@@ -30,7 +30,12 @@ const readBackTimeout = 5 * time.Second
 
 // failedState builds the state of a failed update.
 type failedState struct {
-	*Apply
+	*Shared
+	Deadline   *Deadline
+	Permission *Permission
+	Power      *Power
+	Services   *Services
+
 	// saved is the state that is saved after the failed update.
 	saved settings.Document
 	// record is the part of that state which lists the applied settings and the known volumes.
@@ -50,25 +55,25 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 	if a.Guest.Node != "" {
 		state.SetNode(a.Guest.Node)
 	}
-	if a.marked {
+	if a.Permission.marked {
 		state.Values["uid"] = types.StringValue(a.Guest.UID)
 	}
-	if a.marked && !a.Kind.OnlyTemplates {
+	if a.Permission.marked && !a.Kind.OnlyTemplates {
 		state.Values["marked"] = types.BoolValue(true)
 	}
 	// After a failure, all configured settings count as applied only if the guest is still being created. For any other
 	// guest, only the settings that were really written are added below.
-	a.Configured = a.Configured && a.IsAsCopied()
+	a.SetConfigured(a.Configured && a.IsAsCopied())
 	a.saveApplied(state)
 	if len(a.writes()) > 0 {
-		(&failedState{Apply: a, saved: state}).saveWrites(ctx, more)
+		failed := &failedState{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Services: a.Services, saved: state}
+		failed.saveWrites(ctx, more)
 	}
-	if len(a.lostNICs) > 0 {
-		pending := slices.Compact(slices.Sorted(slices.Values(append(state.RebootRequired(), a.cloudInit.SortedKeys()...))))
+	if len(a.Config.lostNICs) > 0 {
+		pending := slices.Compact(slices.Sorted(slices.Values(append(state.RebootRequired(), a.NextBoot.cloudInit.SortedKeys()...))))
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(pending))
 	}
-	a.Kind.Identify(state)
-	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.response.saveState(ctx, state)
 	a.SavePrivate(ctx, state)
 }
 
@@ -108,7 +113,7 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 // false.
 func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 	writes := f.writes()
-	latest, isRead := f.journal.LastRead(f.Guest.VMID), f.read(ctx) == nil
+	latest, isRead := f.journal.LastRead(f.Guest.VMID), f.Permission.readLatest(ctx) == nil
 	if isRead {
 		latest = f.Latest
 	} else if latest == nil {
@@ -123,12 +128,12 @@ func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 			f.before.Current[key] = w.Before.Wanted(key)
 		}
 	}
-	if f.stoppedWaiting {
+	if f.Deadline.stoppedWaiting {
 		maps.Copy(f.after.Current, outstandingValues(writes, latest))
 	}
 	f.after.HideSetup()
 	maps.DeleteFunc(f.before.Current, func(_, value string) bool { return value == "" })
-	return isRead && !f.stoppedWaiting
+	return isRead && !f.Deadline.stoppedWaiting
 }
 
 // outstandingValues returns the values that the writes have sent, but that have not arrived in the guest's
@@ -204,7 +209,7 @@ func (f *failedState) leaveUnmanaged() {
 func (f *failedState) savePower() {
 	// HA carries out a start or stop only after the request's task has ended.
 	isLeftToHA := !settings.IsNull(f.State.Values[guestschema.HA.Name])
-	mayBeIncomplete := f.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall
+	mayBeIncomplete := f.Deadline.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall
 	isOpen := mayBeIncomplete && (f.writes().Has(proxmox.OpStart) || f.writes().Has(proxmox.OpStop))
 	hasJoined := groupsOf(f.before).Group != groupsOf(f.after).Group
 	switch {
@@ -278,7 +283,7 @@ func (f *failedState) saveVolumes() {
 // that device but could not read the result. If the device is still there, a destroy asks the user before it deletes
 // the volume, and the next removal only detaches the volume.
 func (f *failedState) disownDeleted() {
-	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.Volumes.givesUp(slot) }
+	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.givesUp(slot) }
 	f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, isGivenUp)
 	for _, g := range f.Kind.Table.Groups {
 		if g.Volume == nil || g.Slots == nil {

@@ -16,7 +16,8 @@ import (
 // example from its template, before the provider wrote the Terraform configuration's settings: see
 // [settings.Inheritance].
 type Inheritance struct {
-	*Apply
+	*Shared
+
 	// record is the guest's record of inherited values from before the update, or nil.
 	record *settings.Inheritance
 	// isImported is set if the guest was imported, and has no record of inherited values yet.
@@ -28,17 +29,13 @@ type Inheritance struct {
 	renewed []string
 }
 
-// CopyFrom records that the new guest gets the volumes and settings of a template, container or backup.
-func (h *Inheritance) CopyFrom(source *guestconfig.Config) {
-	h.Volumes.expectFrom(source)
-	h.copied = guests.ValuesOfCopy(source)
-}
+// copyFrom records that the new guest gets the settings of a template, container or backup.
+func (h *Inheritance) copyFrom(source *guestconfig.Config) { h.copied = guests.ValuesOfCopy(source) }
 
 // recordCopy reads the inherited values from the new guest itself, because the template or container that it was copied
 // from may have changed since it was read. Only the name and the description come from the original, because the API
 // call that copies a guest overwrites them.
 func (h *Inheritance) recordCopy(config *guestconfig.Config) {
-	h.Volumes.expectFrom(config)
 	source := h.copied
 	if source == nil {
 		return

@@ -11,28 +11,30 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// withLeftovers wraps the function work, so that it first deletes the volumes that an earlier apply has failed to
-// delete, because work may need their names. It also records the volumes that work fails to delete.
-func (v *Volumes) withLeftovers(work func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		failed := v.freeLeftovers(ctx)
-		// A container's reinstall destroys the container with all of its volumes.
-		mayDeleteUnproven := v.Decided.RunsReinstall && !errors.Is(failed, lifecycle.ErrProtected)
-		if failed != nil && (ctx.Err() != nil || mayDeleteUnproven) {
-			return failed
-		}
-		err := work(ctx)
-		// Try again: the update may have turned off protection, or a migration may have left the volumes on the old
-		// node.
-		if failed != nil && (err == nil || v.Guest.Node != v.State.Node()) {
-			err = errors.Join(err, v.freeLeftovers(ctx), v.read(ctx))
-		}
-		var left *lifecycle.LeftoverError
-		if errors.As(err, &left) && !left.Orphaned && left.VMID == v.Guest.VMID {
-			v.recordLeftovers(ctx, left.Volumes)
-		}
-		return err
+// freeLeftoversFirst deletes the volumes that an earlier apply has failed to delete, because the update may need their
+// names. It returns an error only if the update must not go on.
+func (v *Volumes) freeLeftoversFirst(ctx context.Context) error {
+	v.unfreed = v.freeLeftovers(ctx)
+	// A container's reinstall destroys the container with all of its volumes.
+	mayDeleteUnproven := v.Decided.RunsReinstall && !errors.Is(v.unfreed, lifecycle.ErrProtected)
+	if ctx.Err() != nil || mayDeleteUnproven {
+		return v.unfreed
 	}
+	return nil
+}
+
+// settleLeftovers records the volumes that the update has failed to delete. It gets the update's error, which may be
+// nil, and returns it together with its own.
+func (v *Volumes) settleLeftovers(ctx context.Context, err error) error {
+	// Try again: the update may have turned off protection, or a migration may have left the volumes on the old node.
+	if v.unfreed != nil && (err == nil || v.Guest.Node != v.State.Node()) {
+		err = errors.Join(err, v.freeLeftovers(ctx), v.Permission.readLatest(ctx))
+	}
+	var left *lifecycle.LeftoverError
+	if errors.As(err, &left) && !left.Orphaned && left.VMID == v.Guest.VMID {
+		v.recordLeftovers(ctx, left.Volumes)
+	}
+	return err
 }
 
 // freeLeftovers deletes the volumes that earlier applies failed to delete, if it can prove that they are still the same
@@ -57,7 +59,7 @@ func (v *Volumes) freeLeftovers(ctx context.Context) error {
 // settings.
 func (v *Volumes) saveLeftovers(state settings.Document) {
 	if len(guests.LeftoversOf(v.State))+len(v.Known.Leftovers) > 0 {
-		state.Values[settings.AppliedName] = v.Bookkeeping.Value()
+		state.Values[settings.AppliedName] = v.priorApplied()
 	}
 }
 
@@ -72,7 +74,7 @@ func (v *Volumes) recheckLeftovers(ctx context.Context) error {
 	if err != nil {
 		return &lifecycle.LeftoverError{VMID: v.Guest.VMID, Volumes: v.Known.Leftovers, Err: err}
 	}
-	v.Decided.Deletes = slices.DeleteFunc(slices.Clone(v.Decided.Deletes), func(d proxmox.Deletion) bool {
+	v.Deletes = slices.DeleteFunc(slices.Clone(v.Deletes), func(d proxmox.Deletion) bool {
 		return d.Slot == "" && slices.Contains(planned, d.Volume) && !slices.Contains(v.Known.Leftovers, d.Volume)
 	})
 	return nil
@@ -89,7 +91,7 @@ func (v *Volumes) recordLeftovers(ctx context.Context, volids []string) {
 			continue
 		}
 		v.Known.Leftovers = append(v.Known.Leftovers, volid)
-		if v.read(ctx) != nil || guests.SlotWith(v.Latest, volid) != "" {
+		if v.Permission.readLatest(ctx) != nil || guests.SlotWith(v.Latest, volid) != "" {
 			continue
 		}
 		// Without a fingerprint, the next run only reports the volume, and does not delete it.

@@ -2,8 +2,12 @@ package guestapply
 
 import (
 	"context"
+	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
@@ -11,7 +15,8 @@ import (
 // of a guest needs such a proof, and obtaining it costs a read of the guest. The proof is dropped in [Permission.Wait],
 // and once the apply has changed the guest in another way, such as by a reboot or through HA.
 type Permission struct {
-	*Apply
+	*Shared
+
 	// held is a proof of ownership that no request has used yet.
 	held *proxmox.Owned
 	// writesBefore is the number of writes that the apply had sent to the guest when that proof was obtained.
@@ -23,6 +28,8 @@ type Permission struct {
 	// obtained at the guest's first start, and stays valid during the wait for the guest. It is nil if there was no
 	// start.
 	completion *proxmox.Completion
+	// marked is set once the apply has written the ownership marker to a guest that had none.
+	marked bool
 }
 
 // Obtain runs the ownership check for the next change, unless an unused proof of ownership is available. It returns the
@@ -69,4 +76,37 @@ func (p *Permission) recordWrite(own *proxmox.Owned) {
 	if p.unspent = nil; own != nil && !own.Spent() {
 		p.unspent = own
 	}
+}
+
+// holdCompletion keeps the proof of ownership for the last write of a create.
+func (p *Permission) holdCompletion(completion *proxmox.Completion) { p.completion = completion }
+
+// mark writes the ownership marker to a guest that lacks it, if the plan has decided so.
+func (p *Permission) mark(ctx context.Context) error {
+	restores := !settings.IsTrue(p.State.Values["marked"]) && settings.IsTrue(p.Plan.Values["marked"])
+	needsMarker := !p.marked && (restores || guests.IsAdopting(p.State))
+	if !needsMarker {
+		return nil
+	}
+	if err := p.Client.Mark(ctx, p.Guest); err != nil {
+		return fmt.Errorf("write the marker: %w", err)
+	}
+	p.marked = true
+	return nil
+}
+
+// readLatest reads the guest's configuration from PVE into Latest, from which the new state is built.
+func (p *Permission) readLatest(ctx context.Context) error {
+	config, err := p.Client.Pending(ctx, p.Kind.Kind, p.Guest.Node, p.Guest.VMID)
+	if apierrors.IsNotFound(err) { // HA may have moved the guest to another node.
+		p.Take()
+		config, err = p.Obtain(ctx)
+		p.Take()
+	}
+	if err != nil {
+		return err
+	}
+	p.recordIdentity(config)
+	p.RecordLatest(config)
+	return nil
 }

@@ -3,7 +3,6 @@ package guestapply
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,13 +16,14 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/gueststate"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // Power is the part of an apply that starts, stops and reboots a guest.
 type Power struct {
-	*Apply
+	*Shared
+	Permission *Permission
+
 	// Started is set once the apply has started or restarted the guest.
 	Started bool
 
@@ -33,37 +33,6 @@ type Power struct {
 	// staysStopped is set if a recreated guest stays stopped, because its ownership marker records that it was not
 	// running before.
 	staysStopped bool
-}
-
-// StartNew sets a new guest's initial power state, then configures HA and replication.
-func (p *Power) StartNew(ctx context.Context) error {
-	p.Volumes.recordCreated()
-	if err := p.startWithServices(ctx); err != nil {
-		return err
-	}
-	if err := p.Turn.expectReady(ctx); err != nil {
-		return err
-	}
-	if mayReboot := !p.State.Provisioned() && p.Decided.Restarts; !mayReboot && len(p.Volumes.remainingSizes()) == 0 {
-		return nil
-	}
-	// An earlier run has started the guest, so changes may be pending. The proofs of ownership are dropped, because a
-	// reboot makes the PVE configuration in them outdated.
-	p.Permission.Forget()
-	if _, err := p.rebootIfPending(ctx); err != nil {
-		return err
-	}
-	return p.Volumes.growRemaining(ctx)
-}
-
-func (p *Power) startWithServices(ctx context.Context) error {
-	if err := p.start(ctx); err != nil {
-		return err
-	}
-	if err := p.Services.apply(ctx); err != nil {
-		return err
-	}
-	return p.Location.returnToNode(ctx)
 }
 
 // start sets a new guest's initial power state. A newly created guest is stopped, but a guest that an earlier run has
@@ -93,8 +62,9 @@ func (p *Power) bootWith(ctx context.Context, own *proxmox.Owned) error {
 	if err != nil {
 		return fmt.Errorf("start it: %w", err)
 	}
-	p.Permission.completion = completion
-	p.Latest, p.reached, p.Started = completion.Config(), guests.PowerRunning, true
+	p.Permission.holdCompletion(completion)
+	p.RecordLatest(completion.Config())
+	p.reached, p.Started = guests.PowerRunning, true
 	return nil
 }
 
@@ -105,50 +75,6 @@ func (p *Power) RunsAfterReinstall() bool {
 	othersMayStop := p.Unprovisioned || !settings.IsNull(p.State.Values[guestschema.HA.Name])
 	mayBeInterrupted := p.State.Status() == guests.PowerRunning && othersMayStop
 	return starts || mayBeInterrupted
-}
-
-// ChangeStopped stops a running guest, calls the function change, and starts the guest again even if change fails or
-// times out. In the meantime the ownership marker shows the guest as unfinished, so that the next run starts the guest
-// if this run is killed.
-func (p *Power) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
-	err := p.whileStopped(ctx, change, p.startWithServices)
-	if guests.Waits(p.Plan) {
-		p.found = nil // The guest reports its addresses only after the wait.
-	}
-	return err
-}
-
-func (p *Power) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
-	if err := p.Turn.Take(ctx); err != nil {
-		return err
-	}
-	if err := p.Replicas.removeAllJobs(ctx); err != nil { // Removing the jobs takes up to a minute, so it comes before the shutdown.
-		return err
-	}
-	if err := p.checkGuestState(ctx, p.Options(ctx).Steps(gueststate.Restart)); err != nil {
-		return err
-	}
-	err := p.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return lifecycle.Reopen(p.Guest, config)
-	})
-	if err != nil {
-		return err
-	}
-	if err = p.Set(ctx, lifecycle.PowerStopped); err == nil {
-		p.cloudInit = guests.PendingCloudInit{}
-		err = change(ctx)
-	} else if ctx.Err() != nil {
-		return err // The shutdown may still succeed, so the guest has to stay marked as unfinished.
-	}
-	if err != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = p.Afterwards(ctx)
-		defer cancel()
-	}
-	if again := start(ctx); again != nil {
-		return errors.Join(err, again)
-	}
-	return cmp.Or(err, p.Complete(ctx))
 }
 
 // warnIfLeftDown warns if a failed update has stopped a guest that should run, and has not started it again. It also
@@ -196,55 +122,6 @@ func (p *Power) warnIfGone(ctx context.Context, wasDestroyed bool) bool {
 	return true
 }
 
-// BringUp applies the planned power state to an updated guest, unless that state is stopped, and then configures HA and
-// replication. If changes are pending, it reboots the guest if the plan allows that, and otherwise warns about them. It
-// then grows the volumes that were pending. A VM that is to be paused is paused last, because PVE does not reboot a
-// paused VM.
-func (p *Power) BringUp(ctx context.Context) (restarted bool, err error) {
-	want, changesPower := p.Plan.Power(), guests.ChangesPower(p.Plan, p.State)
-	pausesLast := changesPower && want == guests.PowerPaused && p.Decided.Restarts
-	if changesPower && want != guests.PowerStopped && !pausesLast {
-		if err := p.Set(ctx, lifecycle.PowerState(want)); err != nil {
-			return false, err
-		}
-	}
-	if err := p.Services.apply(ctx); err != nil {
-		return false, err
-	}
-	if err := p.Location.returnToNode(ctx); err != nil {
-		return false, err
-	}
-	if restarted, err = p.rebootIfPending(ctx); err != nil {
-		return restarted, err
-	}
-	if err := p.Volumes.growRemaining(ctx); err != nil || !pausesLast {
-		return restarted, err
-	}
-	return restarted, p.Set(ctx, lifecycle.PowerPaused)
-}
-
-func (p *Power) rebootIfPending(ctx context.Context) (restarted bool, err error) {
-	if err := p.read(ctx); err != nil {
-		return false, err
-	}
-	waiting := append(p.Latest.PendingKeys(), p.cloudInit.SortedKeys()...)
-	if !slices.ContainsFunc(p.Kind.RebootsFor(p.Plan, waiting), p.restartsFor) {
-		p.warnOfPending(waiting)
-		return false, nil
-	}
-	if err := p.Turn.takeToReboot(ctx); err != nil {
-		return false, err
-	}
-	if err := p.restart(ctx); err != nil {
-		return false, err
-	}
-	p.Started, p.cloudInit = true, guests.PendingCloudInit{}
-	if err := p.read(ctx); err != nil {
-		return true, err
-	}
-	return true, stillPending(waiting, p.Latest)
-}
-
 // restartsFor reports whether the plan has announced a reboot for the pending change of a PVE key.
 func (p *Power) restartsFor(key string) bool {
 	if !p.Decided.Restarts {
@@ -259,33 +136,6 @@ func (p *Power) warnOfPending(waiting []string) {
 		added := slices.DeleteFunc(slices.Clone(waiting), func(key string) bool { return slices.Contains(p.State.RebootRequired(), key) })
 		p.Kind.PendingChanges(p.State, status, added).Warn(p.Diags, p.Kind.Kind, "")
 	}
-}
-
-// restart reboots the guest. Pending volumes that have to grow are grown while the guest is down, so that it boots with
-// their full size. That is skipped during an unfinished create or a reinstall, because their progress is recorded in
-// the ownership marker and must not be overwritten.
-func (p *Power) restart(ctx context.Context) error {
-	if len(p.Volumes.remainingSizes()) == 0 || !p.State.Provisioned() || p.Decided.RunsReinstall {
-		return lifecycle.Restart(ctx, p.Client, p.Guest, p.Options(ctx))
-	}
-	err := p.whileStopped(ctx, p.Volumes.growRemaining, p.boot)
-	p.found = nil // The guest has no addresses yet.
-	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
-		// Return a plain error, because a lastWriteError would be reported as a warning only. That would leave the
-		// guest unprovisioned, although the plan has provisioned = true.
-		return errors.New(err.Error())
-	}
-	return err
-}
-
-// stillPending returns an error if changes are still pending after a reboot. PVE only logs the pending changes that it
-// fails to apply.
-func stillPending(before []string, after *guestconfig.Config) error {
-	left := slices.DeleteFunc(after.PendingKeys(), func(key string) bool { return !slices.Contains(before, key) })
-	if len(left) == 0 {
-		return nil
-	}
-	return fmt.Errorf("it was rebooted, but Proxmox VE could not apply the pending change of %s: the log of its start task has the cause", strings.Join(left, ", "))
 }
 
 // Set changes the guest's power state.
@@ -309,7 +159,8 @@ func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.
 		// because the next plan may run without a refresh.
 		guests.PrivateStates.Drop(ctx, p.Private, p.Diags)
 	}
-	p.Latest, p.reached = before, string(want)
+	p.RecordLatest(before)
+	p.reached = string(want)
 	p.Started = want == lifecycle.PowerRunning && p.State.Status() != guests.PowerPaused
 	return nil
 }
@@ -330,7 +181,7 @@ func (p *Power) DiscardOptions(ctx context.Context) lifecycle.PowerOptions {
 
 // reporting connects the options' callbacks to the apply.
 func (p *Power) reporting(ctx context.Context, options lifecycle.PowerOptions) lifecycle.PowerOptions {
-	options.Progress, options.Located = progress(ctx), func(node string) { p.Guest.Node = node }
+	options.Progress, options.Located = progress(ctx), p.recordNode
 	options.Forced = func() {
 		warnOfPowerCut(p.Diags, proxmox.NameGuest(p.Kind.Kind, p.Guest.VMID, p.Plan.Text(p.Kind.NameAttribute), ""))
 	}
@@ -356,6 +207,15 @@ func warn(diags *diag.Diagnostics, summary, heading string, warnings []string) {
 	}
 }
 
+// recordReached records the power state that a step has brought the guest to, without [Power.Set].
+func (p *Power) recordReached(power string) { p.reached = power }
+
+// RecordStarted records that the guest has been started or restarted, so that the apply waits for it.
+func (p *Power) RecordStarted() { p.Started = true }
+
+// recordMarker takes from a guest's ownership marker whether the guest stays stopped.
+func (p *Power) recordMarker(marker records.Marker) { p.staysStopped = marker.Stopped }
+
 // Record records that the guest is running or stopped, if that differs from its last known state.
 func (p *Power) Record(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (p.Status() == guests.PowerStopped) {
@@ -365,8 +225,8 @@ func (p *Power) Record(power lifecycle.PowerState) {
 
 // entrypointAdvice returns advice for a container that did not start and has a configured entrypoint. The advice omits
 // the entrypoint's value, which may contain secrets.
-func (a *Apply) entrypointAdvice(err error) []string {
-	if !apierrors.IsFailedContainerStart(err) || a.Plan.Text("entrypoint") == "" {
+func (p *Power) entrypointAdvice(err error) []string {
+	if !apierrors.IsFailedContainerStart(err) || p.Plan.Text("entrypoint") == "" {
 		return nil
 	}
 	return []string{"The container has an entrypoint, which LXC runs in place of /sbin/init. Check that the template contains that program, " +

@@ -108,40 +108,40 @@ func checkSuccessorBackup(ctx context.Context, client *proxmox.Client, state set
 
 // recovers reports whether a new guest takes the place of the one in its backup, and so needs its MAC addresses. Any
 // other guest is a copy, which may run beside the original.
-func (a *Apply) recovers(volid string, backup *guestconfig.Config) bool {
+func (c *Creation) recovers(volid string, backup *guestconfig.Config) bool {
 	original, _ := strconv.Atoi(proxmox.BackupVMID(volid))
-	if original != 0 && original == a.Plan.VMID() {
+	if original != 0 && original == c.Plan.VMID() {
 		return true
 	}
-	return a.Kind.NewGuestOf(a.Managed).Replaces(a.Client.Facts, original) && guests.WasDestroyed(a.Client, original, backup.Description())
+	return c.Kind.NewGuestOf(c.Managed).Replaces(c.Client.Facts, original) && guests.WasDestroyed(c.Client, original, backup.Description())
 }
 
 // Restore creates the guest from its backup. The argument storage is the target for the volumes; "" means their
 // original storages.
-func (a *Apply) Restore(ctx context.Context, storage string) error {
-	node, volid := a.Plan.Node(), a.Plan.Text(guestschema.RestoreFromName)
-	backup, err := guests.ReadBackup(ctx, a.Client, node, volid)
+func (c *Creation) Restore(ctx context.Context, storage string) error {
+	node, volid := c.Plan.Node(), c.Plan.Text(guestschema.RestoreFromName)
+	backup, err := guests.ReadBackup(ctx, c.Client, node, volid)
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
 	}
-	if a.Kind.Kind == guestconfig.KindContainer {
+	if c.Kind.Kind == guestconfig.KindContainer {
 		// PVE defaults to "local", regardless of the container's original storage.
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
-	a.Inheritance.CopyFrom(backup)
-	err = a.RecordCreated(lifecycle.Restore(ctx, a.Client, lifecycle.RestoreSpec{
-		Kind: a.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: a.Location.Pool(),
-		Name: cmp.Or(a.Plan.Text(a.Kind.NameAttribute), backup.Name()), Description: a.DescriptionFrom(backup),
-		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
-		KeepsIdentity: a.recovers(volid, backup),
+	c.CopyFrom(backup)
+	err = c.Record(lifecycle.Restore(ctx, c.Client, lifecycle.RestoreSpec{
+		Kind: c.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: c.Pool(),
+		Name: cmp.Or(c.Plan.Text(c.Kind.NameAttribute), backup.Name()), Description: c.DescriptionFrom(backup),
+		LimitKiB: c.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: c.Plan.VMID(), Progress: c.Progress(ctx),
+		KeepsIdentity: c.recovers(volid, backup),
 	}))
-	if settings.IsUnknown(a.Plan.Values[guestschema.EarlierUIDsName]) {
-		a.Plan.Values[guestschema.EarlierUIDsName] = guests.EarlierUIDs(a.Client, a.Guest.VMID, backup.Description())
+	if settings.IsUnknown(c.Plan.Values[guestschema.EarlierUIDsName]) {
+		c.fillIn(guestschema.EarlierUIDsName, guests.EarlierUIDs(c.Client, c.Guest.VMID, backup.Description()))
 	}
-	_, isRecovery := guests.BackupsRead.Get(a.Client.Facts, volid)
-	recoversVM := isRecovery && a.Kind.Kind == guestconfig.KindVM && a.Plan.VMID() != 0
+	_, isRecovery := guests.BackupsRead.Get(c.Client.Facts, volid)
+	recoversVM := isRecovery && c.Kind.Kind == guestconfig.KindVM && c.Plan.VMID() != 0
 	if err != nil && recoversVM && ctx.Err() == nil {
-		return fmt.Errorf("%w\n\n%s", err, guests.FailedRestoreRemedy(a.Plan.VMID(), volid))
+		return fmt.Errorf("%w\n\n%s", err, guests.FailedRestoreRemedy(c.Plan.VMID(), volid))
 	}
 	return err
 }

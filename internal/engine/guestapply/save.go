@@ -6,16 +6,39 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
+
+// response is the part of an apply that writes the new state and identity for Terraform.
+type response struct {
+	*Job
+
+	state    *tfsdk.State
+	identity *tfsdk.ResourceIdentity
+	// readErr is the error for settings that could not be read into the state.
+	readErr error
+}
+
+func (r *response) writeTo(state *tfsdk.State, identity *tfsdk.ResourceIdentity) {
+	r.state, r.identity = state, identity
+}
+
+func (r *response) recordUnread(err error) { r.readErr = err }
+
+// saveState writes the new state, and warns of the settings that could not be read into it.
+func (r *response) saveState(ctx context.Context, state settings.Document) {
+	r.Kind.Identify(state)
+	explain.AddWarningAs(r.Diags, "Cannot read all settings of the guest", "read all settings of "+r.Kind.Describe(state), r.readErr)
+	state.Save(ctx, &r.state.Raw, r.Diags)
+}
 
 // Result returns the state after an apply: the plan, completed with what was read. Attributes
 // specific to VMs or containers may still be unknown.
@@ -30,9 +53,9 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 		a.Kind.Inherit(state, a.Latest, r.IsOnARMNode, attr.Value.IsUnknown)
 	}
 	state.Put(r.Object(a.Kind.Table, "", state.Object()))
-	a.readErr = r.Err()
+	a.response.recordUnread(r.Err())
 	if a.Latest != nil {
-		a.Kind.Report(state, a.Latest, a.cloudInit.SortedKeys(), true)
+		a.Kind.Report(state, a.Latest, a.NextBoot.cloudInit.SortedKeys(), true)
 		a.Kind.SavePending(ctx, a.Private, a.Latest, a.Diags)
 		a.saveAddresses(ctx, state)
 	} else {
@@ -57,16 +80,14 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 		a.saveApplied(state)
 	}
 	state.SetUnknownsNull()
-	a.Kind.Identify(state)
-	explain.AddWarningAs(a.Diags, "Cannot read all settings of the guest", "read all settings of "+a.Kind.Describe(state), a.readErr)
-	state.Save(ctx, &a.result.Raw, a.Diags)
+	a.response.saveState(ctx, state)
 	a.SavePrivate(ctx, state)
 	ownership := proxmox.Ours
 	if !state.Provisioned() {
 		ownership = proxmox.Unfinished
 	}
 	guests.SaveOwnership(ctx, a.Private, ownership, a.Diags)
-	guests.SaveIdentity(ctx, a.identity, state, a.Diags)
+	guests.SaveIdentity(ctx, a.response.identity, state, a.Diags)
 }
 
 // saveUnread fills in unknown devices and addresses from the prior state, for a guest that was not
@@ -85,19 +106,9 @@ func (a *Apply) saveAddresses(ctx context.Context, state settings.Document) {
 	if !state.Values["addresses_stale"].IsUnknown() {
 		return
 	}
-	found := a.found
-	if found == nil {
-		found = new(a.findAddresses(ctx))
-	}
+	found := a.Readiness.addresses(ctx)
 	found.Booted, found.Former = a.Power.Started, guestnet.StaticAddresses(a.State)
-	a.Kind.ReportAddresses(state, a.Latest, a.cloudInit.Withhold(*found), a.State.Values["addresses"], true)
-}
-
-// findAddresses queries a running guest for its addresses. It skips the query if the guest was just started without
-// wait_for, because the guest has no addresses yet.
-func (a *Apply) findAddresses(ctx context.Context) guestnet.FoundAddresses {
-	asks := a.Power.Status() == guests.PowerRunning && (guests.Waits(a.Plan) || !a.Power.Started)
-	return a.Kind.Addresses(ctx, a.Client, a.Latest, a.Plan, asks)
+	a.Kind.ReportAddresses(state, a.Latest, a.NextBoot.cloudInit.Withhold(found), a.State.Values["addresses"], true)
 }
 
 // SetIfUnknown sets a string attribute if it is unknown and value is not empty.
@@ -109,7 +120,7 @@ func SetIfUnknown(d settings.Document, name, value string) {
 
 // SavePrivate writes the private state that belongs to the given new state.
 func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
-	if a.marked {
+	if a.Permission.marked {
 		guests.PrivateAdopting.Drop(ctx, a.Private, a.Diags)
 	}
 	if a.Configured {
@@ -119,19 +130,10 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	if a.Configured || a.IsAsCopied() {
 		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasRevertIfKnown(a.Managed), a.Diags)
 	}
-	if a.task.IsZero() {
-		guests.PrivateTask.Drop(ctx, a.Private, a.Diags)
-	} else {
-		guests.PrivateTask.Set(ctx, a.Private, a.task.String(), a.Diags)
-	}
+	a.Creation.savePrivate(ctx, state)
 	a.Volumes.savePrivate(ctx, state)
-	successor.Forget(ctx, a.Private, a.Diags)
-	privateNamesake.SetOrDrop(ctx, a.Private, a.createdGuest.hasNamesake && !state.Provisioned(), a.Diags)
-	if state.Provisioned() {
-		privateDamaged.Drop(ctx, a.Private, a.Diags)
-	}
 	a.Inheritance.save(ctx)
-	a.cloudInit.Save(ctx, a.Private, a.Diags)
+	a.NextBoot.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }
 
@@ -142,7 +144,7 @@ func (a *Apply) saveApplied(state settings.Document) {
 		return
 	}
 	if savesPlan := !a.State.Exists() || !a.Diags.HasError(); savesPlan && a.IsAsCopied() {
-		state.Values[settings.AppliedName] = settings.Bookkeeping{Applied: a.sentPaths(), Known: a.Known}.Value()
+		state.Values[settings.AppliedName] = settings.Bookkeeping{Applied: a.sentPaths(), Known: a.Volumes.Known}.Value()
 		return
 	}
 	if a.State.Exists() {
@@ -150,8 +152,8 @@ func (a *Apply) saveApplied(state settings.Document) {
 	}
 	a.Volumes.saveLeftovers(state)
 	if created := a.Volumes.written(); a.Volumes.areKnown && len(created) > 0 && !a.Diags.HasError() {
-		a.Known = a.Known.WithSlots(created...)
-		state.Values[settings.AppliedName] = a.Bookkeeping.Value()
+		a.Volumes.AddKnown(created...)
+		state.Values[settings.AppliedName] = a.Volumes.priorApplied()
 	}
 }
 
@@ -183,7 +185,7 @@ func (a *Apply) AppliedWith(slots []string) attr.Value {
 	applied := a.Kind.ConfiguredPaths(a.Managed)
 	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })
 	maps.Copy(applied, a.Decided.Applied)
-	b := settings.Bookkeeping{Applied: applied, Known: a.Known, WasConfigured: true}
+	b := settings.Bookkeeping{Applied: applied, Known: a.Volumes.Known, WasConfigured: true}
 	b.Known.Slots = slots
 	return b.Value()
 }

@@ -17,9 +17,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// Services is the part of an apply that adds a guest to HA and replication, and removes it from both.
+// Services is the part of an apply that adds a guest to HA and replication, and removes it from both. It also runs
+// the replication jobs when an update changes the guest's volumes (replicas.go).
 type Services struct {
-	*Apply
+	*Shared
+	Deadline   *Deadline
+	Permission *Permission
+	Power      *Power
+
 	// released is set if the guest was removed from HA and replication in order to be recreated.
 	released bool
 }
@@ -27,8 +32,8 @@ type Services struct {
 // apply applies the planned replication and HA settings. It runs once the guest has its volumes
 // and power state, because HA takes over the guest as it is.
 func (s *Services) apply(ctx context.Context) error {
-	if s.isChanged(guestschema.Replication) && !s.Replicas.hasRemovedAllJobs() {
-		if err := s.Replicas.apply(ctx); err != nil {
+	if s.isChanged(guestschema.Replication) && !s.hasRemovedAllJobs() {
+		if err := s.applyJobs(ctx); err != nil {
 			return err
 		}
 	}
@@ -120,7 +125,7 @@ func (s *Services) Release(ctx context.Context) error {
 	})
 	var err error
 	if len(targets) > 0 {
-		err = s.Replicas.requireOriginals(ctx)
+		err = s.requireOriginals(ctx)
 	}
 	if err == nil {
 		err = lifecycle.StopReplicating(ctx, s.Client, s.Guest, recreated, targets)

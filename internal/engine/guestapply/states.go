@@ -14,37 +14,15 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
-// inAllowedState wraps the function work, so that it runs only if the guest's condition, such as a lock, allows all
-// planned steps. If the plan resumes a hibernated VM, that happens before work too.
-func (a *Apply) inAllowedState(work func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		if a.Decided.Resumes {
-			if err := a.mark(ctx); err != nil {
-				return err
-			}
-		}
-		if err := a.checkGuestState(ctx, a.Decided.Steps); err != nil {
-			return err
-		}
-		if a.Decided.Resumes {
-			if err := a.Power.setWith(ctx, a.Permission.Take(), lifecycle.PowerRunning); err != nil {
-				return err
-			}
-			a.State.SetStatus(guests.PowerRunning)
-		}
-		return work(ctx)
-	}
-}
-
 // checkGuestState returns an error if the guest's condition does not allow one of the steps. It waits for temporary
 // conditions of HA and QEMU. It does not wait for a lock, which the first API call that PVE rejects handles, unless
 // that call is a request to HA. It reads the guest's status only if the status can matter, and the next change reuses
 // the proof of ownership that it obtains.
-func (a *Apply) checkGuestState(ctx context.Context, steps gueststate.Steps) error {
+func (p *Permission) checkGuestState(ctx context.Context, steps gueststate.Steps) error {
 	if len(steps.Operations) == 0 {
 		return nil
 	}
-	config, err := a.Permission.Obtain(ctx)
+	config, err := p.Obtain(ctx)
 	if proxmox.HasOwnership(err, proxmox.Damaged) || proxmox.HasOwnership(err, proxmox.Gone) {
 		// There is nothing to check yet. A guest that has lost its ownership marker gets the marker first, and the
 		// reinstall of a container that is gone continues with its holder container.
@@ -54,20 +32,20 @@ func (a *Apply) checkGuestState(ctx context.Context, steps gueststate.Steps) err
 		return err
 	}
 	found := gueststate.Locked(config)
-	found.IsUp = guests.WasSeenUp(a.State)
-	hasHA := !settings.IsNull(a.State.Values[guestschema.HA.Name]) || !settings.IsNull(a.Plan.Values[guestschema.HA.Name])
-	needsHA, asksHA := hasHA && steps.DependOnHA(a.Kind.Kind), slices.ContainsFunc(steps.Operations, gueststate.Operation.AsksHA)
-	if needsHA || steps.DependOnQEMU(a.Kind.Kind) {
-		switch found, err = lifecycle.ReadState(ctx, a.Client, config); {
+	found.IsUp = guests.WasSeenUp(p.State)
+	hasHA := !settings.IsNull(p.State.Values[guestschema.HA.Name]) || !settings.IsNull(p.Plan.Values[guestschema.HA.Name])
+	needsHA, asksHA := hasHA && steps.DependOnHA(p.Kind.Kind), slices.ContainsFunc(steps.Operations, gueststate.Operation.AsksHA)
+	if needsHA || steps.DependOnQEMU(p.Kind.Kind) {
+		switch found, err = lifecycle.ReadState(ctx, p.Client, config); {
 		case apierrors.IsNotFound(err): // The guest has just moved to another node.
-			return a.awaitState(ctx, steps)
+			return p.awaitState(ctx, steps)
 		case err != nil:
 			return err
 		}
 	}
 	if asksHA {
 		// The guest's status does not show HA for an HA resource that is new or ignored.
-		found.Disarm = a.Client.View.DisarmMode(ctx)
+		found.Disarm = p.Client.View.DisarmMode(ctx)
 	}
 	judged := found.Judge(steps)
 	// PVE accepts a request to HA despite a lock, and HA's task then fails. A change of power waits for a backup by
@@ -77,15 +55,15 @@ func (a *Apply) checkGuestState(ctx context.Context, steps gueststate.Steps) err
 	if !judged.MayEnd() || isLockLeftToCall {
 		return judged.Err()
 	}
-	return a.awaitState(ctx, steps)
+	return p.awaitState(ctx, steps)
 }
 
 // awaitState waits until the guest's condition allows the steps, and records the node that the guest is on by then.
-func (a *Apply) awaitState(ctx context.Context, steps gueststate.Steps) error {
-	return a.Permission.Wait(func() error {
-		own, _, err := lifecycle.AwaitState(ctx, a.Client, a.Guest, nil, steps)
+func (p *Permission) awaitState(ctx context.Context, steps gueststate.Steps) error {
+	return p.Wait(func() error {
+		own, _, err := lifecycle.AwaitState(ctx, p.Client, p.Guest, nil, steps)
 		if err == nil {
-			a.Guest.Node = own.Node()
+			p.recordNode(own.Node())
 		}
 		return err
 	})

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -23,22 +21,30 @@ import (
 
 // DiskSwap is the part of an apply that stops a VM during its reinstall, replaces its disks, and starts it again.
 type DiskSwap struct {
-	*Apply
+	*Shared
+	Deadline   *Deadline
+	Permission *Permission
+	Power      *Power
+	Services   *Services
+	Volumes    *Volumes
+	Turn       *Turn
+
 	// staged are the new disks that the reinstall has created in spare slots. The reinstall is allowed to delete them
 	// again.
 	staged []string
-	// IgnoresRoom is set if ignore_checks overrules the checks of storages.
-	IgnoresRoom bool
 	// HasProvisionalFingerprints is set if better fingerprints of the old disks may be available once the VM runs
 	// again: see [vmreinstall.Outgoing.IsProvisional].
 	HasProvisionalFingerprints bool
 	// Room is the storage space that is reserved for growing the new disks, or nil.
 	Room *vmreinstall.Reservation
-	// Backup is set if the new disks come from a backup, whose settings the swap writes too.
-	Backup *vmreinstall.Backup
+	// backup is set if the new disks come from a backup, whose settings the swap writes too.
+	backup *vmreinstall.Backup
 	// OwesStart is set once the swap has begun to stop a VM that is to run afterwards.
 	OwesStart bool
 }
+
+// TakeFromBackup records that the new disks come from a backup.
+func (s *DiskSwap) TakeFromBackup(backup *vmreinstall.Backup) { s.backup = backup }
 
 // SwapIn stops a VM whose new disks are prepared, and attaches them in place of the old disks. It returns the swap as
 // recorded in the ownership marker. The argument resumed is set if an earlier run started the reinstall, and so may
@@ -71,7 +77,8 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	stoppedByEarlierRun := resumed && !swap.Stopped
 	wasAlreadyStopped := !wasUp && !stoppedByEarlierRun
 	swap.Stopped = wasAlreadyStopped || s.mustStayStopped()
-	s.Power.reached, s.OwesStart = guests.PowerStopped, !swap.Stopped
+	s.Power.recordReached(guests.PowerStopped)
+	s.OwesStart = !swap.Stopped
 	if swap.Stopped && s.Decided.ChecksNewDisks {
 		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}
@@ -88,8 +95,8 @@ func (s *DiskSwap) exchange(ctx context.Context, config *guestconfig.Config, fin
 		}
 		return nil
 	}
-	if s.Backup != nil {
-		if err := s.Backup.Swap(ctx, s.Client, s.Guest, fingerprints, stopped); err != nil {
+	if s.backup != nil {
+		if err := s.backup.Swap(ctx, s.Client, s.Guest, fingerprints, stopped); err != nil {
 			return fmt.Errorf("give the VM the disks and settings of the backup: %w", err)
 		}
 		return nil
@@ -105,9 +112,6 @@ func (s *DiskSwap) exchange(ctx context.Context, config *guestconfig.Config, fin
 	return nil
 }
 
-// RewriteSettings makes the apply write every configured setting, because a restore or its undoing replaces the VM's own.
-func (s *DiskSwap) RewriteSettings() { s.unchanged = nil }
-
 // readOutgoing reads the disks that the swap will detach, and runs before the shutdown. It drops the unused proof of
 // ownership, because it may have to list a storage, which can be slow.
 func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config, back bool) *vmreinstall.Outgoing {
@@ -117,8 +121,8 @@ func (s *DiskSwap) readOutgoing(ctx context.Context, config *guestconfig.Config,
 	}
 	if swap, _ := vmreinstall.SwapOf(config); back {
 		slots = append(slots, swap.ImportedSlots()...)
-	} else if s.Backup != nil {
-		slots = slices.AppendSeq(slots, maps.Keys(s.Backup.Imports))
+	} else if s.backup != nil {
+		slots = slices.AppendSeq(slots, maps.Keys(s.backup.Imports))
 	}
 	s.Permission.Take()
 	return vmreinstall.ReadOutgoing(ctx, s.Client, config, slots)
@@ -132,7 +136,7 @@ func (s *DiskSwap) reserveRoom(ctx context.Context, config *guestconfig.Config) 
 	})
 	if len(growth) > 0 && !s.IgnoresRoom {
 		s.Permission.Take()
-		s.Room, err = growth.Reserve(ctx, s.Client, config.Node, s.Turn.deadline.Suspend)
+		s.Room, err = growth.Reserve(ctx, s.Client, config.Node, s.Deadline.suspendable.Suspend)
 	}
 	return err
 }
@@ -177,7 +181,7 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string, runs bool) (*
 	if _, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, nil, options); err != nil {
 		return nil, fmt.Errorf("stop it: %w", err)
 	}
-	s.Power.reached = guests.PowerStopped
+	s.Power.recordReached(guests.PowerStopped)
 	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, outgoing.AfterStop(ctx), staying, !runs); err != nil {
 		return nil, fmt.Errorf("attach its old disks: %w", err)
 	}
@@ -197,11 +201,11 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string, runs bool) (*
 // Finish deletes the disks that a reinstall has replaced, except those in the argument spared. It is the last API call
 // of the apply.
 func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
-	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Decided.Deletes...), spared)
+	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Volumes.Deletes...), spared)
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}
-	s.Latest = config
+	s.RecordLatest(config)
 	return nil
 }
 
@@ -220,7 +224,7 @@ func (e *RolledBackError) Error() string {
 }
 
 // report adds the failed reinstall, and the result of its rollback, to the apply's diagnostics.
-func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagnostics) {
+func (e *RolledBackError) report(end ending) bool {
 	cause := describeFailure(e.Cause) + "." + explain.TaskLog(e.Cause)
 	if e.Err == nil {
 		cause = strings.ReplaceAll(cause, lifecycle.HAErrorSuffix, "")
@@ -231,16 +235,17 @@ func (e *RolledBackError) report(action, quorumRemedy string, diags *diag.Diagno
 		if strings.Contains(e.Err.Error(), gueststate.HAErrorRemedy) {
 			remedy = "Revert the configuration in the same apply that clears the HA error, or that apply reinstalls the VM again."
 		}
-		diags.AddError("Cannot "+action+": the reinstall failed, and so did its rollback",
+		end.fail("the reinstall failed, and so did its rollback",
 			fmt.Sprintf("%s\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.OldSystemNotReady, e.Err), remedy))
 	case e.OldSystemNotReady != nil:
-		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back, but the old system is not ready",
+		end.fail("the reinstall failed, and was rolled back, but the old system is not ready",
 			fmt.Sprintf("%s\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
-				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.OldSystemNotReady))+quorumRemedy)
+				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.OldSystemNotReady))+end.quorumRemedy)
 	default:
-		diags.AddError("Cannot "+action+": the reinstall failed, and was rolled back",
+		end.fail("the reinstall failed, and was rolled back",
 			cause+"\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
 	}
+	return false
 }
 
 // ReadStaged reads the VM, and records the new disks that are prepared for it, so that [DiskSwap.Finish] may delete

@@ -6,12 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
-	"sync/atomic"
-	"time"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -27,16 +21,20 @@ import (
 // Turn is the part of an apply that takes part in a rolling update. A guest in a rolling update group is a member, and
 // its turn is its right to be down while the other members serve.
 type Turn struct {
-	*Apply
-	// OnHalt, if set, is called when the rolling update is halted, so that this guest cannot get its turn to go down.
-	// It undoes what an earlier apply has prepared for that turn.
-	OnHalt func(context.Context) error
+	*Shared
+	Deadline   *Deadline
+	Permission *Permission
+	Power      *Power
+	Config     *Config
+	drift      *drift
 
+	// onHalt is the function of [Turn.OnHalt], or nil.
+	onHalt func(context.Context) error
+	// departed ends the wait of the other members for a guest that leaves their group: see [leaveGroup].
+	departed func()
 	// member represents the guest in its rolling update group. It is nil if the guest is in no group, or does not exist
 	// yet.
 	member *rolling.Member
-	// deadline is the apply's context if its timeout can be suspended. Otherwise it is nil.
-	deadline *rolling.Deadline
 	// notReady is set while the guest has the tag that shows its rolling update group that it is not ready.
 	// isSeenReady is set once the guest was seen ready again.
 	notReady, isSeenReady bool
@@ -50,37 +48,37 @@ type Turn struct {
 	tagsTurn bool
 }
 
-// withDeadline returns the apply's context, with its timeout. For a member of a rolling update group and for a VM's
-// reinstall, the timeout can be suspended.
-func (t *Turn) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if guests.PolicyOf(t.Plan).Group == "" && (!t.Decided.RunsReinstall || t.Kind.Kind != guestconfig.KindVM) {
-		return context.WithTimeout(ctx, t.timeout)
-	}
-	deadline, cancel := rolling.WithTimeout(ctx, t.timeout)
-	t.deadline = deadline
-	return deadline, cancel
-}
+// OnHalt sets a function that is called if the rolling update is halted, so that this guest cannot get its turn to go
+// down. That function undoes what an earlier apply has prepared for the turn.
+func (t *Turn) OnHalt(undo func(context.Context) error) { t.onHalt = undo }
 
-// inGroup calls the function work. If the guest is in a rolling update group, it joins the group first, and afterwards
-// waits until the guest is ready.
-func (t *Turn) inGroup(ctx context.Context, work func(context.Context) error) error {
+// enter joins the guest's rolling update group, if it has one, before the first change. Call [Turn.leave] at the end,
+// also after an error.
+func (t *Turn) enter(ctx context.Context) error {
 	if guests.PolicyOf(t.Plan).Group == "" {
-		defer leaveGroup(runfacts.Of[rolling.Run](t.facts), t.Kind, t.State)()
-		return work(ctx)
+		t.departed = leaveGroup(runfacts.Of[rolling.Run](t.facts), t.Kind, t.State)
+		return nil
 	}
 	t.join(ctx)
-	err := t.loadNotReady(ctx)
-	if err == nil {
-		err = t.checkTurnIsPossible(ctx)
+	if err := t.loadNotReady(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		err = work(ctx)
+	return t.checkTurnIsPossible(ctx)
+}
+
+// finish waits until a member is ready after the last change, and then removes its tag for not being ready.
+func (t *Turn) finish(ctx context.Context) error {
+	if err := t.AwaitReady(ctx); err != nil || !t.isSeenReady || !t.notReady {
+		return err
 	}
-	if err == nil {
-		err = t.AwaitReady(ctx)
-	}
-	if err == nil && t.isSeenReady && t.notReady {
-		err = t.TagReady(ctx, "")
+	return t.TagReady(ctx, "")
+}
+
+// leave records for the other members how the apply has ended. It gets the apply's error, which may be nil, and returns
+// it with its cause in the group.
+func (t *Turn) leave(ctx context.Context, err error) error {
+	if t.departed != nil {
+		t.departed()
 	}
 	m := t.member
 	if m == nil {
@@ -91,7 +89,7 @@ func (t *Turn) inGroup(ctx context.Context, work func(context.Context) error) er
 		return t.recordFailure(ctx, m.Cause(err))
 	}
 	if t.Power.Started && !t.isSeenReady {
-		m.Started(cmp.Or(m.ReadyTimeout, t.timeout))
+		m.Started(cmp.Or(m.ReadyTimeout, t.Deadline.timeout))
 	}
 	return nil
 }
@@ -107,7 +105,7 @@ func (t *Turn) recordFailure(expired context.Context, err error) error {
 	if !t.isSeenReady && !errors.As(err, &halted) {
 		m.Fail("its update failed in this apply")
 	}
-	ctx, cancel := t.Afterwards(expired)
+	ctx, cancel := t.Deadline.Afterwards(expired)
 	defer cancel()
 	// If removing a tag fails, the next update of this guest removes it.
 	var waited *WaitError
@@ -151,7 +149,7 @@ func (t *Turn) loadNotReady(ctx context.Context) (err error) {
 
 // join registers the apply with the guest's rolling update group, once the guest has a VMID.
 func (t *Turn) join(ctx context.Context) {
-	canJoin := t.deadline != nil && t.member == nil && t.Guest.VMID != 0
+	canJoin := t.Deadline.suspendable != nil && t.member == nil && t.Guest.VMID != 0
 	if !canJoin || guests.PolicyOf(t.Plan).Group == "" {
 		return
 	}
@@ -163,11 +161,12 @@ func (t *Turn) join(ctx context.Context) {
 		}
 		return t.Kind.Awaited(ctx, t.Client, config, own, policy.Checks.WaitFor)
 	}
-	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = t.Plan.Text(t.Kind.NameAttribute), t.timeout, guests.ClientKeyOf(t.Managed)
-	restarts := t.Decided.NeedsRestart || t.Decided.StopsToMove || t.Location.restartsToMigrate()
+	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = t.Plan.Text(t.Kind.NameAttribute), t.Deadline.timeout, guests.ClientKeyOf(t.Managed)
+	restarts := t.Decided.NeedsRestart || t.Decided.StopsToMove || t.restartsToMigrate()
 	goesDown := t.Decided.ReplacesVolumes || t.Decided.Disconnects || restarts
 	policy.NeedsTurn = goesDown && !t.Unprovisioned
-	t.member = runfacts.Of[rolling.Run](t.facts).Join(t.Client, policy, t.Guest, t.deadline, func(line string) { tfbase.LogInfo(ctx, line) })
+	t.member = runfacts.Of[rolling.Run](t.facts).Join(t.Client, policy, t.Guest, t.Deadline.suspendable, func(line string) { tfbase.LogInfo(ctx, line) })
+	t.Deadline.watchNodeOf(t.member)
 	t.member.Source, t.member.Former = t.Decided.SourceDigest, guests.PolicyOf(t.State).Group
 }
 
@@ -178,8 +177,8 @@ func (t *Turn) checkTurnIsPossible(ctx context.Context) error {
 		return nil
 	}
 	err := t.member.Admit(ctx)
-	if t.OnHalt != nil && rolling.Halts(err) {
-		return errors.Join(err, t.OnHalt(ctx))
+	if t.onHalt != nil && rolling.Halts(err) {
+		return errors.Join(err, t.onHalt(ctx))
 	}
 	return err
 }
@@ -207,7 +206,7 @@ func (t *Turn) takeIf(ctx context.Context, check func() error) error {
 		return err
 	}
 	t.Permission.Take() // The member has waited for its turn, and may have been frozen or halted meanwhile.
-	if err := t.Apply.checkGuestState(ctx, t.Decided.Steps); err != nil {
+	if err := t.Permission.checkGuestState(ctx, t.Decided.Steps); err != nil {
 		return err
 	}
 	before, err := t.tagTurn(ctx)
@@ -257,7 +256,7 @@ func (t *Turn) AwaitReady(ctx context.Context) error {
 		t.isSeenReady = true
 		return t.TagReady(ctx, "")
 	}
-	hook, cancel := t.Afterwards(ctx) // A rollback may have used up the apply's timeout.
+	hook, cancel := t.Deadline.Afterwards(ctx) // A rollback may have used up the apply's timeout.
 	defer cancel()
 	if err := m.RunAfterCommand(hook); err != nil {
 		return err
@@ -299,27 +298,6 @@ func (t *Turn) HaltGroup(reason string) {
 // IsNotReady reports whether the guest is a member of a rolling update group that is tagged as not ready.
 func (t *Turn) IsNotReady() bool { return t.notReady }
 
-// RollbackTimeout returns how long a VM may take to become ready after its reinstall was rolled back.
-func (t *Turn) RollbackTimeout() time.Duration {
-	policy := guests.PolicyOf(t.Plan)
-	return max(t.timeout, policy.ReadyTimeout) + policy.Pause
-}
-
-// reportNotReady adds the error for a member of a rolling update group that did not become ready.
-func (t *Turn) reportNotReady(waited *WaitError) {
-	limit, remedy := "timeouts.update", "Fix it or revert its configuration, and apply again. "
-	if !t.State.Exists() {
-		limit = "timeouts.create"
-	}
-	if t.createdGuest.hasNamesake {
-		remedy = "" // Reverting the Terraform configuration would replace this guest too.
-	}
-	detail := fmt.Sprintf("The cause: %s.\n\nNo other member of the group %q is taken down until this one is ready. %sIf it only needs more time, raise %s.",
-		waited.cause(), guests.PolicyOf(t.Plan).Group, remedy, cmp.Or(waited.limit, limit))
-	paragraphs := slices.Concat([]string{detail + t.quorumRemedy()}, t.untaintAdvice(), t.createdGuest.predecessorAdvice())
-	t.Diags.AddError(fmt.Sprintf("Cannot %s: %s", t.action, waited.outcome()), strings.Join(paragraphs, "\n\n"))
-}
-
 func (t *Turn) quorumRemedy() string {
 	if t.member == nil {
 		return ""
@@ -336,32 +314,21 @@ func (t *Turn) ProveReady(ctx context.Context) error {
 	return t.AwaitReady(ctx)
 }
 
-// checkAfterApply returns a function that waits for the readiness checks of a rolling update group's member after the
-// member's apply has ended. All callers share one wait. If the checks fail, the member stays tagged as not ready, so
-// the next run plans an update that waits again. The result is nil unless the guest is a running member that has not
-// passed its checks.
-func (t *Turn) checkAfterApply() func(context.Context) string {
-	if t.member == nil || t.isSeenReady || t.Power.Status() != guests.PowerRunning {
-		return nil
+// isUnchecked reports whether the guest is a running member of a rolling update group that has not passed its checks.
+func (t *Turn) isUnchecked() bool {
+	return t.member != nil && !t.isSeenReady && t.Power.Status() == guests.PowerRunning
+}
+
+// checkAlone waits for the readiness checks of a member, in an apply that does nothing else.
+func (t *Turn) checkAlone(ctx context.Context) error {
+	err := t.enter(ctx)
+	if err == nil {
+		err = t.tagNotReady(ctx)
 	}
-	late := (&Apply{
-		Approved: t.Approved, Kind: t.Kind, Client: t.Client, Diags: new(diag.Diagnostics), facts: t.facts,
-		Guest: t.Guest, Unprovisioned: true, Power: Power{reached: guests.PowerRunning},
-	}).WithParts()
-	var isBegun atomic.Bool // A caller that waits in a sync.Once would stop the clock of testing/synctest.
-	var err error
-	done := make(chan struct{})
-	return func(ctx context.Context) string {
-		if !isBegun.Swap(true) {
-			late.interrupted = ctx.Done()
-			bounded, cancel := late.Turn.withDeadline(ctx)
-			defer cancel()
-			err = late.Turn.inGroup(bounded, late.Turn.tagNotReady)
-			close(done)
-		}
-		<-done
-		return describeFailure(err)
+	if err == nil {
+		err = t.finish(ctx)
 	}
+	return t.leave(ctx, err)
 }
 
 // limitWait returns a context with ready_timeout, if the guest is a running member of a rolling update group that has
@@ -371,15 +338,6 @@ func (t *Turn) limitWait(ctx context.Context) (_ context.Context, done func()) {
 		return ctx, func() {}
 	}
 	return t.member.LimitWait(ctx)
-}
-
-// nodeDown returns a channel that is closed if the guest's node goes down during the guest's turn in the rolling
-// update.
-func (t *Turn) nodeDown() <-chan struct{} {
-	if t.member == nil {
-		return nil
-	}
-	return t.member.NodeDown()
 }
 
 // isLeftNotReady reports whether the guest is tagged as not ready without having had a turn in the rolling update
@@ -393,7 +351,7 @@ func (t *Turn) hasRecovered() bool { return t.isSeenReady && !t.hasTakenTurn }
 // expectReady makes a new, started member of a rolling update group pass its readiness checks if it replaces a member
 // of the same name. Other new members are not checked, because a later step of the run may install their service.
 func (t *Turn) expectReady(ctx context.Context) error {
-	if !t.createdGuest.hasNamesake || t.member == nil {
+	if t.member == nil {
 		return nil
 	}
 	if replaces, err := t.member.HasNamesake(ctx); err != nil || !replaces {

@@ -58,7 +58,7 @@ func (t *Turn) TagReady(ctx context.Context, rolledBack string) error {
 // retag writes the tags for the guest's planned rolling update and anti-affinity groups, after the function change has
 // edited them.
 func (t *Turn) retag(ctx context.Context, change func(*records.GroupTags)) error {
-	return t.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return t.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		return t.retagging(config, change), nil
 	})
 }

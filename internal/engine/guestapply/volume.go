@@ -22,7 +22,14 @@ import (
 // Volumes is the part of an apply that grows and moves a guest's volumes, and tracks which of them the provider has
 // created.
 type Volumes struct {
-	*Apply
+	*Shared
+	Permission *Permission
+	Config     *Config
+
+	// Known are the volumes that are the provider's own, and those that it has failed to delete.
+	Known proxmox.KnownVolumes
+	// Deletes are the volumes that the apply may delete, with the names that they have now.
+	Deletes proxmox.Deletions
 	// Grown contains the sizes that volumes were grown to, by slot.
 	Grown map[string]codec.Size
 
@@ -34,7 +41,38 @@ type Volumes struct {
 	renamed map[string]string
 	// reinstalled is the same for a container's reinstall, which precedes the migration: see [Volumes.FollowReinstall].
 	reinstalled map[string]string
+	// detached are the volumes that applies have detached, by their former slots.
+	detached map[string]guests.Detached
+	// proven are the slots of those that were proven to be the same before the update.
+	proven []string
+	// unfreed is why the leftovers of earlier applies could not be deleted before the update, or nil.
+	unfreed error
+	// adoptedUID is kept for the attribute "applied": see [settings.Bookkeeping].
+	adoptedUID string
 }
+
+// beginCreation records that the guest is new, and has no volumes yet.
+func (v *Volumes) beginCreation() { v.sourceSlots = guests.CreationSlots{} }
+
+// load reads what earlier applies have recorded about the guest's volumes, at the start of an update.
+func (v *Volumes) load(ctx context.Context, private guests.PrivateState, prior settings.Bookkeeping) {
+	v.Known, v.adoptedUID = prior.Known, prior.AdoptedUID
+	if v.Unprovisioned {
+		v.areKnown = guests.KnowsVolumes(ctx, v.State, private, v.Diags)
+		v.sourceSlots = guests.PrivateCreationSlots.Get(ctx, private, v.Diags).OrKnown(prior)
+	}
+}
+
+// priorApplied returns the prior state's attribute "applied", with the volumes that are known now.
+func (v *Volumes) priorApplied() attr.Value {
+	return settings.Bookkeeping{Applied: v.Applied, Known: v.Known, AdoptedUID: v.adoptedUID, WasConfigured: v.WasConfigured}.Value()
+}
+
+// AddKnown records that the volumes in some slots are the provider's own.
+func (v *Volumes) AddKnown(slots ...string) { v.Known = v.Known.WithSlots(slots...) }
+
+// CancelDeletions keeps the apply from deleting any volume that the plan deletes.
+func (v *Volumes) CancelDeletions() { v.Deletes = nil }
 
 // Grow grows volumes to their configured sizes, in order of their slots, and checks the result. It skips a null size,
 // and a pending volume that is not in its slot yet: see [Volumes.growRemaining].
@@ -117,19 +155,6 @@ func tooSmall(config *guestconfig.Config, sizes map[string]attr.Value) (slots []
 	return slots, err
 }
 
-// plannedChange returns the configured value of a device's attribute if the plan changes it, and otherwise nil.
-func (v *Volumes) plannedChange(slot, name string) attr.Value {
-	value := settings.Fields(v.Kind.DeviceIn(v.Managed, slot))[name]
-	if !settings.IsKnown(value) {
-		return nil
-	}
-	keepsVolume := v.changesOnly() && v.Decided.TakenBack[slot] == ""
-	if keepsVolume && settings.IsSame(value, settings.Fields(v.Kind.DeviceIn(v.State, slot))[name]) {
-		return nil
-	}
-	return value
-}
-
 // remainingSizes returns the planned sizes of the volumes that are still too small in the guest's latest configuration,
 // by slot.
 func (v *Volumes) remainingSizes() map[string]attr.Value {
@@ -150,7 +175,7 @@ func (v *Volumes) growRemaining(ctx context.Context) error {
 	if len(sizes) == 0 {
 		return nil
 	}
-	if err := v.read(ctx); err != nil {
+	if err := v.Permission.readLatest(ctx); err != nil {
 		return err
 	}
 	err := v.Grow(ctx, v.Latest, sizes)
@@ -164,7 +189,7 @@ func (v *Volumes) growRemaining(ctx context.Context) error {
 				slot, settings.InGiB(guestconfig.SizeIn(v.Latest.Wanted(slot))), guests.IncomingRemedy)
 		}
 	}
-	return v.read(ctx)
+	return v.Permission.readLatest(ctx)
 }
 
 // attachIncoming puts the pending volumes of a stopped guest into their slots, if the plan grows or moves them. A VM
@@ -175,7 +200,7 @@ func (v *Volumes) attachIncoming(ctx context.Context) error {
 		if !slices.ContainsFunc([]string{"size_gib", "storage", "format"}, changes) {
 			continue
 		}
-		err := v.Configure(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
+		err := v.Config.Write(ctx, func(config *guestconfig.Config) (update proxmox.ConfigUpdate, _ error) {
 			if guests.IsIncoming(config, slot) {
 				update.Set = map[string]string{slot: config.Wanted(slot)}
 			}
@@ -232,8 +257,8 @@ func (v *Volumes) CheckDeletions(config *guestconfig.Config) error {
 	for _, slot := range slices.Sorted(maps.Keys(config.Current)) {
 		// A pending volume gets its name only when the guest stops. So the plan lists it by its slot and by the request
 		// to allocate it, such as "local-lvm:8".
-		wasRequested := slices.ContainsFunc(v.Decided.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
-		if device := config.Get(slot); v.Kind.IsOwnVolume(config.VMID, slot, device) && !v.Decided.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
+		wasRequested := slices.ContainsFunc(v.Deletes, func(d proxmox.Deletion) bool { return d.Slot == slot && codec.RequestsVolume(d.Volume) })
+		if device := config.Get(slot); v.Kind.IsOwnVolume(config.VMID, slot, device) && !v.Deletes.Has(codec.VolumeIn(device)) && !wasRequested {
 			return &proxmox.UnplannedDeletionError{Slot: slot, Device: device}
 		}
 	}
@@ -292,15 +317,6 @@ func (v *Volumes) knownDisks() []string {
 		known = append(known, v.fromCreation(v.Latest)...)
 	}
 	return known
-}
-
-// givesUp reports whether the update removes the volume in a slot: an earlier apply has written the device, and the
-// Terraform configuration no longer has it.
-func (v *Volumes) givesUp(slot string) bool {
-	return !slices.Contains(v.Decided.Baseline.Staying, slot) && slices.ContainsFunc(v.Kind.Table.Groups, func(g *settings.Group) bool {
-		isVolumeSlot := g.Volume != nil && g.Has(slot)
-		return isVolumeSlot && v.Applied.Has(g.PathOf(slot)) && !v.Decided.Applied.Has(g.PathOf(slot))
-	})
 }
 
 // CurrentID returns the ID that a volume from the plan has now. The apply's migration may have renamed the volume.

@@ -31,17 +31,17 @@ func (v *Volumes) followMigration(ctx context.Context, before, after *guestconfi
 	for i, known := range v.Known.Leftovers {
 		v.Known.Leftovers[i] = v.CurrentID(known)
 	}
-	v.Decided.Deletes = slices.Clone(v.Decided.Deletes)
-	for i, deletion := range v.Decided.Deletes {
-		v.Decided.Deletes[i].Volume = v.CurrentID(deletion.Volume)
+	v.Deletes = slices.Clone(v.Deletes)
+	for i, deletion := range v.Deletes {
+		v.Deletes[i].Volume = v.CurrentID(deletion.Volume)
 		if deletion.Slot != "" && v.renamed[deletion.Volume] != "" { // The target may round the size.
-			v.Decided.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
+			v.Deletes[i].Size = guestconfig.SizeIn(after.Wanted(deletion.Slot))
 		}
 	}
 	if err := v.checkMigrated(ctx, before, after); err != nil {
 		// It is not proven what the volumes that the plan deletes are named after the migration, so none of them may be
 		// deleted by name. A leftover volume is deleted only if its fingerprint matches.
-		v.Decided.Deletes = nil
+		v.Deletes = nil
 		return err
 	}
 	return nil
@@ -62,7 +62,7 @@ func (v *Volumes) checkMigrated(ctx context.Context, before, after *guestconfig.
 			was = before.Get(slot) // A pending value may have an outdated size.
 		}
 		isRenamed := found != old.Volume
-		isOther := (isRenamed || v.Decided.Deletes.Has(found)) && !isSameSize(guestconfig.SizeIn(was), guestconfig.SizeIn(is))
+		isOther := (isRenamed || v.Deletes.Has(found)) && !isSameSize(guestconfig.SizeIn(was), guestconfig.SizeIn(is))
 		if isRenamed && !isOther {
 			var err error
 			if isOther, err = v.Client.View.SharesStorage(ctx, before.Node, old.Storage()); err != nil {

@@ -37,11 +37,11 @@ func TestVolumeAfterAMigrationIsTheSameOrAnother(t *testing.T) {
 			before.Pending = map[string]string{"scsi0": test.pending}
 		}
 		if test.deletes {
-			a.Decided.Deletes = proxmox.Deletions{proxmox.DeletionOf("scsi0", test.was)}
+			a.Volumes.Deletes = proxmox.Deletions{proxmox.DeletionOf("scsi0", test.was)}
 		}
 		err := a.Volumes.followMigration(t.Context(), before, vmHaving("scsi0", test.is))
-		if (err != nil) != test.isOther || len(a.Decided.Deletes) > 0 {
-			t.Errorf("%s: got %v and the deletions %v, want none, and an error: %t", name, err, a.Decided.Deletes, test.isOther)
+		if (err != nil) != test.isOther || len(a.Volumes.Deletes) > 0 {
+			t.Errorf("%s: got %v and the deletions %v, want none, and an error: %t", name, err, a.Volumes.Deletes, test.isOther)
 		}
 	}
 }
@@ -51,18 +51,18 @@ func TestNamesOfVolumesToDeleteFollowAMigration(t *testing.T) {
 	t.Parallel()
 	const two, three, five = "tank:vm-101-disk-2", "tank:vm-101-disk-3", "tank:vm-101-disk-5"
 	a := volumeApply(nil)
-	a.Known.Leftovers = []string{volumeZero, two, five}
-	a.Decided.Deletes = proxmox.Deletions{{Volume: three, Slot: "scsi0", Size: 2047 << 20}, {Volume: two, Size: 1 << 30}, {Volume: five, Slot: "scsi1", Size: 1 << 30}}
+	a.Volumes.Known.Leftovers = []string{volumeZero, two, five}
+	a.Volumes.Deletes = proxmox.Deletions{{Volume: three, Slot: "scsi0", Size: 2047 << 20}, {Volume: two, Size: 1 << 30}, {Volume: five, Slot: "scsi1", Size: 1 << 30}}
 	before := vmHaving("unused0", two, "scsi0", three+",size=2047M")
 	after := vmHaving("unused0", volumeZero, "scsi0", two+",size=2G", "scsi1", five+",size=8G")
 	if err := a.Volumes.followMigration(t.Context(), before, after); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{volumeZero, five}; !slices.Equal(a.Known.Leftovers, want) {
-		t.Errorf("the leftovers are %v, want %v", a.Known.Leftovers, want)
+	if want := []string{volumeZero, five}; !slices.Equal(a.Volumes.Known.Leftovers, want) {
+		t.Errorf("the leftovers are %v, want %v", a.Volumes.Known.Leftovers, want)
 	}
 	want := proxmox.Deletions{{Volume: two, Slot: "scsi0", Size: 2 << 30}, {Volume: volumeZero, Size: 1 << 30}, {Volume: five, Slot: "scsi1", Size: 1 << 30}}
-	if !slices.Equal(a.Decided.Deletes, want) {
-		t.Errorf("the deletions are %v, want %v", a.Decided.Deletes, want)
+	if !slices.Equal(a.Volumes.Deletes, want) {
+		t.Errorf("the deletions are %v, want %v", a.Volumes.Deletes, want)
 	}
 }

@@ -32,9 +32,9 @@ const volumeZero, volumeOne = "tank:vm-101-disk-0", "tank:vm-101-disk-1"
 func volumeApply(client *proxmox.Client) *Apply {
 	var resp resource.UpdateResponse
 	allocatePrivate(&resp.Private)
-	a := &Apply{Kind: vmmodel.Kind, Client: client, Diags: new(diag.Diagnostics), Private: resp.Private}
+	a := New(&Shared{Job: &Job{Kind: vmmodel.Kind, Client: client, Diags: new(diag.Diagnostics), Private: resp.Private}})
 	a.Guest = proxmox.Guest{Kind: guestconfig.KindVM, VMID: 101, Node: "pve1", UID: pvetest.UIDA}
-	return a.WithParts()
+	return a
 }
 
 // vmHaving returns the configuration of VM 101 with pairs of slots and devices.
@@ -154,7 +154,7 @@ func TestOnlyARequestedVolumeIsDeletedByItsSlot(t *testing.T) {
 		{Slot: "scsi0", Volume: volumeOne}:  false,
 	} {
 		a := volumeApply(nil)
-		a.Decided.Deletes = proxmox.Deletions{planned}
+		a.Volumes.Deletes = proxmox.Deletions{planned}
 		if err := a.Volumes.CheckDeletions(vmHaving("scsi0", volumeZero)); (err == nil) != isAllowed {
 			t.Errorf("the plan deletes %+v: got %v, want it allowed: %t", planned, err, isAllowed)
 		}
@@ -182,13 +182,13 @@ func TestSlotsThatAreDestroyedWithTheGuest(t *testing.T) {
 			a.Applied, a.Decided.Baseline.Staying = settings.Applied{disk: true}, []string{"scsi0"}
 		}, "scsi0"},
 		"another device is removed":  {func(a *Apply) { a.Applied = settings.Applied{"efi_disk": true, nic: true} }, "scsi0"},
-		"a configured disk":          {func(a *Apply) { a.Known.Slots, a.Managed = nil, withDiskSize(gib(2)) }, "scsi0"},
+		"a configured disk":          {func(a *Apply) { a.Volumes.Known.Slots, a.Managed = nil, withDiskSize(gib(2)) }, "scsi0"},
 		"all disks of a new VM":      {func(a *Apply) { a.Unprovisioned = true }, "scsi0 scsi1"},
 		"a new VM that was not read": {func(a *Apply) { a.Unprovisioned, a.Latest = true, nil }, "scsi0"},
 		"none after its first start": {func(a *Apply) { a.Unprovisioned, a.Volumes.areKnown = true, true }, "scsi0"},
 	} {
 		a := volumeApply(nil)
-		a.Known.Slots, a.Latest = []string{"scsi0"}, vmHaving("scsi0", volumeZero, "scsi1", volumeOne)
+		a.Volumes.Known.Slots, a.Latest = []string{"scsi0"}, vmHaving("scsi0", volumeZero, "scsi1", volumeOne)
 		test.prepare(a)
 		if got := strings.Join(slices.Compact(slices.Sorted(slices.Values(a.Volumes.knownDisks()))), " "); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
@@ -214,9 +214,9 @@ func TestOnlyTheFirstBootOfAConfiguredVMAdoptsItsDisks(t *testing.T) {
 			_, err := a.Permission.Obtain(proxmox.WithJournal(t.Context(), &a.journal))
 			pvetest.NoError(t, err)
 		}
-		a.BeforeFirstBoot()
-		if slices.Contains(a.Known.Slots, "scsi0") != test.adopts {
-			t.Errorf("%s: the known slots are %v, want scsi0 among them: %t", name, a.Known.Slots, test.adopts)
+		a.Creation.BeforeFirstBoot()
+		if slices.Contains(a.Volumes.Known.Slots, "scsi0") != test.adopts {
+			t.Errorf("%s: the known slots are %v, want scsi0 among them: %t", name, a.Volumes.Known.Slots, test.adopts)
 		}
 	}
 }

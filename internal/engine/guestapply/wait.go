@@ -5,32 +5,70 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
+// Readiness is the part of an apply that asks a running guest whether it is ready, and which addresses it has.
+type Readiness struct {
+	*Shared
+	Permission *Permission
+	Power      *Power
+	Turn       *Turn
+
+	// found caches the guest's addresses if they were read before the apply ended.
+	found *guestnet.FoundAddresses
+}
+
+// findAddresses queries a running guest for its addresses. It skips the query if the guest was just started without
+// wait_for, because the guest has no addresses yet.
+func (r *Readiness) findAddresses(ctx context.Context) guestnet.FoundAddresses {
+	asks := r.Power.Status() == guests.PowerRunning && (guests.Waits(r.Plan) || !r.Power.Started)
+	return r.Kind.Addresses(ctx, r.Client, r.Latest, r.Plan, asks)
+}
+
+// readAddressesNow reads the guest's addresses ahead of an API call that has to be the last.
+func (r *Readiness) readAddressesNow(ctx context.Context) {
+	if r.Latest != nil {
+		r.found = new(r.findAddresses(ctx))
+	}
+}
+
+// forgetAddresses drops the addresses that were read, because the guest has other ones later.
+func (r *Readiness) forgetAddresses() { r.found = nil }
+
+// addresses returns the addresses that were read, or else reads them.
+func (r *Readiness) addresses(ctx context.Context) guestnet.FoundAddresses {
+	if r.found != nil {
+		return *r.found
+	}
+	return r.findAddresses(ctx)
+}
+
 // Wait waits for the condition in wait_for, if the apply has started the guest. The argument what names the condition
 // in messages.
-func (a *Apply) Wait(ctx context.Context, what string) error {
-	if !guests.Waits(a.Plan) || !a.Power.Started || a.Power.Status() != guests.PowerRunning {
+func (r *Readiness) Wait(ctx context.Context, what string) error {
+	if !guests.Waits(r.Plan) || !r.Power.Started || r.Power.Status() != guests.PowerRunning {
 		return nil
 	}
-	if a.Latest == nil { // HA has started the guest.
-		if err := a.read(ctx); err != nil {
+	if r.Latest == nil { // HA has started the guest.
+		if err := r.Permission.readLatest(ctx); err != nil {
 			return err
 		}
 	}
-	ctx, done := a.Turn.limitWait(ctx)
+	ctx, done := r.Turn.limitWait(ctx)
 	defer done()
-	config := *a.Latest
-	config.Node = a.Guest.Node
-	ask := func() (string, error) { return a.Kind.Awaited(ctx, a.Client, &config, a.Plan, a.Plan.WaitFor()) }
-	return a.Permission.Wait(func() error { return a.poll(ctx, what, ask) })
+	config := *r.Latest
+	config.Node = r.Guest.Node
+	ask := func() (string, error) { return r.Kind.Awaited(ctx, r.Client, &config, r.Plan, r.Plan.WaitFor()) }
+	return r.Permission.Wait(func() error { return r.poll(ctx, what, ask) })
 }
 
 // pollInterval is the polling interval while waiting for a guest.
@@ -39,7 +77,7 @@ const pollInterval = time.Second
 // poll calls the function ask until it reports that the awaited condition is met, and keeps waiting while the guest or
 // its agent is unavailable. A missing privilege, or a command that the agent rejects, ends the wait with a [WaitError],
 // after which the guest is kept.
-func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error)) error {
+func (r *Readiness) poll(ctx context.Context, what string, ask func() (string, error)) error {
 	waited := &WaitError{What: what, IsSilent: true}
 	var lastErr error
 	for waited.Err == nil {
@@ -57,18 +95,18 @@ func (a *Apply) poll(ctx context.Context, what string, ask func() (string, error
 		}
 		lastErr = err
 		waited.IsSilent = waited.IsSilent && err != nil
-		if result := rolling.WaitResult(a.Plan.WaitFor(), unmet, err); result != waited.last {
+		if result := rolling.WaitResult(r.Plan.WaitFor(), unmet, err); result != waited.last {
 			waited.last = result
-			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", a.Kind, a.Guest.VMID, result))
+			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", r.Kind, r.Guest.VMID, result))
 		}
-		waited.Err = a.Client.Clock.Sleep(ctx, pollInterval)
+		waited.Err = r.Client.Clock.Sleep(ctx, pollInterval)
 	}
 	// An unexplained error that persists fails an update. For a new guest, an error would taint it, so the guest stays
 	// unprovisioned instead.
-	if isUnexplained(lastErr) && !a.Unprovisioned {
+	if isUnexplained(lastErr) && !r.Unprovisioned {
 		return lastErr
 	}
-	waited.limit = a.Turn.waitLimit()
+	waited.limit = r.Turn.waitLimit()
 	return waited
 }
 
@@ -80,23 +118,6 @@ func isUnexplained(err error) bool {
 // mayBeSilentAgent reports whether an unexplained error may only mean that the guest agent does not respond yet.
 func mayBeSilentAgent(err error) bool {
 	return apierrors.CanKeepPolling(err) && !apierrors.IsNotFound(err)
-}
-
-// Afterwards returns a context with a new timeout, to clean up after ctx has timed out. The new context still ends if
-// the run is interrupted, or if the guest's node goes down during the guest's turn in a rolling update.
-func (a *Apply) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
-	const least = 5 * time.Minute
-	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(a.Turn.RollbackTimeout(), least))
-	nodeDown := a.Turn.nodeDown()
-	go func() {
-		select {
-		case <-a.interrupted:
-		case <-nodeDown:
-		case <-again.Done():
-		}
-		cancel()
-	}()
-	return again, cancel
 }
 
 // WaitError reports a wait that failed or timed out. The guest itself is fully configured.
@@ -114,6 +135,39 @@ func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.E
 
 // Unwrap returns the error that ended the wait.
 func (e *WaitError) Unwrap() error { return e.Err }
+
+func (e *WaitError) report(end ending) bool {
+	failsIfNotReady := end.State.Exists() || (!end.onlyWarns && !end.isInterrupted)
+	switch {
+	case end.isNotReady && failsIfNotReady:
+		e.reportNotReady(end)
+	case end.leavesInterruptedCreation(), !end.onlyWarns:
+		return otherError{e}.report(end)
+	case end.Unprovisioned:
+		end.warnUnfinished(e.outcome(), fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
+			"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, end.Kind, e.cause()))
+	default:
+		end.Diags.AddWarning("The guest was started, but the provider "+e.outcome(),
+			fmt.Sprintf("%s %d was started, but the provider %s. ", end.Kind.Title(), end.Guest.VMID, e.outcome())+
+				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+e.cause())
+		return true
+	}
+	return false
+}
+
+// reportNotReady adds the error for a member of a rolling update group that did not become ready.
+func (e *WaitError) reportNotReady(end ending) {
+	limit, remedy := "timeouts.update", "Fix it or revert its configuration, and apply again. "
+	if !end.State.Exists() {
+		limit = "timeouts.create"
+	}
+	if end.mayReplace {
+		remedy = "" // Reverting the Terraform configuration would replace this guest too.
+	}
+	detail := fmt.Sprintf("The cause: %s.\n\nNo other member of the group %q is taken down until this one is ready. %sIf it only needs more time, raise %s.",
+		e.cause(), guests.PolicyOf(end.Plan).Group, remedy, cmp.Or(e.limit, limit))
+	end.fail(e.outcome(), strings.Join(append([]string{detail + end.quorumRemedy}, end.newGuestAdvice...), "\n\n"))
+}
 
 // outcome describes whether the wait timed out or failed.
 func (e *WaitError) outcome() string {

@@ -23,7 +23,7 @@ func (a *containerApply) restoreGateways(values map[string]string) (err error) {
 			_, has := place.Get(values[slot])
 			lacksGateway := !has && values[slot] != ""
 			setsGatewayAndMethod := settings.IsKnown(address["gateway"]) && settings.IsKnown(address["method"])
-			if !lacksGateway || !setsGatewayAndMethod || a.Leaves(settings.At(ctmodel.NetworkGroup.Name).AtMapKey(slot).AtName(family).AtName("method")) {
+			if !lacksGateway || !setsGatewayAndMethod || a.Config.Leaves(settings.At(ctmodel.NetworkGroup.Name).AtMapKey(slot).AtName(family).AtName("method")) {
 				continue
 			}
 			if values[slot], err = place.Put(values[slot], settings.TextOf(address["gateway"])); err != nil {
@@ -56,7 +56,7 @@ func (a *containerApply) writeGateways(ctx context.Context, postponed predict.Ga
 	if len(postponed) == 0 {
 		return nil
 	}
-	err := a.Configure(proxmox.Recovering(ctx), func(config *guestconfig.Config) (update proxmox.ConfigUpdate, err error) {
+	err := a.Config.Write(proxmox.Recovering(ctx), func(config *guestconfig.Config) (update proxmox.ConfigUpdate, err error) {
 		update.Set, err = withGateways(config.Current, postponed, from)
 		return update, err
 	})

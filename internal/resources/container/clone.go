@@ -27,14 +27,14 @@ func (a *containerApply) clone(ctx context.Context) error {
 		a.Plan.SetNode(guests.NodeOfClone(a.Managed, source.Node))
 	}
 	if !ctmodel.IsLinked(a.Plan) {
-		if err := a.AwaitRoom(ctx, source, ctmodel.StorageOfClone(a.Managed, a.Defaults)); err != nil {
+		if err := a.Creation.AwaitRoom(ctx, source, ctmodel.StorageOfClone(a.Managed, a.Defaults)); err != nil {
 			return err
 		}
 	}
-	a.Inheritance.CopyFrom(source)
-	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
+	a.Creation.CopyFrom(source)
+	return a.Creation.Record(lifecycle.CreateClone(ctx, a.Client, lifecycle.CloneSpec{
 		Kind: guestconfig.KindContainer, TemplateNode: source.Node, Template: source.VMID, Linked: ctmodel.IsLinked(a.Plan),
-		Storage: ctmodel.StorageOfClone(a.Managed, a.Defaults), Pool: a.Location.Pool(), LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name),
+		Storage: ctmodel.StorageOfClone(a.Managed, a.Defaults), Pool: a.Pool(), LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name),
 		Name: cmp.Or(a.Plan.Text("hostname"), source.Name()), Description: a.DescriptionFrom(source), UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 		Source: ctmodel.NewProgress(a.Plan, false),
 	}))

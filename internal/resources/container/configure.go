@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
@@ -23,21 +22,25 @@ import (
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
-// configure moves the container to its node, grows and moves its volumes, and then writes the
-// configuration. The order matters, because a volume's size is part of what is written.
+// configure moves the container to its node, and configures it there.
 func (a *containerApply) configure(ctx context.Context) error {
-	config, err := a.Location.Relocate(ctx, "")
+	config, err := a.Relocate(ctx, "")
 	if err != nil {
 		return err
 	}
-	a.unconfigured = config
+	return a.configureOnNode(ctx, config)
+}
+
+// configureOnNode grows and moves the container's volumes, and then writes the configuration. The order matters, because
+// a volume's size is part of what is written.
+func (a *containerApply) configureOnNode(ctx context.Context, config *guestconfig.Config) error {
 	if err := a.Volumes.Grow(ctx, config, a.changedValues("size_gib")); err != nil {
 		return err
 	}
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
-	if err := a.RemoveVolumes(ctx); err != nil {
+	if err := a.Volumes.Remove(ctx); err != nil {
 		return err
 	}
 	if err := a.BeforeWrite(ctx); err != nil {
@@ -54,7 +57,7 @@ func (a *containerApply) configure(ctx context.Context) error {
 func (a *containerApply) write(ctx context.Context, before *guestconfig.Config) error {
 	var first, after map[string]string
 	var postponed predict.Gateways
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := a.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if first == nil { // A retry may find the changes of an earlier attempt, without the gateways that it has postponed.
 			first = config.Current
 		}
@@ -74,8 +77,8 @@ func (a *containerApply) write(ctx context.Context, before *guestconfig.Config) 
 	if err := a.writeGateways(ctx, postponed, after); err != nil {
 		return err
 	}
-	a.Configured = true
-	guestapply.RecordStale(ctx, a.Apply, before.Current, postponed.Omit(after), after)
+	a.SetConfigured(true)
+	a.NextBoot.RecordStale(ctx, before.Current, postponed.Omit(after), after)
 	return nil
 }
 
@@ -92,7 +95,7 @@ func (a *containerApply) addMountPoints(ctx context.Context, config *guestconfig
 		if changesSlot || config.Get(slot)+config.Wanted(slot) != "" {
 			continue
 		}
-		err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		err := a.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			update, err := a.compare(config)
 			if update.Set[slot] == "" {
 				return proxmox.ConfigUpdate{}, err
@@ -109,7 +112,7 @@ func (a *containerApply) addMountPoints(ctx context.Context, config *guestconfig
 // changedValues returns one attribute of each configured volume for which the apply sets it, by slot.
 func (a *containerApply) changedValues(name string) map[string]attr.Value {
 	values := ctmodel.VolumeValues(a.Managed, name)
-	maps.DeleteFunc(values, func(slot string, _ attr.Value) bool { return a.Leaves(ctmodel.VolumeAt(slot).AtName(name)) })
+	maps.DeleteFunc(values, func(slot string, _ attr.Value) bool { return a.Config.Leaves(ctmodel.VolumeAt(slot).AtName(name)) })
 	return values
 }
 

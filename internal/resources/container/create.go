@@ -9,19 +9,22 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// containerApply is the apply of a container.
+// containerApply is one create or update of a container. It adds the part that only a container has, and its methods
+// put the steps of all parts in order. Package guestapply has the rules for a part.
 type containerApply struct {
 	*guestapply.Apply
-	// unconfigured is the container's configuration before the apply wrote its settings.
-	unconfigured *guestconfig.Config
-	// startsScript is set once the apply has begun to start the planned setup script.
-	startsScript bool
+	setup *setupWork
+}
+
+func newApply(begun *guestapply.Apply) *containerApply {
+	a := &containerApply{Apply: begun}
+	a.setup = &setupWork{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Creation: a.Creation}
+	return a
 }
 
 // Create unpacks the container from its template, clones it or restores it; configures and starts
@@ -32,8 +35,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &containerApply{Apply: begun}
-	a.allowForSetup()
+	a := newApply(begun)
+	a.setup.allowTime()
 	finished := a.Run(ctx, a.create)
 	if a.Guest.VMID != 0 {
 		a.Save(ctx, a.Result(ctx, finished))
@@ -50,7 +53,7 @@ func (a *containerApply) create(ctx context.Context) error {
 func (a *containerApply) createFromSource(ctx context.Context) error {
 	switch {
 	case guests.IsRestored(a.Plan):
-		return a.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults))
+		return a.Creation.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults))
 	case ctmodel.IsClone(a.Plan):
 		return a.clone(ctx)
 	}
@@ -64,7 +67,7 @@ func (a *containerApply) unpack(ctx context.Context) error {
 		return err
 	}
 	spec.UID, spec.VMID = records.NewUID(), a.Plan.VMID()
-	return a.RecordCreated(lifecycle.CreateContainer(ctx, a.Client, spec))
+	return a.Creation.Record(lifecycle.CreateContainer(ctx, a.Client, spec))
 }
 
 // containerSpec describes the container to create. In a reinstall, had is its previous
@@ -91,19 +94,23 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	delete(values, "hostname")
 	delete(values, "description")
 	return lifecycle.ContainerSpec{
-		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Location.Pool(),
+		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
 		Name: name, Description: description, Source: ctmodel.NewProgress(a.Plan, keepsVolumes),
-		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: a.sshKeys(),
+		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: a.setup.sshKeys(),
 		Privileged: !ctmodel.IsUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil
 }
 
 // finish configures, sets up and starts a new container, waits as configured, and then marks it as finished.
 func (a *containerApply) finish(ctx context.Context) error {
-	if err := a.configure(ctx); err != nil {
+	unconfigured, err := a.Relocate(ctx, "")
+	if err != nil {
 		return err
 	}
-	if err := a.setUp(ctx, a.unconfigured); err != nil {
+	if err := a.configureOnNode(ctx, unconfigured); err != nil {
+		return err
+	}
+	if err := a.setup.runIfDue(ctx, unconfigured); err != nil {
 		return err
 	}
 	if ctmodel.IsTemplate(a.Plan) {
@@ -124,5 +131,5 @@ func (a *containerApply) finish(ctx context.Context) error {
 
 // wait waits for the container's addresses if wait_for is set and the apply started it.
 func (a *containerApply) wait(ctx context.Context) error {
-	return a.Wait(ctx, "the container's addresses")
+	return a.Readiness.Wait(ctx, "the container's addresses")
 }

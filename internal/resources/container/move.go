@@ -33,9 +33,9 @@ func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Co
 	}
 	// PVE 9.3 moves no volume of a protected container.
 	if a.AwaitsSettings() {
-		return a.WithoutInheritedProtection(ctx, config, move)
+		return a.Config.WithoutInheritedProtection(ctx, config, move)
 	}
-	if err := a.Unprotect(ctx); err != nil {
+	if err := a.Config.Unprotect(ctx); err != nil {
 		return err
 	}
 	return move()

@@ -20,7 +20,7 @@ import (
 
 // reinstall rebuilds the container, or resumes a reinstall that an earlier run started.
 func (a *containerApply) reinstall(ctx context.Context) error {
-	if err := a.checkScript(); err != nil {
+	if err := a.setup.checkScript(); err != nil {
 		return err
 	}
 	if a.Unprovisioned {
@@ -43,7 +43,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err := a.takeOutOfService(ctx, had); err != nil {
 		return err
 	}
-	err = a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
+	err = a.Creation.Record(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: a.Decided.Keeps, New: made, Power: a.Power.DiscardOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:      a.Power.RunsAfterReinstall(),
 		ForceHolder:     ctmodel.ForcesHolder(a.Plan),
@@ -70,7 +70,7 @@ func (a *containerApply) takeOutOfService(ctx context.Context, had map[string]st
 		return err
 	}
 	if had["protection"] == "1" {
-		if err := a.Unprotect(ctx); err != nil {
+		if err := a.Config.Unprotect(ctx); err != nil {
 			return err
 		}
 	}
@@ -99,7 +99,7 @@ func (a *containerApply) currentPool(ctx context.Context) (string, error) {
 	if err != nil || exists {
 		return listed.Pool, err
 	}
-	planned := a.Location.Pool()
+	planned := a.Pool()
 	if !settings.IsNull(a.Plan.Values[guests.PoolName]) {
 		return planned, nil
 	}

@@ -21,9 +21,9 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 		if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 			return err
 		}
-		return a.finishEarlierRun(ctx)
+		return a.change(ctx)
 	}
-	a.Unprovisioned = false
+	a.SetUnprovisioned(false)
 	if guests.WasSeenUp(a.State) {
 		if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 			return err
@@ -35,14 +35,14 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 		err = a.configure(ctx)
 	}
 	if err != nil {
-		ctx, cancel := a.Afterwards(ctx)
+		ctx, cancel := a.Deadline.Afterwards(ctx)
 		defer cancel()
 		return errors.Join(err, a.finishUndo(ctx, holders, mayStart))
 	}
 	if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 		return err
 	}
-	if _, err := a.Power.BringUp(ctx); err != nil {
+	if _, err := a.BringUp(ctx); err != nil {
 		return err
 	}
 	return a.wait(ctx)
@@ -60,7 +60,7 @@ func (a *containerApply) beginUndo(ctx context.Context, holders []ctreinstall.Ho
 			return err
 		}
 	}
-	a.ForgetTask()
+	a.Creation.ForgetTask()
 	a.Permission.Take() // Its configuration lacks the volumes that have come back.
 	return nil
 }

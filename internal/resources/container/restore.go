@@ -22,16 +22,16 @@ import (
 // old container is intact, it is undone.
 func (a *containerApply) restore(ctx context.Context) error {
 	guest, wasUnprovisioned, wasRunning := a.Guest, a.Unprovisioned, a.Power.RunsAfterReinstall()
-	a.Unprovisioned = false // An interruption would otherwise save the plan, and with it the backup as restored.
+	a.SetUnprovisioned(false) // An interruption would otherwise save the plan, and with it the backup as restored.
 	if err := a.undoOtherSource(ctx); err != nil {
 		return err
 	}
 	if err := a.replaceFromBackup(ctx, wasRunning); err != nil {
-		a.Guest = guest
+		a.RecordGuest(guest)
 		if isStillShuttingDown(err) { // An undo would take it for running, and delete the holder that has it started again.
 			return err
 		}
-		ctx, cancel := a.Afterwards(ctx)
+		ctx, cancel := a.Deadline.Afterwards(ctx)
 		defer cancel()
 		isUndone, undoErr := a.undoAttempts(ctx, func(ctreinstall.Holder) bool { return true })
 		if isUndone {
@@ -39,8 +39,8 @@ func (a *containerApply) restore(ctx context.Context) error {
 		}
 		return errors.Join(err, undoErr)
 	}
-	a.Unprovisioned = wasUnprovisioned
-	a.DiskSwap.RewriteSettings()
+	a.SetUnprovisioned(wasUnprovisioned)
+	a.Config.RewriteAll()
 	return a.finish(ctx)
 }
 
@@ -81,11 +81,11 @@ func (a *containerApply) replaceFromBackup(ctx context.Context, wasRunning bool)
 		return err
 	}
 	a.Permission.Forget()
-	if err := a.RecordCreated(ctreinstall.Reinstall(ctx, a.Client, spec)); err != nil {
+	if err := a.Creation.Record(ctreinstall.Reinstall(ctx, a.Client, spec)); err != nil {
 		return err
 	}
 	restored := slices.DeleteFunc(slices.Sorted(maps.Keys(spec.New.Settings)), func(key string) bool { return !ctmodel.MountGroup.Has(key) })
-	a.Known = a.Known.WithSlots(restored...)
+	a.Volumes.AddKnown(restored...)
 	return a.deleteUnwantedCopies(ctx, restored)
 }
 

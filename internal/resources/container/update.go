@@ -18,15 +18,15 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if begun == nil {
 		return
 	}
-	a := &containerApply{Apply: begun}
-	a.allowForSetup()
+	a := newApply(begun)
+	a.setup.allowTime()
 	if a.Decided.ReplacesVolumes && a.Decided.Backup == "" {
 		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
 	finished := a.Run(ctx, a.update)
-	a.Replicas.Sync(ctx)
+	a.Services.SyncReplicas(ctx)
 	if a.Diags.HasError() {
-		a.SaveFailed(ctx, guestapply.StaleSaver(a.Apply), a.saveScript)
+		a.SaveFailed(ctx, a.NextBoot.StaleSaver(), a.setup.saveScript)
 		return
 	}
 	a.Save(ctx, a.Result(ctx, finished))
@@ -63,48 +63,38 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if len(holders) > 0 || a.Decided.ReplacesVolumes {
 		return a.reinstall(ctx)
 	}
-	return a.finishEarlierRun(ctx)
+	return a.change(ctx)
 }
 
-// finishEarlierRun provisions a container that an earlier run has created, or has stopped for a change.
-func (a *containerApply) finishEarlierRun(ctx context.Context) error {
-	if err := a.Resume(ctx); err != nil {
-		return err
-	}
-	isNew, err := a.resumeSetup(ctx)
-	if err != nil {
-		return err
+// change applies the plan to the container. It also finishes one that an earlier run has created, or has stopped for a
+// change.
+func (a *containerApply) change(ctx context.Context) (err error) {
+	isNew := false
+	if a.Unprovisioned {
+		if err := a.Creation.Resume(ctx); err != nil {
+			return err
+		}
+		if isNew, err = a.setup.resume(ctx); err != nil {
+			return err
+		}
 	}
 	if err := a.Prepare(ctx); err != nil {
 		return err
 	}
-	if a.Decided.StopsToMove && !isNew {
-		return a.changeStopped(ctx)
-	}
-	return a.finish(ctx)
-}
-
-// change applies the plan to a provisioned container.
-func (a *containerApply) change(ctx context.Context) error {
-	if err := a.Prepare(ctx); err != nil {
-		return err
-	}
-	if a.Decided.StopsToMove {
-		return a.changeStopped(ctx)
-	}
-	if err := a.configure(ctx); err != nil {
-		return err
-	}
-	if _, err := a.Power.BringUp(ctx); err != nil {
-		return err
-	}
-	return a.wait(ctx)
-}
-
-// changeStopped applies the plan to a container that must be stopped while its volumes move or are deleted.
-func (a *containerApply) changeStopped(ctx context.Context) error {
-	if err := a.Power.ChangeStopped(ctx, a.configure); err != nil {
-		return err
+	switch {
+	case a.Decided.StopsToMove && !isNew:
+		if err := a.ChangeStopped(ctx, a.configure); err != nil {
+			return err
+		}
+	case a.Unprovisioned:
+		return a.finish(ctx)
+	default:
+		if err := a.configure(ctx); err != nil {
+			return err
+		}
+		if _, err := a.BringUp(ctx); err != nil {
+			return err
+		}
 	}
 	return a.wait(ctx)
 }

@@ -1,19 +1,20 @@
 package vm
 
 import (
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // isARM reports whether a VM is an ARM VM once the apply has written its settings.
-func (a *vmApply) isARM(config *guestconfig.Config) bool {
+func isARM(job *guestapply.Job, config *guestconfig.Config) bool {
 	own, at := config.Wanted(vmsettings.ArchitectureKey), settings.At("architecture")
-	switch configured := a.Managed.Text("architecture"); {
+	switch configured := job.Managed.Text("architecture"); {
 	case configured != "":
 		own = configured
-	case a.Decided.Removed.Has(at):
-		own = a.Decided.Baseline.Values[at.String()].Text
+	case job.Decided.Removed.Has(at):
+		own = job.Decided.Baseline.Values[at.String()].Text
 	}
-	return vmsettings.IsARM(own, a.Decided.IsARMNode(config.Node))
+	return vmsettings.IsARM(own, job.Decided.IsARMNode(config.Node))
 }

@@ -16,17 +16,17 @@ func (a *vmApply) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	way, err := vmmodel.FindCloneRoute(ctx, a.Client, template, a.Plan.Node(), a.storageRule().OfClone())
+	way, err := vmmodel.FindCloneRoute(ctx, a.Client, template, a.Plan.Node(), storageRule(a.Job).OfClone())
 	if err != nil {
 		return err
 	}
 	if !vmmodel.IsLinked(a.Plan) {
-		if err := a.AwaitRoom(ctx, template, way.Storage); err != nil {
+		if err := a.Creation.AwaitRoom(ctx, template, way.Storage); err != nil {
 			return err
 		}
 	}
-	a.Inheritance.CopyFrom(template)
-	return a.RecordCreated(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
+	a.Creation.CopyFrom(template)
+	return a.Creation.Record(lifecycle.CreateClone(ctx, a.Client, a.cloneSpec(ctx, template, way)))
 }
 
 // migrationStorage returns the target storage for volumes that a migration copies, or "" for the storage of
@@ -36,14 +36,14 @@ func (a *vmApply) migrationStorage() string {
 	if !a.Unprovisioned {
 		return ""
 	}
-	return a.storageRule().OfClone()
+	return storageRule(a.Job).OfClone()
 }
 
 // cloneSpec describes the clone.
 func (a *vmApply) cloneSpec(ctx context.Context, template *guestconfig.Config, way vmmodel.CloneRoute) lifecycle.CloneSpec {
 	return lifecycle.CloneSpec{
 		TemplateNode: template.Node, Template: template.VMID,
-		Node: way.Node, Storage: way.Storage, Format: way.Format, Pool: a.Location.Pool(), Linked: vmmodel.IsLinked(a.Plan),
+		Node: way.Node, Storage: way.Storage, Format: way.Format, Pool: a.Pool(), Linked: vmmodel.IsLinked(a.Plan),
 		Name: a.Plan.Name(), Description: a.DescriptionFrom(template),
 		UID: records.NewUID(), VMID: a.Plan.VMID(),
 		LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name), Progress: a.Progress(ctx),

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
@@ -28,7 +29,12 @@ import (
 
 // cloudInitDrive places and regenerates the drive through which PVE passes cloud-init data.
 type cloudInitDrive struct {
-	*vmApply
+	*guestapply.Shared
+	Power    *guestapply.Power
+	NextBoot *guestapply.NextBoot
+	Config   *guestapply.Config
+	seed     *seedWork
+
 	// moved is where the cloud-init drive was, if the apply has removed it.
 	moved vmmodel.DriveLocation
 	// isOutdated is set once a setting contained in the cloud-init image has been written.
@@ -67,7 +73,7 @@ func (d *cloudInitDrive) removeMisplaced(ctx context.Context, config *guestconfi
 		return nil
 	}
 	d.moved = actual
-	err := d.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := d.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if vmmodel.DriveLocationOf(config) != actual {
 			return proxmox.ConfigUpdate{}, nil
 		}
@@ -79,19 +85,16 @@ func (d *cloudInitDrive) removeMisplaced(ctx context.Context, config *guestconfi
 	return nil
 }
 
-// restoreInBootOrder gives a moved cloud-init drive the place in the boot order that it had in before. Proxmox VE
-// has taken it out when the drive was deleted.
+// hasLeftBootOrder reports whether the apply has moved a drive that was in the boot order of before.
+func (d *cloudInitDrive) hasLeftBootOrder(before *guestconfig.Config) bool {
+	return d.moved.Slot != "" && slices.Contains(bootDevices(before), d.moved.Slot)
+}
+
+// restoreInBootOrder gives a drive that has left the boot order the place that it had in before.
 func (d *cloudInitDrive) restoreInBootOrder(ctx context.Context, before *guestconfig.Config) error {
-	former, attribute := bootDevices(before), settings.At("boot_order")
+	former := bootDevices(before)
 	place := slices.Index(former, d.moved.Slot)
-	if d.moved.Slot == "" || place < 0 {
-		return nil
-	}
-	if !settings.IsNull(d.Managed.Values["boot_order"]) || d.Decided.Removed.Has(attribute) {
-		d.Rewrite(attribute)
-		return d.Configure(ctx, d.compare)
-	}
-	err := d.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := d.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		order, slot := bootDevices(config), vmmodel.DriveLocationOf(config).Slot
 		if slot == "" || slices.Contains(order, slot) {
 			return proxmox.ConfigUpdate{}, nil
@@ -112,11 +115,11 @@ func (d *cloudInitDrive) add(config *guestconfig.Config, values map[string]strin
 	if settings.IsNull(d.Managed.Values[vmsettings.CloudInitGroup.Name]) || vmmodel.DriveLocationOf(config).Slot != "" || d.isLeftAlone() {
 		return nil
 	}
-	slot, err := vmmodel.SlotForDrive(d.Managed, d.moved.Slot, values, d.isARM(config))
+	slot, err := vmmodel.SlotForDrive(d.Managed, d.moved.Slot, values, isARM(d.Job, config))
 	if err != nil {
 		return err
 	}
-	values[slot], err = codec.NewVolume(cmp.Or(vmmodel.DriveLocationIn(d.Managed).Storage, d.moved.Storage, d.storage(config)), "cloudinit")
+	values[slot], err = codec.NewVolume(cmp.Or(vmmodel.DriveLocationIn(d.Managed).Storage, d.moved.Storage, storageOfNew(d.Job, config)), "cloudinit")
 	return err
 }
 
@@ -173,20 +176,26 @@ func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) gu
 func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.Config) {
 	changes := d.written
 	if d.seed.wanted != nil {
-		changes, d.seed.isRecorded = d.seed.changes(), true
+		changes = d.seed.handOverChanges()
 	} else if vmmodel.DriveLocationOf(before).Slot == "" && settings.IsNull(d.Plan.Values[vmsettings.CloudInitGroup.Name]) {
 		changes = guests.CloudInitChanges{}
 	}
 	for _, slot := range vmmodel.SharedSeedSlots(d.Plan) {
 		// A proxmox_seed_iso that is replaced has ejected its former image by now.
 		former := cmp.Or(records.SeedDigest(vmmodel.MediumIn(before.Wanted(slot))), records.SeedDigest(guests.Medium(d.State, slot)))
-		image := d.withFallbackMAC(guests.CloudInitChange{Before: former, After: records.SeedDigest(guests.Medium(d.Plan, slot))})
+		image := withFallbackMAC(d.Job, guests.CloudInitChange{Before: former, After: records.SeedDigest(guests.Medium(d.Plan, slot))})
 		if image.Before != image.After {
 			changes.Keys = maps.Collect(maps.All(changes.Keys)) // It may be nil.
 			changes.Keys[guests.SeedKey] = image
 		}
 	}
-	d.RecordCloudInit(ctx, changes)
+	d.NextBoot.RecordCloudInit(ctx, changes)
+}
+
+// handOverChanges returns what the update changes in the seed, which the caller records.
+func (s *seedWork) handOverChanges() guests.CloudInitChanges {
+	s.isRecorded = true
+	return s.changes()
 }
 
 // changes returns what the update changes in the seed.
@@ -199,7 +208,7 @@ func (s *seedWork) changes() guests.CloudInitChanges {
 	if (restored || s.isRepeated) && !s.wasDisplaced {
 		image.Before = image.After
 	}
-	image = s.withFallbackMAC(image)
+	image = withFallbackMAC(s.Job, image)
 	if image.Before == image.After {
 		return guests.CloudInitChanges{}
 	}
@@ -214,21 +223,21 @@ func (s *seedWork) changes() guests.CloudInitChanges {
 }
 
 // withFallbackMAC adds the MAC address of the [vmmodel.FallbackDevice] to the digests of a seed.
-func (a *vmApply) withFallbackMAC(image guests.CloudInitChange) guests.CloudInitChange {
-	if slot := vmmodel.FallbackDevice(a.Plan, a.State); slot != "" {
-		mac := guestnet.MACs(a.State)[slot]
+func withFallbackMAC(job *guestapply.Job, image guests.CloudInitChange) guests.CloudInitChange {
+	if slot := vmmodel.FallbackDevice(job.Plan, job.State); slot != "" {
+		mac := guestnet.MACs(job.State)[slot]
 		image.Before += strings.ToUpper(mac)
-		image.After += strings.ToUpper(cmp.Or(settings.TextOf(settings.Fields(a.Plan.Network()[slot])["mac_address"]), mac))
+		image.After += strings.ToUpper(cmp.Or(settings.TextOf(settings.Fields(job.Plan.Network()[slot])["mac_address"]), mac))
 	}
 	return image
 }
 
-// recordWrite records what an update changes in the drive.
-func (d *cloudInitDrive) recordWrite(config *guestconfig.Config, update proxmox.ConfigUpdate) {
+// recordWrite records what an update changes in the drive. withoutUpgrade is set if the node does not know ciupgrade.
+func (d *cloudInitDrive) recordWrite(config *guestconfig.Config, update proxmox.ConfigUpdate, withoutUpgrade bool) {
 	written := cloudInitUpdate(config, update)
 	maps.Copy(written.Keys, d.written.Keys) // A retry lacks what an earlier attempt has written.
 	maps.Copy(written.Addresses, d.written.Addresses)
-	if d.written = written; d.withoutUpgrade {
+	if d.written = written; withoutUpgrade {
 		delete(written.Keys, upgradeKey)
 	}
 	d.isOutdated = d.isOutdated || outdatesImage(config, update)

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -21,7 +21,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
-	"terraform-provider-proxmox/internal/textfile"
 )
 
 // configure migrates the VM to its node, places the seed, resizes and moves volumes, and writes the
@@ -55,12 +54,12 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.write(ctx); err != nil {
 		return err
 	}
-	if err := a.drive.restoreInBootOrder(ctx, config); err != nil {
+	if err := a.restoreDriveInBootOrder(ctx, config); err != nil {
 		return err
 	}
-	a.Configured = true
+	a.SetConfigured(true)
 	a.drive.recordPending(ctx, config)
-	if err := a.writePostponedProtection(ctx); err != nil {
+	if err := a.followUps.writePostponedProtection(ctx); err != nil {
 		return err
 	}
 	return a.recordVolumeUser(ctx)
@@ -69,10 +68,10 @@ func (a *vmApply) configure(ctx context.Context) error {
 // removeVolumes deletes the planned volumes. If the guest does not release one and the plan allows a
 // restart, it does so while the VM is stopped: a deletion is never left pending.
 func (a *vmApply) removeVolumes(ctx context.Context) error {
-	err := a.RemoveVolumes(ctx)
+	err := a.Volumes.Remove(ctx)
 	startsAgain := a.Plan.Power() != guests.PowerStopped && !a.Unprovisioned
 	if a.Decided.Restarts && startsAgain && apierrors.NeedsRestart(err) {
-		return a.Power.ChangeStopped(ctx, a.RemoveVolumes)
+		return a.ChangeStopped(ctx, a.Volumes.Remove)
 	}
 	return err
 }
@@ -84,36 +83,39 @@ func (a *vmApply) write(ctx context.Context) error {
 	if err := a.BeforeWrite(ctx); err != nil {
 		return err
 	}
-	err := a.Configure(ctx, a.compare)
-	if a.skipUnsupportedUpgrade(err) {
-		err = a.Configure(ctx, a.compare)
+	err := a.Config.Write(ctx, a.compare)
+	if a.followUps.skipUnsupportedUpgrade(err) {
+		err = a.Config.Write(ctx, a.compare)
 	}
 	if err == nil {
-		err = a.writePostponedPassword(ctx)
+		err = a.followUps.writePostponedPassword(ctx)
 	}
 	if err == nil {
-		err = a.enrollInNewDisk(ctx)
+		err = a.followUps.enrollInNewDisk(ctx)
 	}
 	order := settings.At("boot_order")
 	switch {
-	case err != nil || !a.touchesCDROM():
+	case err != nil || !a.followUps.touchesCDROM():
 		return err
 	case settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order):
 		return a.seed.keepBootOrder(ctx)
 	}
-	a.Rewrite(order)
-	return a.Configure(ctx, a.compare)
+	a.Config.Rewrite(order)
+	return a.Config.Write(ctx, a.compare)
 }
 
-// writePostponedProtection protects a VM once the volume of its replaced cloud-init drive is deleted,
-// which protection would block.
-func (a *vmApply) writePostponedProtection(ctx context.Context) error {
-	if !a.postponesProtection {
+// restoreDriveInBootOrder puts a moved cloud-init drive back into the boot order, from which Proxmox VE has taken it
+// when the drive was deleted. before is the VM's configuration before the update.
+func (a *vmApply) restoreDriveInBootOrder(ctx context.Context, before *guestconfig.Config) error {
+	if !a.drive.hasLeftBootOrder(before) {
 		return nil
 	}
-	return a.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return proxmox.ConfigUpdate{Set: map[string]string{"protection": "1"}}, nil
-	})
+	order := settings.At("boot_order")
+	if settings.IsNull(a.Managed.Values["boot_order"]) && !a.Decided.Removed.Has(order) {
+		return a.drive.restoreInBootOrder(ctx, before)
+	}
+	a.Config.Rewrite(order)
+	return a.Config.Write(ctx, a.compare)
 }
 
 // compare returns all changes to a guest's configuration as one update. The marker keeps "creating"
@@ -137,19 +139,15 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 		return proxmox.ConfigUpdate{}, err
 	}
 	if !a.Decided.KeepsPassword {
-		a.writePassword(&update)
+		a.followUps.writePassword(&update)
 	}
-	if a.withoutUpgrade {
+	if a.followUps.withoutUpgrade {
 		delete(update.Set, upgradeKey)
 	}
-	a.drive.recordWrite(config, update)
-	if update.Set["protection"] == "1" && len(lifecycle.DeletedBy(config, update)) > 0 {
-		delete(update.Set, "protection")
-		a.postponesProtection = true
-	}
-	a.writesDrive = a.writesDrive || setsDrive(update)
-	a.createsEFIDisk = a.createsEFIDisk || codec.RequestsVolume(update.Set[vmsettings.EFIGroup.Device])
-	a.postponePassword(config, w.Desired[vmmodel.OsTypeKey], update)
+	a.drive.recordWrite(config, update, a.followUps.withoutUpgrade)
+	a.followUps.postponeProtection(config, update)
+	a.followUps.recordDrives(update)
+	a.followUps.postponePassword(config, w.Desired[vmmodel.OsTypeKey], update)
 	return update, nil
 }
 
@@ -170,17 +168,6 @@ func (a *vmApply) wantedSettings(config *guestconfig.Config) (*settings.Writer, 
 	})
 }
 
-// setsDrive reports whether an update sets a CD-ROM drive other than
-// cloud-init's.
-func setsDrive(update proxmox.ConfigUpdate) bool {
-	for key, value := range update.Set {
-		if vmsettings.CDROMGroup.Has(key) && vmsettings.IsDrive(value) {
-			return true
-		}
-	}
-	return false
-}
-
 // upgradeKey is the configuration key of cloud_init.upgrade.
 const upgradeKey = "ciupgrade"
 
@@ -189,7 +176,7 @@ func (a *vmApply) sizes() map[string]attr.Value {
 	sizes := map[string]attr.Value{}
 	configured := a.Managed.Disks()
 	for slot, planned := range a.Plan.Disks() {
-		if !settings.IsNull(settings.Fields(configured[slot])["size_gib"]) && !a.Leaves(settings.At("disks").AtMapKey(slot).AtName("size_gib")) {
+		if !settings.IsNull(settings.Fields(configured[slot])["size_gib"]) && !a.Config.Leaves(settings.At("disks").AtMapKey(slot).AtName("size_gib")) {
 			sizes[slot] = settings.Fields(planned)["size_gib"]
 		}
 	}
@@ -264,7 +251,7 @@ func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[s
 	}
 	storage := settings.TextOf(planned["storage"])
 	if storage == "" {
-		storage = a.storage(config)
+		storage = storageOfNew(a.Job, config)
 	}
 	if storage == "" {
 		return "", fmt.Errorf("the new disk %s needs a storage", slot)
@@ -294,34 +281,17 @@ func (a *vmApply) newNIC(slot string, planned map[string]attr.Value) (string, er
 	return settings.Prop{Name: "bridge"}.Put(device, a.Defaults.Bridge)
 }
 
-// storage returns the storage for the guest's new volumes: the VM's storage, or else the one that
+// storageOfNew returns the storage for the guest's new volumes: the VM's storage, or else the one that
 // its boot disk is on or will be created on.
-func (a *vmApply) storage(config *guestconfig.Config) string {
-	return a.storageRule().OfNew(config, "")
-}
-
-// writePassword sets the password if it is new or its version changed, and deletes one that is no
-// longer configured. The current password cannot be compared, because PVE masks it.
-func (a *vmApply) writePassword(update *proxmox.ConfigUpdate) {
-	here := settings.At("cloud_init").AtName("password_wo")
-	given := settings.Fields(a.Managed.Values["cloud_init"])
-	password := given["password_wo"]
-	changed := !settings.IsSame(given["password_wo_version"], settings.Fields(a.State.Values["cloud_init"])["password_wo_version"])
-	isAdded := a.Decided.Applied.Has(here) && !a.Applied.Has(here)
-	isDue := a.Unprovisioned || changed || isAdded
-	switch {
-	case settings.IsKnown(password) && isDue:
-		update.Set[vmmodel.PasswordKey] = textfile.Decode(settings.TextOf(password))
-	case settings.IsNull(password) && a.Decided.Removed.Has(here):
-		update.Delete = append(update.Delete, vmmodel.PasswordKey)
-	}
+func storageOfNew(job *guestapply.Job, config *guestconfig.Config) string {
+	return storageRule(job).OfNew(config, "")
 }
 
 // moveToTarget moves the VM to its pool and node, and returns its configuration. It precedes every step
 // that creates a volume, as a migration does too.
 func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error) {
 	var swap vmreinstall.Swap
-	if !a.Unprovisioned && a.Location.Moves() {
+	if !a.Unprovisioned && a.Moves() {
 		config, err := a.reinstall.dropOutdatedNames(ctx)
 		if err != nil {
 			return nil, err
@@ -344,8 +314,8 @@ func (a *vmApply) moveToTarget(ctx context.Context) (*guestconfig.Config, error)
 
 // relocateWithSeed moves the VM, once its seed is on the target. If that fails, it reinserts a seed that was ejected for the migration.
 func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, error) {
-	if !a.Location.Moves() {
-		return a.Location.Relocate(ctx, a.migrationStorage())
+	if !a.Moves() {
+		return a.Relocate(ctx, a.migrationStorage())
 	}
 	if err := a.seed.sendAhead(ctx, a.Plan.Node()); err != nil {
 		return nil, err
@@ -357,7 +327,7 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 	fromNode := a.Guest.Node
 	var config *guestconfig.Config
 	if err == nil {
-		config, err = a.Location.Relocate(ctx, a.migrationStorage())
+		config, err = a.Relocate(ctx, a.migrationStorage())
 	}
 	if err != nil && len(ejected) > 0 {
 		a.seed.reinsert(ctx, fromNode, ejected)
@@ -367,6 +337,3 @@ func (a *vmApply) relocateWithSeed(ctx context.Context) (*guestconfig.Config, er
 	}
 	return config, err
 }
-
-// touchesCDROM reports whether the apply writes or ejects a CD-ROM drive, which PVE then appends to the boot order.
-func (a *vmApply) touchesCDROM() bool { return a.writesDrive || len(a.Decided.Ejects) > 0 }

@@ -51,12 +51,10 @@ func configured110(values map[string]string) *guestconfig.Config {
 func applying(config, state settings.Document, applied settings.Applied) *vmApply {
 	decided := guests.Decision{Applied: vmmodel.Kind.Table.ConfiguredPaths(config), Removed: maps.Clone(applied)}
 	maps.DeleteFunc(decided.Removed, func(at string, _ bool) bool { return decided.Applied[at] })
-	return newApply((&guestapply.Apply{
-		Kind:    vmmodel.Kind,
-		Managed: config, Plan: config, State: state, Decided: decided,
-		Applied: applied, WasConfigured: len(applied) > 0,
+	return newApply(guestapply.New(&guestapply.Shared{
+		Job:   &guestapply.Job{Kind: vmmodel.Kind, Managed: config, Plan: config, State: state, Decided: decided, Applied: applied, WasConfigured: len(applied) > 0},
 		Guest: proxmox.Guest{VMID: 110, UID: uid},
-	}).WithParts())
+	}))
 }
 
 func TestUpdateSendsChangedKeysOnly(t *testing.T) {
@@ -217,7 +215,7 @@ func TestSizesReturnsOnlyConfiguredSizes(t *testing.T) {
 	t.Parallel()
 	config := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"discard": true}}})
 	plan := documentOf(t, o{"name": "web", "disks": o{"scsi0": o{"size_gib": 20}, "scsi1": o{"size_gib": 4, "discard": true}}})
-	a := newApply((&guestapply.Apply{Kind: vmmodel.Kind, Managed: config, Plan: plan}).WithParts())
+	a := newApply(guestapply.New(&guestapply.Shared{Job: &guestapply.Job{Kind: vmmodel.Kind, Managed: config, Plan: plan}}))
 	sizes := a.sizes()
 	if len(sizes) != 1 || settings.BytesOf(sizes["scsi0"]) != 20<<30 {
 		t.Errorf("sizes are %v, want only scsi0 with 20 GiB", sizes)

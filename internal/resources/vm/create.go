@@ -10,30 +10,29 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
 
-// vmApply carries the state of one create or update of a VM.
+// vmApply is one create or update of a VM. It adds the parts that only a VM has, and its methods put the steps of all
+// parts in order. Package guestapply has the rules for a part.
 type vmApply struct {
 	*guestapply.Apply
-	// Each part owns the fields and steps of one subject.
-	seed          seedWork
-	reinstall     reinstallWork
-	customization customization
-	drive         cloudInitDrive
-
-	// withoutUpgrade is set once the node has rejected ciupgrade as unknown.
-	withoutUpgrade bool
-	// postponesPassword is set if the last write has left out the password.
-	postponesPassword bool
-	// postponesProtection is set if a write has left out protection.
-	postponesProtection bool
-	// writesDrive is set once a write has set a CD-ROM drive. After a lost response, the repeated write no longer does.
-	writesDrive bool
-	// createsEFIDisk is set once a write has requested a new EFI disk.
-	createsEFIDisk bool
+	bootOrder     *bootOrder
+	followUps     *followUps
+	seed          *seedWork
+	drive         *cloudInitDrive
+	customization *customization
+	reinstall     *reinstallWork
+	restore       *restoreWork
 }
 
+// newApply gives each part the parts that it uses, all of which are created before it.
 func newApply(begun *guestapply.Apply) *vmApply {
 	a := &vmApply{Apply: begun}
-	a.seed.vmApply, a.reinstall.vmApply, a.customization.vmApply, a.drive.vmApply = a, a, a, a
+	a.bootOrder = &bootOrder{Shared: a.Shared, Config: a.Config}
+	a.followUps = &followUps{Shared: a.Shared, Config: a.Config}
+	a.seed = &seedWork{Shared: a.Shared, Permission: a.Permission, NextBoot: a.NextBoot, Config: a.Config, Volumes: a.Volumes, bootOrder: a.bootOrder}
+	a.drive = &cloudInitDrive{Shared: a.Shared, Power: a.Power, NextBoot: a.NextBoot, Config: a.Config, seed: a.seed}
+	a.customization = &customization{Shared: a.Shared, Permission: a.Permission, Power: a.Power, Config: a.Config, Creation: a.Creation}
+	a.reinstall = &reinstallWork{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Config: a.Config, Volumes: a.Volumes, DiskSwap: a.DiskSwap}
+	a.restore = &restoreWork{Shared: a.Shared, Permission: a.Permission, DiskSwap: a.DiskSwap, reinstall: a.reinstall}
 	return a
 }
 
@@ -75,7 +74,7 @@ func (a *vmApply) checkAttachedFree(ctx context.Context) error {
 func (a *vmApply) createFromSource(ctx context.Context) error {
 	switch {
 	case guests.IsRestored(a.Plan):
-		return a.Restore(ctx, a.storageRule().OfClone())
+		return a.Creation.Restore(ctx, storageRule(a.Job).OfClone())
 	case vmmodel.IsClone(a.Plan):
 		return a.clone(ctx)
 	}

@@ -26,7 +26,7 @@ func TestCloneSpecInheritsTheDescription(t *testing.T) {
 			given["description"] = config
 		}
 		d := documentOf(t, given)
-		a := newApply((&guestapply.Apply{Kind: vmmodel.Kind, Managed: d, Plan: d}).WithParts())
+		a := newApply(guestapply.New(&guestapply.Shared{Job: &guestapply.Job{Kind: vmmodel.Kind, Managed: d, Plan: d}}))
 		spec := a.cloneSpec(t.Context(), template, vmmodel.CloneRoute{Node: "pve2"})
 		if spec.Description != want || spec.Node != "pve2" || spec.TemplateNode != "pve1" || spec.UID == "" {
 			t.Errorf("spec is %+v", spec)

@@ -25,45 +25,51 @@ import (
 )
 
 // customization boots a VM once before it becomes a template. Its progress is in the VM's marker.
-type customization struct{ *vmApply }
+type customization struct {
+	*guestapply.Shared
+	Permission *guestapply.Permission
+	Power      *guestapply.Power
+	Config     *guestapply.Config
+	Creation   *guestapply.Creation
+}
 
 // powerOffTimeout is how long a customized guest may take to power off. Ubuntu first lets its
 // unattended upgrades finish.
 const powerOffTimeout = 10 * time.Minute
 
-// run boots a VM once with the seed of customize, and leaves it stopped and without the seed.
+// customize boots a VM once with the seed of customize, and leaves it stopped and without the seed.
 // It continues at the stage that the marker records, and does nothing if there is no record.
-func (c *customization) run(ctx context.Context, config *guestconfig.Config) error {
+func (a *vmApply) customize(ctx context.Context, config *guestconfig.Config) error {
 	record, recorded := lifecycle.CustomizationOf(config)
 	if !recorded {
 		return nil
 	}
-	wanted, ok := vmmodel.CustomizeOf(ctx, c.Plan, c.Diags)
+	wanted, ok := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags)
 	if !ok || record.Stage == records.CustomizeFailed || record.Recipe != wanted.Recipe(ctx) {
 		return errors.New("its customization has failed, or differs from the configured one; the next plan replaces it")
 	}
 	var err error
 	if record.Stage == records.Customizing {
-		err = c.bootWithSeed(ctx, config, record, wanted)
+		err = a.customization.bootWithSeed(ctx, config, record, wanted)
 	} else {
-		err = c.checkBootedOnce(ctx)
+		err = a.customization.checkBootedOnce(ctx)
 	}
 	if err == nil {
-		err = c.ejectSeed(ctx, record, records.Customized)
+		err = a.customization.ejectSeed(ctx, record, records.Customized)
 	}
 	if err == nil {
-		err = c.awaitPowerOff(ctx)
+		err = a.customization.awaitPowerOff(ctx)
 	}
 	if failure, failed := errors.AsType[customizeFailure](err); failed {
-		return c.fail(ctx, config, record, failure)
+		return a.customization.fail(ctx, config, record, failure)
 	}
 	if err != nil {
 		return fmt.Errorf("customize it: %w", err)
 	}
-	if err := c.restoreDevices(ctx, record.Slot); err != nil {
+	if err := a.restoreDevices(ctx, record.Slot); err != nil {
 		return err
 	}
-	return deleteCustomizeSeeds(ctx, c.Client, c.Guest, record.Storage)
+	return deleteCustomizeSeeds(ctx, a.Client, a.Guest, record.Storage)
 }
 
 // bootWithSeed starts the VM with the seed, and waits until the guest signals success.
@@ -89,7 +95,7 @@ func (c *customization) bootWithSeed(ctx context.Context, config *guestconfig.Co
 		if err := c.Permission.Wait(upload); err != nil {
 			return fmt.Errorf("cannot upload the seed: %w", err)
 		}
-		err := c.Configure(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		err := c.Config.Write(ctx, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) {
 			drive, err := vmsettings.Medium{}.Put("", name.String())
 			return proxmox.ConfigUpdate{Set: map[string]string{record.Slot: drive}}, err
 		})
@@ -132,13 +138,13 @@ func (c *customization) awaitSuccess(ctx context.Context, config *guestconfig.Co
 		return customizeFailure{
 			cause: fmt.Sprintf("timed out after %s, and the guest never read the seed", limit),
 			remedy: fmt.Sprintf("Check that the image boots with this bios, and has cloud-init and a driver for the drive %s; cloud_init.%s selects another drive. %s",
-				slot, vmsettings.DriveSlotName, c.cpuAdvice(config)),
+				slot, vmsettings.DriveSlotName, cpuAdvice(c.Job, config)),
 			console: showsBoot,
 		}
 	}
 	return customizeFailure{
 		cause:   fmt.Sprintf("timed out after %s waiting for cloud-init", limit),
-		remedy:  "Check that the image boots and has cloud-init, or raise customize.timeout. " + c.cpuAdvice(config),
+		remedy:  "Check that the image boots and has cloud-init, or raise customize.timeout. " + cpuAdvice(c.Job, config),
 		console: showsBoot,
 	}
 }
@@ -198,7 +204,7 @@ func (c *customization) watch(ctx context.Context, what string, limit time.Durat
 // ejectSeed ejects the seed and records the stage, in one write.
 func (c *customization) ejectSeed(ctx context.Context, record records.Customization, stage records.Stage) error {
 	record.Stage = stage
-	return c.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return c.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		if _, inserted := records.ParseSeed(vmmodel.MediumIn(config.Get(record.Slot))); inserted {
 			update.Set[record.Slot] = vmsettings.EmptyDrive
@@ -213,10 +219,10 @@ func (c *customization) ejectSeed(ctx context.Context, record records.Customizat
 
 // restoreDevices removes the seed's drive, and adds the volumes that the boot was without: the
 // cloud-init drive and the TPM's state.
-func (c *customization) restoreDevices(ctx context.Context, slot string) error {
-	err := c.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+func (a *vmApply) restoreDevices(ctx context.Context, slot string) error {
+	err := a.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
-		w, err := c.wantedSettings(config)
+		w, err := a.wantedSettings(config)
 		if tpm := vmsettings.TPMGroup.Device; err == nil && config.Get(tpm) == "" && w.Desired[tpm] != "" {
 			update.Set[tpm] = w.Desired[tpm]
 		}
@@ -225,7 +231,7 @@ func (c *customization) restoreDevices(ctx context.Context, slot string) error {
 		}
 		values := maps.Clone(config.Current)
 		delete(values, slot)
-		if err = c.drive.add(config, values); values[slot] == "" {
+		if err = a.drive.add(config, values); values[slot] == "" {
 			update.Delete = []string{slot}
 		} else {
 			update.Set[slot] = values[slot]
@@ -253,7 +259,7 @@ func buildDigest(plan settings.Document, recipe string) string {
 // createOrTakeOver creates the VM that becomes a customized template, or continues with the one of
 // an earlier run that was killed.
 func (c *customization) createOrTakeOver(ctx context.Context, spec lifecycle.VMSpec, wanted seedconfig.Customize) error {
-	recipe, slot := wanted.Recipe(ctx), vmmodel.CustomizeSlot(c.Managed, c.isARM(&guestconfig.Config{Node: spec.Node}))
+	recipe, slot := wanted.Recipe(ctx), vmmodel.CustomizeSlot(c.Managed, isARM(c.Job, &guestconfig.Config{Node: spec.Node}))
 	record := records.Customization{
 		Stage: records.Customizing, Slot: slot, Storage: wanted.Storage.ValueString(), Recipe: recipe, Build: buildDigest(c.Plan, recipe),
 	}
@@ -274,7 +280,7 @@ func (c *customization) createOrTakeOver(ctx context.Context, spec lifecycle.VMS
 		created, err := lifecycle.CreateVM(ctx, c.Client, spec)
 		left, found, same := lifecycle.SameBuild(err, record)
 		if !same {
-			return c.RecordCreated(created, err)
+			return c.Creation.Record(created, err)
 		}
 		if created, err = lifecycle.TakeOver(ctx, c.Client, left); err != nil {
 			return fmt.Errorf("resume the build of an earlier run in %s: %w", left, err)
@@ -282,7 +288,7 @@ func (c *customization) createOrTakeOver(ctx context.Context, spec lifecycle.VMS
 		switch {
 		case created.Guest.VMID == 0:
 		case found.Stage != records.CustomizeFailed:
-			return c.RecordCreated(created, nil)
+			return c.Creation.Record(created, nil)
 		default:
 			if err := destroyFailedBuild(ctx, c.Client, created, found, c.Progress(ctx)); err != nil {
 				return err
@@ -316,9 +322,9 @@ func cpuTypeOf(config *guestconfig.Config) string {
 func isOldCPU(model string) bool { return model == "kvm64" || model == "qemu64" }
 
 // cpuAdvice names the systems that do not boot on a VM's CPU type, or returns "".
-func (a *vmApply) cpuAdvice(config *guestconfig.Config) string {
+func cpuAdvice(job *guestapply.Job, config *guestconfig.Config) string {
 	switch model := cpuTypeOf(config); {
-	case a.isARM(config):
+	case isARM(job, config):
 	case isOldCPU(model):
 		return fmt.Sprintf("Rocky Linux, AlmaLinux and RHEL do not boot on the CPU type %s: set cpu.type to x86-64-v2-AES for version 9, and to x86-64-v3 for version 10. "+
 			"Talos needs x86-64-v2-AES too. ", model)

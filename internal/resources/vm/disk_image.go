@@ -16,7 +16,7 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 	if len(a.missingImports(config)) == 0 {
 		return config, nil
 	}
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := a.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		w, err := a.wanted(config)
 		if err != nil {
 			return proxmox.ConfigUpdate{}, err
@@ -30,13 +30,13 @@ func (a *vmApply) importDisks(ctx context.Context, config *guestconfig.Config) (
 	if err != nil {
 		return nil, fmt.Errorf("import disks: %w", err)
 	}
-	return a.Location.Relocate(ctx, "")
+	return a.Relocate(ctx, "")
 }
 
 func (a *vmApply) missingImports(config *guestconfig.Config) []string {
 	var slots []string
 	for slot, disk := range a.Plan.Disks() {
-		if settings.IsKnown(settings.Fields(disk)["import_from"]) && config.Wanted(slot) == "" && !a.Leaves(settings.At("disks").AtMapKey(slot)) {
+		if settings.IsKnown(settings.Fields(disk)["import_from"]) && config.Wanted(slot) == "" && !a.Config.Leaves(settings.At("disks").AtMapKey(slot)) {
 			slots = append(slots, slot)
 		}
 	}

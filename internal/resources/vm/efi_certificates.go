@@ -12,13 +12,13 @@ import (
 
 // enrollInNewDisk enrolls the configured certificates in an EFI disk that the last write has created,
 // unless the node's firmware came with them.
-func (a *vmApply) enrollInNewDisk(ctx context.Context) error {
+func (f *followUps) enrollInNewDisk(ctx context.Context) error {
 	slot := vmsettings.EFIGroup.Device
-	wanted := settings.TextOf(settings.Fields(a.Managed.Values[vmsettings.EFIGroup.Name])[vmsettings.CertificatesName])
-	if wanted == "" || !a.createsEFIDisk {
+	wanted := settings.TextOf(settings.Fields(f.Managed.Values[vmsettings.EFIGroup.Name])[vmsettings.CertificatesName])
+	if wanted == "" || !f.createsEFIDisk {
 		return nil
 	}
-	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return f.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		if current, _ := vmsettings.CertificatesProp.Get(config.Wanted(slot)); current == wanted {
 			return proxmox.ConfigUpdate{}, nil
 		}

@@ -17,8 +17,8 @@ func (a *vmApply) releaseForMigration(ctx context.Context) error {
 	if len(slots) == 0 {
 		return nil
 	}
-	err := a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		a.seed.rememberBootOrder(config)
+	err := a.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		a.bootOrder.remember(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}, Delete: a.Decided.Unplugs}
 		for _, slot := range a.Decided.Ejects {
 			update.Set[slot] = vmsettings.EmptyDrive
@@ -28,5 +28,5 @@ func (a *vmApply) releaseForMigration(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot eject or remove %s to migrate the VM: %w", strings.Join(slots, ", "), err)
 	}
-	return a.seed.undoBootAppends(ctx, a.Decided.Ejects)
+	return a.bootOrder.undoAppends(ctx, a.Decided.Ejects)
 }

@@ -3,11 +3,9 @@ package vm
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -21,11 +19,11 @@ func (a *vmApply) build(ctx context.Context) error {
 		return err
 	}
 	created, err := lifecycle.CreateVM(ctx, a.Client, spec)
-	if a.skipUnsupportedUpgrade(err) {
+	if a.followUps.skipUnsupportedUpgrade(err) {
 		delete(spec.Settings, upgradeKey)
 		created, err = lifecycle.CreateVM(ctx, a.Client, spec)
 	}
-	return a.RecordCreated(created, err)
+	return a.Creation.Record(created, err)
 }
 
 func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
@@ -45,7 +43,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	if values[vmmodel.ControllerKey] == "" {
 		values[vmmodel.ControllerKey] = vmmodel.NewController
 	}
-	if values[vmmodel.FirmwareKey] == "" && a.isARM(blank) {
+	if values[vmmodel.FirmwareKey] == "" && isARM(a.Job, blank) {
 		values[vmmodel.FirmwareKey] = vmmodel.ARMFirmware
 	}
 	bootFromImage(values, a.Plan)
@@ -55,19 +53,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 		}
 	}
 	return lifecycle.VMSpec{
-		Node: node, Settings: values, Pool: a.Location.Pool(), Name: name, Description: description,
+		Node: node, Settings: values, Pool: a.Pool(), Name: name, Description: description,
 		UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}, nil
-}
-
-// skipUnsupportedUpgrade reports whether a node rejected ciupgrade as unknown. If so, the rest of the apply
-// omits it.
-func (a *vmApply) skipUnsupportedUpgrade(refusal error) bool {
-	if !slices.Contains(apierrors.UnknownParams(refusal), upgradeKey) {
-		return false
-	}
-	a.Diags.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name).AtName("upgrade"), "The node does not support cloud_init.upgrade",
-		"All other settings were written. Cloud-init decides by itself whether to upgrade packages, and plans show this diff until Proxmox VE on the node is upgraded.")
-	a.withoutUpgrade = true
-	return true
 }

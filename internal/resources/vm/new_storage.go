@@ -1,7 +1,10 @@
 package vm
 
-import "terraform-provider-proxmox/internal/resources/vm/vmmodel"
+import (
+	"terraform-provider-proxmox/internal/engine/guestapply"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+)
 
-func (a *vmApply) storageRule() vmmodel.StorageRule {
-	return vmmodel.StorageRule{Plan: a.Plan, Config: a.Managed, Defaults: a.Defaults}
+func storageRule(job *guestapply.Job) vmmodel.StorageRule {
+	return vmmodel.StorageRule{Plan: job.Plan, Config: job.Managed, Defaults: job.Defaults}
 }

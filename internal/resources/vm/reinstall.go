@@ -26,85 +26,22 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// reinstallWork replaces a VM's disks in place, and looks after the old ones.
+// reinstallWork stages the new disks of a reinstall, and looks after the old ones. [vmApply.reinstallDisks] has the order.
 type reinstallWork struct {
-	*vmApply
+	*guestapply.Shared
+	Deadline   *guestapply.Deadline
+	Permission *guestapply.Permission
+	Power      *guestapply.Power
+	Config     *guestapply.Config
+	Volumes    *guestapply.Volumes
+	DiskSwap   *guestapply.DiskSwap
+
 	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
 	keepsOldDisks bool
 	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
 	hasProvenOldDisks bool
 	// unproven are the old disks that an earlier run has left without a fingerprint.
 	unproven []string
-}
-
-// run replaces the VM's disks in place, or finishes a reinstall that an earlier run started.
-// The VM is down only from the swap until its start. All other planned changes are written in
-// between.
-func (r *reinstallWork) run(ctx context.Context) error {
-	config, err := r.begin(ctx)
-	if err != nil {
-		return err
-	}
-	begun, resumed := vmreinstall.SwapOf(config)
-	added := begun.AddedSlots(config)
-	additions, err := r.stage(ctx, config)
-	if proxmox.IsDamagedCopy(err) {
-		return r.discardDamaged(ctx, err, begun.Again || begun.Swapped(config))
-	}
-	if err != nil {
-		return err
-	}
-	if err := r.seed.sendAhead(ctx, config.Node); err != nil {
-		return err
-	}
-	wasLeftStopped := (resumed && begun.Phase != records.SwapKept) || !r.State.Provisioned()
-	swap, err := r.DiskSwap.SwapIn(ctx, wasLeftStopped, additions, r.listedDisks())
-	defer r.DiskSwap.Room.Release()
-	if err != nil {
-		r.seed.deleteAhead(ctx)
-		wasSwapped := begun.Again || begun.Swapped(config)
-		hasGoneDown := r.Power.Status() == guests.PowerStopped && r.State.Status() == guests.PowerRunning
-		wasStoppedForSwap := hasGoneDown && !swap.Stopped && r.Plan.Power() != guests.PowerStopped
-		return r.unstageIfHalted(ctx, err, resumed && wasSwapped, wasStoppedForSwap)
-	}
-	if err := r.serve(ctx, swap); err != nil {
-		return r.goBack(ctx, swap, err)
-	}
-	if !r.Decided.RestoresOldDisks {
-		r.Known.Slots = slices.AppendSeq(slices.Concat(r.Known.Slots, added), maps.Keys(additions))
-	}
-	return r.settleOldDisks(ctx)
-}
-
-// begin moves the VM to its node, and destroys the temporary VMs of earlier runs. It returns the VM's configuration.
-func (r *reinstallWork) begin(ctx context.Context) (*guestconfig.Config, error) {
-	if err := r.Prepare(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.Unprotect(ctx); err != nil {
-		return nil, err
-	}
-	config, err := r.moveToTarget(ctx)
-	if err != nil {
-		return nil, err
-	}
-	begun, _ := vmreinstall.SwapOf(config)
-	if records.IsBackupSource(begun.Source) { // The swap of a killed restore may still be copying from the temporary VM.
-		if config, err = r.awaitTasks(ctx); err != nil {
-			return nil, err
-		}
-		begun, _ = vmreinstall.SwapOf(config)
-	}
-	if r.Decided.RestoresOldDisks && !begun.CanUndo(config) {
-		return nil, guests.NewChangedError([]string{vmreinstall.ErrCannotUndo.Error()})
-	}
-	if r.Decided.Restores || (r.Decided.RestoresOldDisks && records.IsBackupSource(begun.Source)) {
-		r.DiskSwap.RewriteSettings()
-	}
-	if begun.Copies {
-		err = destroyLeftCopies(ctx, r.Client, r.Guest, begun.Swapped(config), r.Diags)
-	}
-	return config, err
 }
 
 // awaitTasks waits for the tasks that change the VM's volumes, and returns its configuration afterwards.
@@ -116,30 +53,11 @@ func (r *reinstallWork) awaitTasks(ctx context.Context) (*guestconfig.Config, er
 	return r.Permission.Obtain(ctx)
 }
 
+// keepOldDisks records that the reinstall ends before the VM is ready.
+func (r *reinstallWork) keepOldDisks() { r.keepsOldDisks = true }
+
 // listedDisks returns the slots that keep an added disk if the VM gets its old disks back.
 func (r *reinstallWork) listedDisks() []string { return vmmodel.ListedDisks(r.Managed, r.Applied) }
-
-// serve configures and starts the VM with its new disks, and waits until it is ready.
-func (r *reinstallWork) serve(ctx context.Context, swap vmreinstall.Swap) error {
-	if err := r.configure(ctx); err != nil {
-		return err
-	}
-	r.DiskSwap.Room.RecordGrown()
-	if err := r.boot(ctx, swap); err != nil {
-		return err
-	}
-	if waits := r.Decided.ChecksNewDisks || r.Decided.OldDisks == guests.DeleteOldDisksOnceReady; waits && r.DiskSwap.HasProvisionalFingerprints {
-		r.renewFingerprints(ctx, listTimeout) // The VM boots meanwhile, and a run is most likely killed during the wait.
-		r.Permission.Forget()
-	}
-	if err := r.wait(ctx); err != nil {
-		return err
-	}
-	if r.Decided.OldDisks == guests.DeleteOldDisksOnceReady {
-		return r.Turn.ProveReady(ctx)
-	}
-	return r.Turn.AwaitReady(ctx)
-}
 
 func (r *reinstallWork) finishSwap(ctx context.Context) error {
 	if err := r.DiskSwap.Finish(ctx, r.currentIDs(slices.Concat(r.Decided.SparedDisks, r.unproven))); err != nil {
@@ -147,26 +65,6 @@ func (r *reinstallWork) finishSwap(ctx context.Context) error {
 	}
 	vmmodel.PrivateReinstall.Drop(ctx, r.Private, r.Diags)
 	return nil
-}
-
-// boot starts the VM with its new disks. If an earlier run already started it, boot applies the
-// changes as in any update, and the VM is waited for again.
-func (r *reinstallWork) boot(ctx context.Context, swap vmreinstall.Swap) error {
-	if r.Power.Status() == guests.PowerRunning { // The refresh may have seen a start that has failed since.
-		status, err := lifecycle.AwaitStart(ctx, r.Client, r.Guest)
-		if err != nil {
-			return err
-		}
-		if !status.HasStarted() {
-			r.Power.Record(lifecycle.PowerStopped)
-		}
-	}
-	if r.Power.Status() == guests.PowerStopped {
-		return r.DiskSwap.Start(ctx, swap)
-	}
-	err := r.bringUp(ctx)
-	r.Power.Started = true
-	return err
 }
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
@@ -244,7 +142,7 @@ func (r *reinstallWork) newDisks(config, template *guestconfig.Config) (map[stri
 			return nil, nil, fmt.Errorf("%s or its source has changed since the plan: plan again", slot)
 		}
 		given, old := settings.Fields(r.Managed.Disks()[slot]), config.Disks()[slot]
-		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage(), r.storage(config)), settings.TextOf(given["format"])
+		storage, format := cmp.Or(settings.TextOf(given["storage"]), old.Storage(), storageOfNew(r.Job, config)), settings.TextOf(given["format"])
 		if format == "" && storage == old.Storage() {
 			format = old.VolumeFormat()
 		}
@@ -284,7 +182,7 @@ func (r *reinstallWork) stageFromElsewhere(
 	}, way.Landing)
 	if clone.VMID != 0 {
 		defer func() {
-			ctx, cancel := r.Afterwards(ctx)
+			ctx, cancel := r.Deadline.Afterwards(ctx)
 			defer cancel()
 			err = errors.Join(err, vmreinstall.DestroyCopy(ctx, r.Client, clone))
 		}()
@@ -339,7 +237,7 @@ func (r *reinstallWork) unstageIfHalted(ctx context.Context, err error, swapped,
 
 // discardDamaged deletes new disks that may be damaged, and returns the apply's error. swapped is as in [reinstallWork.unstageIfHalted].
 func (r *reinstallWork) discardDamaged(expired context.Context, cause error, swapped bool) error {
-	ctx, cancel := r.Afterwards(expired)
+	ctx, cancel := r.Deadline.Afterwards(expired)
 	defer cancel()
 	ctx = proxmox.Recovering(ctx)
 	if _, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, nil, ""); err != nil {
@@ -376,47 +274,4 @@ func (r *reinstallWork) unstage(ctx context.Context) error {
 		return err
 	}
 	return r.finishSwap(ctx)
-}
-
-// goBack handles a VM that did not become ready with its new disks. It rolls the VM back if that is
-// configured, and otherwise tells that the old disks are kept. It returns the apply's error.
-func (r *reinstallWork) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
-	r.keepsOldDisks = true
-	switch {
-	case r.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.
-		r.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
-			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
-		return cause
-	case !vmmodel.RollsBack(r.Plan), !r.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
-		summary, detail := describeKeptDisks(r.Guest.VMID, r.Latest)
-		r.Diags.AddWarning(summary, detail)
-		return cause
-	}
-	r.Turn.HaltGroup("it did not become ready, and was rolled back")
-	result := &guestapply.RolledBackError{Cause: cause}
-	result.Err = r.rollBack(ctx, result)
-	return result
-}
-
-// rollBack starts the VM with its old disks, waits until it is ready, and deletes the new ones. The
-// apply has timed out, and the wait may time out too, so each part gets a timeout of its own.
-func (r *reinstallWork) rollBack(expired context.Context, result *guestapply.RolledBackError) error {
-	ctx, cancel := r.Afterwards(expired)
-	defer cancel()
-	before, err := r.DiskSwap.RollBack(ctx, r.listedDisks(), true)
-	if err != nil {
-		return err
-	}
-	// The old system may lack what the new configuration waits for, and is the one to keep anyway.
-	patience, cancel := context.WithTimeout(ctx, r.Turn.RollbackTimeout())
-	defer cancel()
-	if result.OldSystemNotReady = r.wait(patience); result.OldSystemNotReady == nil {
-		result.OldSystemNotReady = r.Turn.AwaitReady(patience)
-	}
-	ctx, cancel = r.Afterwards(expired)
-	defer cancel()
-	if err = r.finishSwap(ctx); err == nil {
-		r.warnOfKeptByRollback(before)
-	}
-	return errors.Join(err, r.Turn.TagReady(ctx, r.Decided.SourceDigest))
 }

@@ -28,9 +28,14 @@ func (r *reinstallWork) settleOldDisks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Latest = config
+	r.RecordLatest(config)
 	saveReinstallPrivate(ctx, r.Private, config, r.State, r.Diags)
 	return nil
+}
+
+// mayLeaveOldDisks reports whether the apply is a reinstall or restore whose old disks may be left for a later run.
+func (r *reinstallWork) mayLeaveOldDisks(finished bool) bool {
+	return r.Decided.RunsReinstall && (!finished || r.keepsOldDisks || r.Decided.OldDisks == guests.KeepOldDisks)
 }
 
 // dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no
@@ -69,7 +74,7 @@ func (r *reinstallWork) proveOldDisks(ctx context.Context, swap *vmreinstall.Swa
 	r.unproven = swap.WithoutFingerprint(config)
 	for _, volid := range slices.Concat(differing, r.unproven) {
 		cannotRestore := r.Decided.RestoresOldDisks && !swap.CanUndo(config)
-		if r.Decided.Deletes.Has(volid) || cannotRestore {
+		if r.Volumes.Deletes.Has(volid) || cannotRestore {
 			return guests.NewChangedError([]string{volid + " is no longer proven to be the disk that a reinstall has replaced"})
 		}
 	}
@@ -129,7 +134,7 @@ func warnOfUnprovenOldDisks(ctx context.Context, f *guests.Refresh) []string {
 
 // rewriteSwap writes the record of an unfinished reinstall with a change.
 func (r *reinstallWork) rewriteSwap(ctx context.Context, change func(*vmreinstall.Swap)) error {
-	return r.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return r.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		swap, inProgress := vmreinstall.SwapOf(config)
 		if !inProgress {
 			return proxmox.ConfigUpdate{}, nil

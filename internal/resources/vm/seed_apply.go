@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -26,7 +27,13 @@ import (
 
 // seedWork uploads, inserts and deletes the VM's seed during an apply.
 type seedWork struct {
-	*vmApply
+	*guestapply.Shared
+	Permission *guestapply.Permission
+	NextBoot   *guestapply.NextBoot
+	Config     *guestapply.Config
+	Volumes    *guestapply.Volumes
+	bootOrder  *bootOrder
+
 	// wanted is the planned seed, or nil if there is none. It is completed once its image is built.
 	wanted *vmmodel.SeedModel
 	saved  vmmodel.SeedPrivate
@@ -48,15 +55,16 @@ type seedWork struct {
 	obsolete []string
 	// macs are the MAC addresses that the seed assigns to network devices that do not exist yet.
 	macs map[string]string
-	// bootOrder lists the devices that the VM booted from before the apply, or is nil.
-	bootOrder []string
 }
+
+// load takes over what earlier applies have saved about the seed.
+func (s *seedWork) load(saved vmmodel.SeedPrivate) { s.saved = saved }
 
 // place uploads the planned image before the guest's configuration refers to it.
 func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err error) {
 	prior, _ := vmmodel.SeedOf(ctx, s.State.Values["seed"], s.Diags)
 	s.stateSlot = prior.Slot.ValueString()
-	s.rememberBootOrder(config)
+	s.bootOrder.remember(config)
 	wanted, ok := vmmodel.SeedOf(ctx, s.Plan.Values["seed"], s.Diags)
 	if s.obsolete, err = s.findObsolete(ctx, config, ok || vmmodel.HasOwnCloudInitData(s.Plan, s.Managed)); err != nil {
 		return err
@@ -69,9 +77,9 @@ func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err e
 	s.wanted, s.wasDisplaced = &wanted, s.saved.IsDisplaced(s.State)
 	s.saved.Given = !given.InstanceID.IsNull()
 	if wanted.Slot.IsUnknown() {
-		slot := vmmodel.SlotForSeed(config.WantedValues(), s.Guest.UID, s.obsolete, s.Managed, s.isARM(config))
+		slot := vmmodel.SlotForSeed(config.WantedValues(), s.Guest.UID, s.obsolete, s.Managed, isARM(s.Job, config))
 		if slot == "" {
-			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots(s.isARM(config)), ", "))
+			return fmt.Errorf("there is no free drive for the seed among %s: set seed.slot", strings.Join(vmmodel.CloudInitSlots(isARM(s.Job, config)), ", "))
 		}
 		wanted.Slot = types.StringValue(slot)
 	}
@@ -246,7 +254,7 @@ func (s *seedWork) saveSwapped(ctx context.Context, state settings.Document, con
 		return
 	}
 	if !s.isRecorded {
-		s.RecordCloudInit(ctx, s.changes())
+		s.NextBoot.RecordCloudInit(ctx, s.changes())
 	}
 	s.saveTo(ctx, state)
 }
@@ -261,8 +269,8 @@ func (s *seedWork) eject(ctx context.Context) (map[string]string, error) {
 		return nil, nil
 	}
 	ejected := map[string]string{}
-	err := s.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		s.rememberBootOrder(config)
+	err := s.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		s.bootOrder.remember(config)
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range config.Current {
 			if guestconfig.DiskSlots.Has(slot) && s.isOwn(vmmodel.MediumIn(value)) {
@@ -287,7 +295,7 @@ func (s *seedWork) eject(ctx context.Context) (map[string]string, error) {
 func (s *seedWork) reinsert(ctx context.Context, fromNode string, ejected map[string]string) {
 	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
 	defer cancel()
-	err := s.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	err := s.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		for slot, value := range ejected {
 			if config.Node == fromNode && vmmodel.HasNoMedium(config.Wanted(slot)) {
@@ -297,22 +305,6 @@ func (s *seedWork) reinsert(ctx context.Context, fromNode string, ejected map[st
 		return update, nil
 	})
 	explain.AddWarning(s.Diags, "reinsert the seed after the failed migration; the next apply reinserts it", err)
-}
-
-// rememberBootOrder records the boot order from before the apply's first write.
-func (s *seedWork) rememberBootOrder(config *guestconfig.Config) {
-	if s.bootOrder == nil {
-		s.bootOrder = bootDevices(config)
-	}
-}
-
-// bootDevices returns the devices in a VM's boot order, with pending changes, or nil if it has none.
-func bootDevices(config *guestconfig.Config) []string {
-	order, found := strings.CutPrefix(config.Wanted("boot"), "order=")
-	if !found {
-		return nil
-	}
-	return strings.Split(order, ";")
 }
 
 // keepBootOrder takes the seed's drive out of an existing VM's boot order again, where PVE has
@@ -326,24 +318,7 @@ func (s *seedWork) keepBootOrder(ctx context.Context) error {
 		_, configured := s.Managed.CDROMs()[slot]
 		return slot == "" || configured
 	})
-	return s.undoBootAppends(ctx, slots)
-}
-
-// undoBootAppends takes drives out of the boot order, unless they were in it before the apply. PVE
-// appends every CD-ROM drive that is written, even to eject its image.
-func (s *seedWork) undoBootAppends(ctx context.Context, drives []string) error {
-	slots := slices.DeleteFunc(slices.Clone(drives), func(slot string) bool { return slices.Contains(s.bootOrder, slot) })
-	if s.Unprovisioned || s.bootOrder == nil || len(slots) == 0 {
-		return nil
-	}
-	return s.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		order := bootDevices(config)
-		remaining := slices.DeleteFunc(slices.Clone(order), func(slot string) bool { return slices.Contains(slots, slot) })
-		if len(remaining) == len(order) || len(remaining) == 0 {
-			return proxmox.ConfigUpdate{}, nil
-		}
-		return proxmox.ConfigUpdate{Set: map[string]string{"boot": "order=" + strings.Join(remaining, ";")}}, nil
-	})
+	return s.bootOrder.undoAppends(ctx, slots)
 }
 
 // A backup or a template keeps the drive that had its VM's seed, although the image is deleted with
@@ -393,5 +368,5 @@ func (s *seedWork) removeDisplacedDrive(ctx context.Context, config *guestconfig
 	if slices.ContainsFunc(vmmodel.DrivePrivileges, func(privilege string) bool { return !granted.Has(path, privilege) }) {
 		return nil
 	}
-	return s.RemoveInherited(ctx, config, drive)
+	return s.Volumes.RemoveInherited(ctx, config, drive)
 }

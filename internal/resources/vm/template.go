@@ -56,7 +56,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 	a := newApply(begun)
 	wanted, customizes := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags)
 	if customizes {
-		a.Extend(wanted.Limit() + powerOffTimeout)
+		a.Deadline.Extend(wanted.Limit() + powerOffTimeout)
 	}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		spec, err := a.vmSpec(ctx)
@@ -65,7 +65,7 @@ func (r *Template) Create(ctx context.Context, req resource.CreateRequest, resp 
 		case customizes:
 			err = a.customization.createOrTakeOver(ctx, spec, wanted)
 		default:
-			err = a.RecordCreated(lifecycle.CreateVM(ctx, a.Client, spec))
+			err = a.Creation.Record(lifecycle.CreateVM(ctx, a.Client, spec))
 		}
 		if err != nil {
 			return err
@@ -157,14 +157,14 @@ func (r *Template) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := newApply(begun)
 	if wanted, customizes := vmmodel.CustomizeOf(ctx, a.Plan, a.Diags); customizes && a.Unprovisioned {
-		a.Extend(wanted.Limit() + powerOffTimeout)
+		a.Deadline.Extend(wanted.Limit() + powerOffTimeout)
 	}
 	finished := a.Run(ctx, func(ctx context.Context) error {
 		if err := a.Prepare(ctx); err != nil {
 			return err
 		}
 		if a.Unprovisioned {
-			if err := a.Resume(ctx); err != nil {
+			if err := a.Creation.Resume(ctx); err != nil {
 				return err
 			}
 		}
@@ -184,20 +184,20 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := a.releaseForMigration(ctx); err != nil {
 		return err
 	}
-	config, err := a.Location.Relocate(ctx, "")
+	config, err := a.Relocate(ctx, "")
 	if err != nil {
 		return err
 	}
 	if err := a.Volumes.Grow(ctx, config, a.sizes()); err != nil {
 		return err
 	}
-	if err := a.customization.run(ctx, config); err != nil {
+	if err := a.customize(ctx, config); err != nil {
 		return err
 	}
 	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Permission.Take(), a.Progress(ctx)); err != nil {
 		return err
 	}
-	if err := a.RemoveVolumes(ctx); err != nil {
+	if err := a.Volumes.Remove(ctx); err != nil {
 		return err
 	}
 	compare := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -207,17 +207,17 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 		}
 		update, err := a.ConfigUpdate(w, config, records.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID})
 		if err == nil {
-			a.writePassword(&update)
+			a.followUps.writePassword(&update)
 		}
-		a.writesDrive = a.writesDrive || setsDrive(update)
+		a.followUps.recordDrives(update)
 		return update, err
 	}
-	err = a.Configure(ctx, compare)
-	if err == nil && a.touchesCDROM() && !settings.IsNull(a.Managed.Values["boot_order"]) {
-		a.Rewrite(settings.At("boot_order"))
-		err = a.Configure(ctx, compare) // PVE has appended the CD-ROM drive to the boot order.
+	err = a.Config.Write(ctx, compare)
+	if err == nil && a.followUps.touchesCDROM() && !settings.IsNull(a.Managed.Values["boot_order"]) {
+		a.Config.Rewrite(settings.At("boot_order"))
+		err = a.Config.Write(ctx, compare) // PVE has appended the CD-ROM drive to the boot order.
 	}
-	a.Configured = err == nil
+	a.SetConfigured(err == nil)
 	return err
 }
 
@@ -251,7 +251,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 	state.Values["provisioned"] = types.BoolValue(finished)
 	guestapply.SetIfUnknown(state, "node", a.Guest.Node)
 	if state.Values[settings.AppliedName].IsUnknown() {
-		state.Values[settings.AppliedName] = a.AppliedWith(templateVolumes(a.Managed, a.Known.Slots))
+		state.Values[settings.AppliedName] = a.AppliedWith(templateVolumes(a.Managed, a.Volumes.Known.Slots))
 	}
 	state.SetUnknownsNull()
 	a.Kind.Identify(state)

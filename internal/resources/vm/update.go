@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
-	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
 // Update changes the VM in place, reinstalls it, or finishes one that an earlier run left incomplete.
@@ -25,90 +22,58 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := newApply(begun)
-	a.seed.saved = saved
+	a.seed.load(saved)
 	r.Data.Run().RecordApplying()
 
-	var finished bool
 	if a.Decided.RunsReinstall {
-		a.DiskSwap.IgnoresRoom = slices.Contains(r.Data.IgnoredChecks, forecast.Storage)
-		finished = a.runReinstall(ctx)
-	} else {
-		finished = a.runUpdate(ctx, a.change)
+		a.Turn.OnHalt(a.reinstall.unstageEarlier)
+		a.SetUnprovisioned(false) // The end of the reinstall also marks the VM as finished.
 	}
-
-	a.Replicas.Sync(ctx)
+	finished := a.Run(ctx, a.update)
+	if a.reinstall.mayLeaveOldDisks(finished) {
+		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)
+	}
+	a.Services.SyncReplicas(ctx)
 	if finished {
-		cleanUp, cancel := a.Afterwards(ctx)
+		cleanUp, cancel := a.Deadline.Afterwards(ctx)
 		defer cancel()
 		a.seed.dropOutdated(cleanUp)
 	}
 	a.saveUpdate(ctx, finished)
 }
 
-// runUpdate runs an operation on the VM. An incomplete VM is finished instead.
-func (a *vmApply) runUpdate(ctx context.Context, operation func(context.Context) error) (finished bool) {
-	return a.Run(ctx, func(ctx context.Context) error {
-		if err := a.checkAttachedFree(ctx); err != nil {
+// update applies the plan to the VM, and finishes one that an earlier run left incomplete.
+func (a *vmApply) update(ctx context.Context) error {
+	if err := a.checkAttachedFree(ctx); err != nil {
+		return err
+	}
+	switch {
+	case a.Decided.RunsReinstall && a.Decided.Restores:
+		return a.restoreInPlace(ctx)
+	case a.Decided.RunsReinstall:
+		return a.reinstallDisks(ctx)
+	case a.Unprovisioned:
+		if err := a.Creation.Resume(ctx); err != nil {
 			return err
 		}
-		if a.Unprovisioned {
-			return a.resume(ctx)
+	}
+	if err := a.Prepare(ctx); err != nil {
+		return err
+	}
+	switch {
+	case a.Decided.StopsToMove:
+		if err := a.ChangeStopped(ctx, a.configure); err != nil {
+			return err
 		}
-		return operation(ctx)
-	})
-}
-
-// runReinstall reinstalls or restores the VM, and records the old disks that are left for a later run.
-func (a *vmApply) runReinstall(ctx context.Context) (finished bool) {
-	a.Turn.OnHalt = a.reinstall.unstageEarlier
-	a.Unprovisioned = false // The end of the reinstall also marks the VM as finished.
-	operation := a.reinstall.run
-	if a.Decided.Restores {
-		operation = (&restoreWork{reinstallWork: &a.reinstall}).run
-	}
-	finished = a.runUpdate(ctx, operation)
-	mayLeaveOldDisks := !finished || a.reinstall.keepsOldDisks || a.Decided.OldDisks == guests.KeepOldDisks
-	if mayLeaveOldDisks {
-		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)
-	}
-	return finished
-}
-
-// resume finishes a VM that an earlier run left incomplete.
-func (a *vmApply) resume(ctx context.Context) error {
-	if err := a.Resume(ctx); err != nil {
-		return err
-	}
-	if err := a.Prepare(ctx); err != nil {
-		return err
-	}
-	if a.Decided.StopsToMove {
-		return a.changeStopped(ctx)
-	}
-	return a.finish(ctx)
-}
-
-// change applies the plan to a fully created VM.
-func (a *vmApply) change(ctx context.Context) error {
-	if err := a.Prepare(ctx); err != nil {
-		return err
-	}
-	if a.Decided.StopsToMove {
-		return a.changeStopped(ctx)
-	}
-	if err := a.configure(ctx); err != nil {
-		return err
-	}
-	if err := a.bringUp(ctx); err != nil {
-		return err
-	}
-	return a.wait(ctx)
-}
-
-// changeStopped applies the plan to a VM that must be stopped while its volumes move.
-func (a *vmApply) changeStopped(ctx context.Context) error {
-	if err := a.Power.ChangeStopped(ctx, a.configure); err != nil {
-		return err
+	case a.Unprovisioned:
+		return a.finish(ctx)
+	default:
+		if err := a.configure(ctx); err != nil {
+			return err
+		}
+		if err := a.bringUp(ctx); err != nil {
+			return err
+		}
 	}
 	return a.wait(ctx)
 }
@@ -116,7 +81,7 @@ func (a *vmApply) changeStopped(ctx context.Context) error {
 // bringUp brings a changed VM to its planned power state, and regenerates its cloud-init drive
 // unless the VM restarts.
 func (a *vmApply) bringUp(ctx context.Context) error {
-	restarted, err := a.Power.BringUp(ctx)
+	restarted, err := a.BringUp(ctx)
 	if err != nil || restarted {
 		return err
 	}
@@ -130,12 +95,12 @@ var awaited = map[string]string{
 
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
-	err := a.Wait(ctx, awaited[a.Plan.WaitFor()])
+	err := a.Readiness.Wait(ctx, awaited[a.Plan.WaitFor()])
 	var waited *guestapply.WaitError
 	mayNotHaveBooted := errors.As(err, &waited) && waited.IsSilent && errors.Is(err, context.DeadlineExceeded)
-	if mayNotHaveBooted && !a.isARM(a.Latest) && isOldCPU(cpuTypeOf(a.Latest)) {
+	if mayNotHaveBooted && !isARM(a.Job, a.Latest) && isOldCPU(cpuTypeOf(a.Latest)) {
 		a.Diags.AddAttributeWarning(settings.At("cpu"), "The VM's CPU type may keep it from booting",
-			fmt.Sprintf("The guest agent of VM %d has not responded: check its console. %sA new type takes effect once the VM is stopped and started.", a.Guest.VMID, a.cpuAdvice(a.Latest)))
+			fmt.Sprintf("The guest agent of VM %d has not responded: check its console. %sA new type takes effect once the VM is stopped and started.", a.Guest.VMID, cpuAdvice(a.Job, a.Latest)))
 	}
 	return err
 }

@@ -56,10 +56,10 @@ func (a *vmApply) moves(config *guestconfig.Config) []move {
 			continue
 		}
 		m := move{slot: v.slot}
-		if storage := settings.TextOf(v.managed["storage"]); storage != disk.Storage() && !a.Leaves(v.at.AtName("storage")) {
+		if storage := settings.TextOf(v.managed["storage"]); storage != disk.Storage() && !a.Config.Leaves(v.at.AtName("storage")) {
 			m.storage = storage
 		}
-		if format := settings.TextOf(v.managed["format"]); format != disk.VolumeFormat() && !a.Leaves(v.at.AtName("format")) {
+		if format := settings.TextOf(v.managed["format"]); format != disk.VolumeFormat() && !a.Config.Leaves(v.at.AtName("format")) {
 			m.format = format
 		}
 		if m.storage != "" || m.format != "" {
@@ -86,7 +86,7 @@ func (a *vmApply) moveVolumes(ctx context.Context, config *guestconfig.Config) e
 func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map[string]attr.Value) (string, error) {
 	storage := settings.TextOf(planned["storage"])
 	if storage == "" {
-		storage = a.storage(config)
+		storage = storageOfNew(a.Job, config)
 	}
 	if storage == "" {
 		return "", fmt.Errorf("the new volume %s needs a storage", slot)

@@ -11,25 +11,25 @@ import (
 
 // postponePassword takes the password out of an update if the OS type that decides about its hash is
 // not yet in effect.
-func (a *vmApply) postponePassword(config *guestconfig.Config, osType string, update proxmox.ConfigUpdate) {
+func (f *followUps) postponePassword(config *guestconfig.Config, osType string, update proxmox.ConfigUpdate) {
 	_, writes := update.Set[vmmodel.PasswordKey]
-	a.postponesPassword = writes && startcheck.IsWindows(osType) != startcheck.IsWindows(config.Get(vmmodel.OsTypeKey))
-	if a.postponesPassword {
+	f.postponesPassword = writes && startcheck.IsWindows(osType) != startcheck.IsWindows(config.Get(vmmodel.OsTypeKey))
+	if f.postponesPassword {
 		delete(update.Set, vmmodel.PasswordKey)
 	}
 }
 
 // writePostponedPassword writes the password after the OS type.
-func (a *vmApply) writePostponedPassword(ctx context.Context) error {
-	if !a.postponesPassword {
+func (f *followUps) writePostponedPassword(ctx context.Context) error {
+	if !f.postponesPassword {
 		return nil
 	}
-	return a.Configure(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+	return f.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		update := proxmox.ConfigUpdate{Set: map[string]string{}}
 		if startcheck.IsWindows(config.Wanted(vmmodel.OsTypeKey)) && !startcheck.IsWindows(config.Get(vmmodel.OsTypeKey)) {
 			return update, vmmodel.ErrPasswordHashed
 		}
-		a.writePassword(&update)
+		f.writePassword(&update)
 		return update, nil
 	})
 }

@@ -90,7 +90,7 @@ var mutants = []mutant{
 		{"engine/guestapply/drift.go", "case len(added) == 0", "OLD, PLANTED"},
 	}},
 	{name: "plan-is-compared-only-once", edits: []edit{
-		{"engine/guestapply/drift.go", "return d.checkPower(ctx)", "if PLANTED { d.journal.Compare = nil }\nOLD"},
+		{"engine/guestapply/drift.go", "return d.checkPower(ctx)", "if PLANTED { d.compareAtEachCheck(nil) }\nOLD"},
 	}},
 
 	// Updates.
@@ -137,7 +137,7 @@ var mutants = []mutant{
 		{"engine/guestapply/failed.go", "return known == slot", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-claims-a-slot-emptied-unseen", edits: []edit{
-		{"engine/guestapply/failed.go", "f.Volumes.givesUp(slot)", "OLD && !PLANTED"},
+		{"engine/guestapply/failed.go", "f.givesUp(slot)", "OLD && !PLANTED"},
 	}, otherwise: test{"suites/history", "TestOperatorsDiskInASlotThatAFailedUpdateHasEmptiedIsKept"}},
 	{name: "update-claims-the-slot-of-a-removed-disk", edits: []edit{
 		{"engine/guestapply/volume.go", "v.givesUp(slot) || isEmptied", "(OLD) && !PLANTED"},
@@ -166,10 +166,10 @@ var mutants = []mutant{
 
 	// Reinstalls.
 	{name: "old-disks-go-without-readiness", edits: []edit{
-		{"resources/vm/reinstall.go", "return r.goBack(ctx, swap, err)", `if PLANTED {
-				later, cancel := r.Afterwards(ctx)
+		{"resources/vm/reinstall_steps.go", "return a.goBack(ctx, swap, err)", `if PLANTED {
+				later, cancel := a.Deadline.Afterwards(ctx)
 				defer cancel()
-				return cmp.Or(r.finishSwap(later), err)
+				return errors.Join(a.reinstall.finishSwap(later), err)
 			}
 			OLD`},
 	}},

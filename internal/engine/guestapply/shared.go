@@ -1,0 +1,82 @@
+package guestapply
+
+import (
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// Shared is all that the parts of an apply have in common: the job, which guest it is for, and how far that guest has
+// come. Every part reads it, and only the methods in this file change it.
+type Shared struct {
+	*Job
+	Guest proxmox.Guest
+	// Latest is the guest's configuration in PVE, as it was last read.
+	Latest *guestconfig.Config
+	// Unprovisioned is set until the guest has been fully provisioned once. While it is set, the guest's first start is
+	// still due.
+	Unprovisioned bool
+	// Configured is set once all planned settings have been written.
+	Configured bool
+
+	// journal records the API calls with which the apply has changed the guest. The client writes it.
+	journal proxmox.Journal
+}
+
+// RecordGuest records which guest the apply is for, after a creation, a reinstall or the undo of one.
+func (s *Shared) RecordGuest(guest proxmox.Guest) { s.Guest = guest }
+
+// recordNode records the node that the guest has moved to.
+func (s *Shared) recordNode(node string) { s.Guest.Node = node }
+
+// recordJobIDs records which replication jobs belong to the guest.
+func (s *Shared) recordJobIDs(jobs proxmox.KnownJobs) { s.Guest.Jobs = jobs }
+
+// RecordLatest records the guest's configuration, from which the new state is built.
+func (s *Shared) RecordLatest(config *guestconfig.Config) { s.Latest = config }
+
+// SetUnprovisioned sets whether the guest counts as one whose first start is still due. It is for operations, and no
+// part calls it.
+func (s *Shared) SetUnprovisioned(isUnprovisioned bool) { s.Unprovisioned = isUnprovisioned }
+
+// SetConfigured sets whether all planned settings count as written. It is for operations, and no part calls it.
+func (s *Shared) SetConfigured(isConfigured bool) { s.Configured = isConfigured }
+
+// compareAtEachCheck makes each later ownership check fail if the function compare does.
+func (s *Shared) compareAtEachCheck(compare func(*guestconfig.Config, proxmox.Writes) error) {
+	s.journal.Compare = compare
+}
+
+// recordIdentity records the guest's node, and the values that identify the guest if it loses its ownership marker.
+func (s *Shared) recordIdentity(config *guestconfig.Config) {
+	s.Guest.Node = config.Node
+	s.Guest.SMBIOSUUID, s.Guest.CTime, s.Guest.MACs = config.SMBIOSUUID(), config.CTime(), config.MACs()
+}
+
+// writes returns the API calls with which the apply has changed the guest, or may have changed it.
+func (s *Shared) writes() proxmox.Writes { return s.journal.WritesTo(s.Guest.VMID) }
+
+// lastRead returns the guest's configuration as read by the apply's latest ownership check, or nil if there was no such
+// check.
+func (s *Shared) lastRead() *guestconfig.Config { return s.journal.LastRead(s.Guest.VMID) }
+
+// AwaitsSettings reports whether this apply has yet to configure a new guest.
+func (s *Shared) AwaitsSettings() bool { return s.Unprovisioned && s.IsAsCopied() && !s.Configured }
+
+// Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
+// or was planned to move. A guest that has moved since the plan stays where it is.
+func (s *Shared) Moves() bool {
+	// The state of an unfinished new guest already has the planned node, so comparing the plan with the state would not
+	// show that the guest has to move.
+	isNew := s.Unprovisioned && s.IsAsCopied() && s.State.Devices() == nil
+	return s.isElsewhere() && (isNew || s.Plan.Node() != s.State.Node())
+}
+
+// isElsewhere reports whether the guest is on another node than planned.
+func (s *Shared) isElsewhere() bool {
+	target := s.Plan.Node()
+	return target != "" && s.Guest.Node != "" && target != s.Guest.Node
+}
+
+func (s *Shared) restartsToMigrate() bool {
+	return s.Kind.Kind == guestconfig.KindContainer && s.Moves()
+}
