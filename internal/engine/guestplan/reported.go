@@ -54,15 +54,14 @@ func (d *Draft) planInherited() {
 	if d.Kind.OnlyTemplates {
 		return
 	}
+	if d.Creates() {
+		d.planProviderDefaults()
+	}
 	if d.Changes() {
 		table := d.Kind.Table
 		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.RunsReinstall || d.Moves(), Replaced: d.replacesSettings}
 		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
 		d.planDeprecated()
-	}
-	reportsDefaultPool := d.Defaults.ReportInherited && d.Defaults.Pool != ""
-	if d.Creates() && reportsDefaultPool && settings.IsNull(d.Plan.Values["pool"]) {
-		d.Plan.Values["pool"] = types.StringValue(d.Defaults.Pool)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -17,8 +18,8 @@ import (
 // the provider cannot know which is meant. It removes the device, unless the guest would be useless without it.
 
 // planOmittedDevices decides which devices stay in the guest although they were removed from the Terraform
-// configuration: the boot disk, the serial port that the display uses, and an inherited network device that is the
-// guest's only one.
+// configuration: the boot disk, the serial port that the display uses, an inherited network device that is the guest's
+// only one, and a device that a new guest gets by itself.
 func (p reverter) planOmittedDevices(ctx context.Context) {
 	nics := p.remainingNICs(ctx)
 	for _, device := range p.omitted.Devices {
@@ -30,6 +31,10 @@ func (p reverter) planOmittedDevices(ctx context.Context) {
 		origin := p.origins.of(ctx, device)
 		isInherited, isNIC := origin.has(device), p.Kind.Network.Has(device.Key)
 		isLastNIC := isNIC && len(nics)+len(p.Config.Network()) == 0
+		if p.isCreatedByItself(device, origin) {
+			p.Decided.Baseline.Staying = append(p.Decided.Baseline.Staying, device.Key)
+			continue
+		}
 		stays := false
 		switch {
 		case isNIC:
@@ -52,6 +57,17 @@ func (p reverter) planOmittedDevices(ctx context.Context) {
 			p.reverts.ExtraDevices = append(p.reverts.ExtraDevices, r)
 		}
 	}
+}
+
+// isCreatedByItself reports whether a new guest would have a device without its entry, as a VM with UEFI has an EFI
+// disk. on_removal = "destroy" still deletes its volume, which is the only way to get another one.
+func (p reverter) isCreatedByItself(device settings.Omission, origin *Origin) bool {
+	if !origin.IsNone || device.Group.Slots != nil || device.Group.Volume == nil || guestschema.DestroysOnRemoval(device.Prior) {
+		return false
+	}
+	exists := p.baselineValues(origin).Get(device.Key).Exists()
+	p.reverts.hasOpenDevices = p.reverts.hasOpenDevices || exists == predict.Maybe
+	return exists == predict.Yes
 }
 
 // isPlainlyImported reports whether the Terraform configuration of a removed device only repeated the settings that the

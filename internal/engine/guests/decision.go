@@ -75,6 +75,10 @@ type Decision struct {
 	DiskStorages map[string]settings.DiskStorage `json:",omitempty"`
 	// ARMNodes are the ARM nodes of the cluster, on which a VM has other defaults.
 	ARMNodes []string `json:",omitempty"`
+	// FileStorages are the storages on which a VM's new volume is a qcow2 file, unless it configures a format.
+	FileStorages []string `json:",omitempty"`
+	// NeedsRawTPM is set if PVE is too old for a TPM state in that format.
+	NeedsRawTPM bool `json:",omitempty"`
 	// WarnsOfPending is set if the plan has warned of pending changes, so that the apply does not warn again.
 	WarnsOfPending bool
 	// NeedsRestart is set if the apply is certain to reboot a member of a rolling update group for pending changes.

@@ -11,6 +11,9 @@
 // earlier value that the guest's [Inheritance] has recorded. [Load] drops the null entries of maps, and
 // [Document.Save] puts them back.
 //
+// A device that the provider adds gets the [ForGuest.Initial] values of the settings that are not configured. They are
+// not recorded as applied, so they count as inherited from then on.
+//
 // # Writes
 //
 // A configuration key of an existing guest is written only if its meaning changes (meaning.go). A setting whose

@@ -49,6 +49,10 @@ type ForGuest struct {
 	// Otherwise is set if the setting's default is not always [Setting.Absent], but depends on other settings. It
 	// returns the default for the given guest, a null value if that is not known, or nil if [Setting.Absent] applies.
 	Otherwise func(in Surroundings) attr.Value
+	// Initial is set for a setting of a device that gets a value from the provider, if the provider adds the device and
+	// the setting is not configured. It returns that value in PVE's syntax, or "" for PVE's default. Removing the
+	// setting from the configuration returns to it. A device that is inherited, or exists already, keeps its value.
+	Initial func(slot string, in Surroundings) string
 	// Imported is the value that an import gives a setting which exists only in the provider ([Local]). If it is nil,
 	// [Setting.Absent] is used.
 	Imported attr.Value

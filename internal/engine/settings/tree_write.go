@@ -96,7 +96,7 @@ func (w *Writer) device(g *Group, at path.Path, config, planned attr.Value) {
 	switch {
 	case !IsNull(config):
 		w.slot(g, at, g.Device, config, planned)
-	case w.Applied.Has(at) && g.NeverRemoved:
+	case w.Applied.Has(at) && (g.NeverRemoved || slices.Contains(w.Baseline.Staying, g.Device)):
 		w.Object(g, at, g.Device, nil, planned)
 	case w.Applied.Has(at):
 		w.remove(g.Device)
@@ -139,6 +139,7 @@ func (w *Writer) slot(g *Group, at path.Path, slot string, config, planned attr.
 			return
 		}
 		w.Desired[key] = value
+		w.initialize(g, at, key, config)
 	}
 	w.Object(g, at, key, config, planned)
 }

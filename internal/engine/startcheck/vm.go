@@ -67,12 +67,12 @@ var machineRules = []rule{
 	{
 		at: "efi_disk.type", summary: "Windows 11 needs an EFI disk of type 4m", then: failsInGuest,
 		check: when(func(g *guest) bool { return g.text("os_type") == "win11" && g.text("efi_disk.type") == "2m" },
-			`The type is 2m, PVE's default, which has no Secure Boot. It cannot be changed once the disk exists: create it with type = "4m" and pre_enrolled_keys = true.`),
+			`The type is 2m, which has no Secure Boot. It cannot be changed once the disk exists: create it with type = "4m".`),
 	},
 	{
 		at: "tpm.version", summary: "Windows 11 needs TPM 2.0", then: failsInGuest,
 		check: when(func(g *guest) bool { return g.text("os_type") == "win11" && g.text("tpm.version") == "v1.2" },
-			`The version is v1.2, PVE's default. It cannot be changed once the TPM state exists: create it with version = "v2.0".`),
+			`The version is v1.2. It cannot be changed once the TPM state exists: create it with version = "v2.0".`),
 	},
 }
 

@@ -30,7 +30,7 @@ func TestHostDevice(t *testing.T) {
 	d.wantPlanError(t, with("scsi1", block{"host_device": "/dev/sdb", "size_gib": 1.0}), "does not support size_gib")
 	d.apply(t, with("scsi1", spare))
 	d.apply(t, with("scsi1", block{"host_device": "/dev/sdb", "backup": false}))
-	want("/dev/sdb,backup=0,size=976762584K")
+	want("/dev/sdb,backup=0,iothread=1,size=976762584K")
 	d.wantPlanError(t, with("scsi0", spare), "scsi0 already has another disk")
 	d.wantPlanError(t, with("scsi1", block{"host_device": "/dev/sdc"}), "scsi1 already has another disk")
 	d.wantPlanError(t, with("scsi1", block{"storage": "local-lvm"}), "does not support storage")

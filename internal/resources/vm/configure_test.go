@@ -112,7 +112,7 @@ func TestUpdateSendsChangedKeysOnly(t *testing.T) {
 				"name": "web", "disks": o{"scsi0": o{}, "virtio1": o{"size_gib": 1.5, "discard": true, "backup": false}},
 				"network": o{"net0": o{}, "net1": o{"bridge": "vmbr2", "vlan": 7}, "net2": o{"model": "e1000"}},
 			},
-			set: map[string]string{"virtio1": "local-lvm:1.5,discard=on,backup=0", "net1": "virtio,bridge=vmbr2,tag=7", "net2": "e1000,bridge=vmbr9"},
+			set: map[string]string{"virtio1": "local-lvm:1.5,iothread=1,discard=on,backup=0", "net1": "virtio,bridge=vmbr2,tag=7", "net2": "e1000,bridge=vmbr9"},
 		},
 		"removed slots": {
 			config:  o{"name": "web", "disks": o{"scsi0": o{}}},

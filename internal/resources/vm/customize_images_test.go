@@ -37,7 +37,7 @@ func TestTakenOverBuildIsInNoState(t *testing.T) {
 func TestTimeOutNamesWhatMayKeepAnImageFromBooting(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
-		for model, advice := range map[string]string{"": "CPU type kvm64", "x86-64-v2-AES": "set cpu.type to x86-64-v3 for them", "host": ""} {
+		for model, advice := range map[string]string{"kvm64": "CPU type kvm64", "": "set cpu.type to x86-64-v3 for them", "host": ""} {
 			d, config := newTemplate(t, "9.2"), customized(installAgent).With(t, "customize.timeout", "100ms")
 			if model != "" {
 				config["cpu"] = block{"type": model}

@@ -200,7 +200,11 @@ func TestHardware(t *testing.T) {
 		d := newDevice(t, version)
 		labtest.MakeVLANAware(t, d.lab.Lab)
 		d.apply(t, config(hardware))
-		d.has(t, hardwareKeys)
+		want := maps.Clone(hardwareKeys)
+		if version >= "9.1" {
+			want["tpmstate0"] = strings.Replace(want["tpmstate0"], ".raw", ".qcow2", 1)
+		}
+		d.has(t, want)
 		uuid := d.State.At(t, "smbios")["uuid"]
 		d.wantPlanError(t, config(block{"network": hardware["network"], "protection": true}), "the VM is protected")
 

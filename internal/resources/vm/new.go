@@ -3,6 +3,7 @@ package vm
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -32,19 +33,18 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set node, or the provider's defaults.node")
 	}
 	blank := &guestconfig.Config{Kind: guestconfig.KindVM, Node: node}
+	blank.Current = vmmodel.NewValues(isARM(a.Job, blank), a.Managed.Text("os_type") == vmmodel.Windows11)
 	w, err := a.wanted(blank)
 	if err != nil {
 		return lifecycle.VMSpec{}, err
 	}
-	values := w.Update().Set
+	values := w.Desired
+	maps.DeleteFunc(values, func(_, value string) bool { return value == "" })
 	name, description := values["name"], values["description"]
 	delete(values, "name")
 	delete(values, "description")
-	if values[vmmodel.ControllerKey] == "" {
-		values[vmmodel.ControllerKey] = vmmodel.NewController
-	}
-	if values[vmmodel.FirmwareKey] == "" && isARM(a.Job, blank) {
-		values[vmmodel.FirmwareKey] = vmmodel.ARMFirmware
+	if err := a.addFirmwareVolumes(blank, values); err != nil {
+		return lifecycle.VMSpec{}, err
 	}
 	bootFromImage(values, a.Plan)
 	if smbios := values[vmsettings.SMBIOSKey]; smbios != "" { // PVE generates a UUID only if no SMBIOS field is set.
@@ -56,4 +56,21 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 		Node: node, Settings: values, Pool: a.Pool(), Name: name, Description: description,
 		UID: records.NewUID(), VMID: a.Plan.VMID(), Progress: a.Progress(ctx),
 	}, nil
+}
+
+// addFirmwareVolumes adds the EFI disk and the TPM state that a new VM needs and does not configure. A VM without any
+// storage, such as one that boots from the network, gets none.
+func (a *vmApply) addFirmwareVolumes(blank *guestconfig.Config, values map[string]string) error {
+	for slot, options := range vmmodel.FirmwareVolumes(isARM(a.Job, blank), func(key string) string { return values[key] }) {
+		if values[slot] != "" || a.storage(blank) == "" {
+			continue
+		}
+		volume, err := a.newVolume(blank, slot, nil)
+		if err != nil {
+			return err
+		}
+		values[slot] = volume + "," + options
+		a.Volumes.ExpectAtCreation(slot)
+	}
+	return nil
 }

@@ -35,8 +35,8 @@ func TestNewFromImage(t *testing.T) {
 		}
 		d.apply(t, disks(nil))
 		d.has(t, map[string]string{
-			"scsi0": "shared-nfs:20000/vm-20000-disk-0.qcow2,discard=on,size=3G", "scsihw": "virtio-scsi-single", "boot": "order=scsi0;ide2;net0",
-			"ide2": "shared-nfs:20000/vm-20000-cloudinit.qcow2,media=cdrom", "tags": "a;b", "ciuser": "ops", "ciupgrade": "0", "ostype": "",
+			"scsi0": "shared-nfs:20000/vm-20000-disk-0.qcow2,discard=on,iothread=1,size=3G", "scsihw": "virtio-scsi-single", "boot": "order=scsi0;ide2;net0",
+			"ide2": "shared-nfs:20000/vm-20000-cloudinit.qcow2,media=cdrom", "tags": "a;b", "ciuser": "ops", "ciupgrade": "0", "ostype": "l26",
 		})
 		d.apply(t, disks(4.0))
 		if disk := d.real(t)["scsi0"]; !strings.HasSuffix(disk, "size=4G") {
@@ -88,7 +88,7 @@ func TestDiskFromImage(t *testing.T) {
 		"scsi2": block{"import_from": "shared-nfs:9000/base-9000-disk-0.raw"},
 	}
 	d.apply(t, config(block{"disks": disks}))
-	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,backup=0,size=5G", "scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,size=3G"})
+	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,backup=0,iothread=1,size=5G", "scsi2": "shared-nfs:20000/vm-20000-disk-1.qcow2,iothread=1,size=3G"})
 
 	// Removing import_from has no effect.
 	disks["scsi2"] = block{}

@@ -254,7 +254,7 @@ func TestDraftCreates(t *testing.T) {
 		t.Fatal(diags)
 	}
 	got := changed(t, d)
-	wanted := o{"node": "pve2", "storage": nil, "pool": "mine", "power": nil, "vmid": "?", "provisioned": "?", "disks": nil, "timeouts": nil}
+	wanted := o{"node": "pve2", "storage": "?", "pool": "mine", "power": nil, "vmid": "?", "provisioned": "?", "disks": nil, "timeouts": nil}
 	for name, want := range wanted {
 		if diff := cmp.Diff(want, got[name]); diff != "" {
 			t.Errorf("%s: %s", name, diff)

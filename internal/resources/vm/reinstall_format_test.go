@@ -17,7 +17,7 @@ func TestReinstalledDiskKeepsItsFormatUnlessTheConfigurationDecides(t *testing.T
 	}{
 		"nothing configured": {block{}, `^shared-nfs:.*\.vmdk$`},
 		"another format":     {block{"format": "qcow2"}, `^shared-nfs:.*\.qcow2$`},
-		"another storage":    {block{"storage": "files"}, `^files:.*\.raw$`},
+		"another storage":    {block{"storage": "files"}, `^files:.*\.qcow2$`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

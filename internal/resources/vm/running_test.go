@@ -29,10 +29,10 @@ func TestAttach(t *testing.T) {
 	d.wantPlanError(t, config(block{"power": nil, "disks": block{"scsi0": block{"attach": volume}}}), "scsi0 already has a volume")
 
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "ssd": true}}))
-	d.has(t, map[string]string{"scsi2": volume + ",size=1G,ssd=1", "unused0": ""})
+	d.has(t, map[string]string{"scsi2": volume + ",iothread=1,size=1G,ssd=1", "unused0": ""})
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2, "ssd": true}}))
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2, "ssd": true, "storage": "shared-nfs"}}))
-	d.has(t, map[string]string{"scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,size=2G,ssd=1", "unused0": ""})
+	d.has(t, map[string]string{"scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,iothread=1,size=2G,ssd=1", "unused0": ""})
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
 		t.Errorf("the attached disk blocks the VM's destroy: %s", diagnostics)
 	}
@@ -71,11 +71,11 @@ func TestDisksOfARunningVM(t *testing.T) {
 	d.apply(t, with(block{
 		"scsi1": block{"size_gib": 1, "storage": "local-lvm", "limits": block{"iops": 100}}, "scsi2": block{"size_gib": 1, "storage": "shared-nfs", "on_removal": "destroy"},
 	}))
-	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,iops=100,size=1G", "scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,size=1G"})
+	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,iops=100,iothread=1,size=1G", "scsi2": "shared-nfs:20000/vm-20000-disk-1.qcow2,iothread=1,size=1G"})
 	d.apply(t, with(block{
 		"scsi1": block{"size_gib": 3, "storage": "shared-nfs", "format": "qcow2"}, "scsi2": block{"size_gib": 1, "on_removal": "destroy"},
 	}))
-	d.has(t, map[string]string{"scsi1": "shared-nfs:20000/vm-20000-disk-2.qcow2,size=3G", "unused0": ""})
+	d.has(t, map[string]string{"scsi1": "shared-nfs:20000/vm-20000-disk-2.qcow2,iothread=1,size=3G", "unused0": ""})
 	d.apply(t, with(block{}))
 	d.has(t, map[string]string{"scsi1": "", "scsi2": "", "unused0": "shared-nfs:20000/vm-20000-disk-2.qcow2"})
 	if waits := d.State["reboot_required"].([]any); len(waits) != 0 {
@@ -210,7 +210,7 @@ func TestRejectedChangeIsReverted(t *testing.T) {
 			t.Errorf("still pending: %v", each)
 		}
 	}
-	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,size=1G", "boot": "order=scsi0;scsi1"})
+	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,iothread=1,size=1G", "boot": "order=scsi0;scsi1"})
 }
 
 // TestDisabledOptionIsOmittedOnUnsupportedBus checks that a disabled option is omitted on a bus that lacks it: PVE rejects
@@ -219,5 +219,5 @@ func TestDisabledOptionIsOmittedOnUnsupportedBus(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(block{"disks": block{"scsi0": block{}, "virtio0": block{"size_gib": 1, "storage": "local-lvm", "ssd": false}}}))
-	d.has(t, map[string]string{"virtio0": "local-lvm:vm-20000-disk-0,size=1G"})
+	d.has(t, map[string]string{"virtio0": "local-lvm:vm-20000-disk-0,iothread=1,size=1G"})
 }

@@ -65,7 +65,7 @@ func TestSizeThatLVMRoundsUp(t *testing.T) {
 	}
 	d.apply(t, with(2250, true))
 	d.apply(t, with(2250, false))
-	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,backup=0,size=2252M"})
+	d.has(t, map[string]string{"scsi1": "local-lvm:vm-20000-disk-0,backup=0,iothread=1,size=2252M"})
 	d.apply(t, with(2250, true))
 	d.apply(t, with(2301, true))
 	d.wantPlanError(t, with(2290, true), "larger than configured")

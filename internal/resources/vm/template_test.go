@@ -95,7 +95,7 @@ func TestTemplateDisks(t *testing.T) {
 		}
 		d.wantPlanError(t, of(block{"size_gib": 2.0}), "size_gib = 3")
 		d.apply(t, of(block{"size_gib": 8.0, "discard": true}))
-		if disk := d.configOf(t)["scsi0"]; disk != "shared-nfs:9100/base-9100-disk-1.qcow2,discard=on,size=8G" {
+		if disk := d.configOf(t)["scsi0"]; disk != "shared-nfs:9100/base-9100-disk-1.qcow2,discard=on,iothread=1,size=8G" {
 			t.Errorf("scsi0 is %s", disk)
 		}
 		for _, disk := range []block{{"size_gib": 8.0, "ssd": true, "backup": false}, {"storage": "shared-nfs", "ssd": true}, {}} {
@@ -104,7 +104,7 @@ func TestTemplateDisks(t *testing.T) {
 			}
 			d.apply(t, of(disk))
 		}
-		if disk := d.configOf(t)["scsi0"]; disk != "shared-nfs:9100/base-9100-disk-1.qcow2,size=8G" {
+		if disk := d.configOf(t)["scsi0"]; disk != "shared-nfs:9100/base-9100-disk-1.qcow2,iothread=1,size=8G" {
 			t.Errorf("scsi0 is %s", disk)
 		}
 		if plan, diagnostics := d.Plan(t, of(block{"size_gib": 9.0})); plan == nil || len(plan.Replace) == 0 {

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -91,5 +92,15 @@ func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map
 	if storage == "" {
 		return "", fmt.Errorf("the new volume %s needs a storage", slot)
 	}
-	return newDrive(storage, "1", "", settings.TextOf(planned["format"]))
+	return newDrive(storage, "1", "", cmp.Or(settings.TextOf(planned["format"]), a.formatOfNew(slot, storage)))
+}
+
+// formatOfNew returns the format of a new volume that configures none, or "" for the storage's default. That is raw on a
+// file storage, and one raw file keeps the whole VM from taking snapshots.
+func (a *vmApply) formatOfNew(slot, storage string) string {
+	needsRaw := slot == vmsettings.TPMGroup.Device && a.Decided.NeedsRawTPM
+	if needsRaw || !slices.Contains(a.Decided.FileStorages, storage) {
+		return ""
+	}
+	return "qcow2"
 }

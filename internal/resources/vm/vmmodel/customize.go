@@ -25,7 +25,7 @@ var ErrNoCustomizeSlot = errors.New("disks and cdrom take all IDE slots, or scsi
 func DriveSlotsOf(d settings.Document, isARM bool) []string {
 	customizes := !settings.IsNull(d.Values[CustomizeName])
 	isQ35 := strings.Contains(settings.TextOf(settings.Fields(d.Values["machine"])["type"]), "q35")
-	hasVirtIO := strings.HasPrefix(cmp.Or(d.Text("scsi_controller"), NewController), "virtio")
+	hasVirtIO := strings.HasPrefix(cmp.Or(d.Text("scsi_controller"), vmsettings.ThreadedController), "virtio")
 	mayMissIDEDrive := !isARM && (isQ35 || d.Text("bios") == "ovmf")
 	if mayMissIDEDrive && customizes && hasVirtIO {
 		return slices.Concat(scsiDriveSlots, ideDriveSlots)

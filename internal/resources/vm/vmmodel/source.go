@@ -56,17 +56,8 @@ func IsLinked(d settings.Document) bool { return settings.IsTrue(d.Values["linke
 // ControllerKey is the configuration key of scsi_controller.
 const ControllerKey = "scsihw"
 
-// NewController is the SCSI controller of a VM without a template. PVE's default is a model from
-// 1998, for which the kernels of many images have no driver. PVE's web interface also sets this
-// one.
-const NewController = "virtio-scsi-single"
-
 // FirmwareKey is the configuration key of bios.
 const FirmwareKey = "bios"
-
-// ARMFirmware is the firmware of an ARM VM without a template. With PVE's default, qemu-server's config_to_command
-// loads none. PVE's web interface also sets this one.
-const ARMFirmware = "ovmf"
 
 // IsClone reports whether a VM is, or will be, cloned from a template.
 func IsClone(d settings.Document) bool { return !settings.IsNull(d.Values["template"]) }

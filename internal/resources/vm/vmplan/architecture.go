@@ -34,18 +34,6 @@ func (v *vmFacts) isARM(c *guestplan.Change, values predict.Values) predict.Fact
 	return predict.Known(vmsettings.IsARM(own, c.IsOnARMNode())).Unless(hasOpenNode)
 }
 
-// writeFirmware gives an ARM VM without a template its firmware, as the apply does.
-func (v *vmFacts) writeFirmware(c *guestplan.Change, values *predict.Values) {
-	if values.Get(vmmodel.FirmwareKey).Exists() != predict.No {
-		return
-	}
-	if isARM := v.isARM(c, *values); isARM == predict.Yes {
-		values.Set(vmmodel.FirmwareKey, predict.Value{Text: vmmodel.ARMFirmware})
-	} else if isARM == predict.Maybe {
-		values.Set(vmmodel.FirmwareKey, predict.Unknown)
-	}
-}
-
 // checkArchitecture compares the architecture of a VM that is created or reinstalled with that of its template or image.
 func (v *vmFacts) checkArchitecture(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if _, err := c.Client.View.ARMNodes(ctx); f.CouldNotCheck("whether the node is an ARM node", err) || c.Node == "" {

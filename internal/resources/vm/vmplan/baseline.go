@@ -17,22 +17,33 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// WriteBaseline adds the controller and firmware of a VM without a template, and the boot order. It keeps the VM able to boot, and
+// WriteBaseline adds what a VM without a template gets at its creation, and the boot order. It keeps the VM able to boot, and
 // its display on a port that exists.
 func (v *vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values, write func()) {
-	if origin.IsNone && values.Get(vmmodel.ControllerKey).Text == "" {
-		values.Set(vmmodel.ControllerKey, predict.Value{Text: vmmodel.NewController})
+	if origin.IsNone {
+		v.writeNewValues(c, values)
 	}
 	keepBootHardware(c, origin, values)
 	source := values.Texts()
 	write()
 	if origin.IsNone {
-		v.writeFirmware(c, values)
+		v.writeFirmwareVolumes(c, values, "")
 	}
 	if order := settings.At("boot_order"); c.Applied.Has(order) && settings.IsNull(c.Config.At(order)) {
 		values.Set(guests.BootKey, v.baselineBootOrder(c, origin, source, values))
 	}
 	values.Set(vmsettings.DisplayKey, baselineDisplay(c, values.Get(vmsettings.DisplayKey)))
+}
+
+// writeNewValues fills the keys that have no recorded value. An x86 system that was installed with SeaBIOS keeps it.
+func (v *vmFacts) writeNewValues(c *guestplan.Change, values *predict.Values) {
+	keepsSeaBIOS := c.State.Text(vmmodel.FirmwareKey) == "seabios" && v.isConfiguredAsARM(c) == predict.No
+	for key, value := range v.newValues(c) {
+		isKept := key == vmmodel.FirmwareKey && keepsSeaBIOS
+		if values.Get(key).Text == "" && !isKept {
+			values.Set(key, value)
+		}
+	}
 }
 
 // keepBootHardware leaves a VM its firmware and its SCSI controller if no source tells that its system boots with

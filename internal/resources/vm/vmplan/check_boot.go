@@ -47,10 +47,10 @@ func checkBootDevices(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 	namesNoDisk := !slices.ContainsFunc(order, func(slot string) bool { return slices.Contains(disks, slot) })
 	keepsClonedSystem := updatesClone && c.Reinstall.Happens == predict.No
 	mayFitOtherTemplate := keepsClonedSystem && namesNoDisk && !dropsDevice
-	switch isBuilt := c.Creates() && !inherits(c.Plan); {
+	switch {
 	case isWritten && mayFitOtherTemplate:
 		f.AddAttributeWarning(settings.At("boot_order"), "The apply fails unless the VM is replaced: it lacks a boot device", detail)
-	case isWritten && !isBuilt:
+	case isWritten && !isBuilt(c):
 		if updatesClone {
 			detail += explain.TaintRemedy(c.Kind.String())
 		}

@@ -7,12 +7,13 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // warnOfIgnoredIOThreads warns of SCSI disks whose configured iothread PVE stores but ignores, because they share
 // their controller. It is silent unless the plan chooses the thread or the controller.
 func warnOfIgnoredIOThreads(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	const single = "virtio-scsi-single"
+	const single = vmsettings.ThreadedController
 	var slots []string
 	for slot, disk := range c.Elements("disks") {
 		isChosen := c.Differs("scsi_controller") || !settings.IsTrue(settings.Fields(c.State.Disks()[slot])["iothread"])

@@ -102,7 +102,8 @@ func checkFixedSettings(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 	c.EachChange(func(s *settings.Setting, at path.Path, _, prior attr.Value) {
 		if s.Fixed && settings.IsKnown(prior) && !c.Creates() {
 			f.AddAttributeError(at, fmt.Sprintf("%s cannot be changed after the device is created", at),
-				"To change it, remove the device from the configuration, apply, and add it again. The data on the device is lost when you do so."+explain.TaintRemedy(c.Kind.String()))
+				`To change it, first apply the device as it is, with on_removal = "destroy". Then remove it from the configuration, apply, and add it again. `+
+					"The data on the device is lost when you do so."+explain.TaintRemedy(c.Kind.String()))
 		}
 	})
 }

@@ -95,7 +95,8 @@ func scopeOf(c *guestplan.Change) privileges.Scope {
 func storagesOf(c *guestplan.Change) map[string]path.Path {
 	wanted := map[string]path.Path{}
 	own := targetStorage(c)
-	if c.Creates() && inherits(c.Plan) && own != "" {
+	isUsed := inherits(c.Plan) || len(unconfiguredVolumes(c)) > 0
+	if c.Creates() && isUsed && own != "" {
 		wanted[own] = settings.At("storage")
 	}
 	for _, storage := range c.Decided.StorageMap {
@@ -107,11 +108,10 @@ func storagesOf(c *guestplan.Change) map[string]path.Path {
 		storage := volume["storage"]
 		disk, exists := diskInState(c, slot)
 		isThere := exists && disk.Storage() == settings.TextOf(storage)
-		createsWithoutSource := c.Creates() && !inherits(c.Plan)
 		switch {
 		case settings.IsKnown(storage) && !isThere:
 			wanted[settings.TextOf(storage)] = at.AtName("storage")
-		case settings.IsNull(storage) && createsWithoutSource && own != "":
+		case settings.IsNull(storage) && isBuilt(c) && own != "":
 			wanted[own] = settings.At("storage")
 		case settings.IsNull(storage) && addsVolume(c, slot, volume) && storageOfNew(c, slot) != "":
 			wanted[storageOfNew(c, slot)] = at.AtName("storage")

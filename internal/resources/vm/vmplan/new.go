@@ -31,7 +31,7 @@ func (d *vmDraft) planNew() {
 	if guests.IsRestored(d.Plan) {
 		return
 	}
-	d.Actual = vmmodel.Kind.AllSettings(map[string]string{vmmodel.ControllerKey: vmmodel.NewController})
+	d.Actual = vmmodel.Kind.AllSettings(map[string]string{vmmodel.ControllerKey: vmsettings.ThreadedController})
 }
 
 // checkNew checks the configuration of a VM without a template.

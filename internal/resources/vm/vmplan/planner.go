@@ -95,6 +95,7 @@ func (p vmPlanner) Resolve(ctx context.Context) {
 		p.resolveTemplate(ctx)
 		p.resolveDisplacedDrive(ctx)
 		p.resolveMigration(ctx)
+		p.planFormats(ctx)
 	}
 }
 
@@ -110,9 +111,12 @@ func PlanTemplate(ctx context.Context, r *guests.Resource, req resource.ModifyPl
 
 func (p templatePlanner) Fill(ctx context.Context) { p.fillTemplate(ctx) }
 
-// Resolve plans what a template releases for its migration.
+// Resolve plans the formats of a new template's volumes, and what a template releases for its migration.
 func (p templatePlanner) Resolve(ctx context.Context) {
 	p.LoadARMNodes(ctx)
+	if p.Creates() {
+		p.planFormats(ctx)
+	}
 	if p.Client != nil && p.Moves() && p.Plan.Node() != "" {
 		p.migration = queryMigration(ctx, p.Change, p.Plan.Node())
 		p.planReleases()

@@ -56,8 +56,10 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 	writeSettings := steps.Write
 	steps.Write = func(values *predict.Values) {
 		before := values.Texts()
-		if c.Creates() && !inherits(c.Plan) {
-			values.Set(vmmodel.ControllerKey, predict.Value{Text: vmmodel.NewController})
+		if isBuilt(c) {
+			for key, value := range v.newValues(c) {
+				values.Set(key, value)
+			}
 			values.Set(vmsettings.SMBIOSKey, predict.Value{}.Without("uuid"))
 			values.Set("boot", predict.Unknown)
 			values.Set("vmgenid", predict.Unknown)
@@ -65,8 +67,8 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 		v.writeRestored(c, values)
 		v.writeExtraDisks(c, values)
 		writeSettings(values)
-		if c.Creates() && !inherits(c.Plan) {
-			v.writeFirmware(c, values)
+		if isBuilt(c) {
+			v.writeFirmwareVolumesOfNew(c, values)
 		}
 		isARM := v.isARM(c, *values)
 		writeCloudInitDrive(c, values, isARM)

@@ -31,7 +31,7 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
 	if d.Creates() {
-		d.Actual = vmmodel.TemplateKind.AllSettings(map[string]string{vmmodel.ControllerKey: vmmodel.NewController})
+		d.Actual = vmmodel.TemplateKind.AllSettings(map[string]string{vmmodel.ControllerKey: vmsettings.ThreadedController})
 		return
 	}
 	d.loadTemplate(ctx)
@@ -114,7 +114,8 @@ func recreatesVolumes(c *guestplan.Change, g *settings.Group) bool {
 		if element.IsUnknown() {
 			continue
 		}
-		if prior[slot] == nil {
+		hasOwnDevice := g.Slots == nil && !settings.IsNull(actual[slot]) // A template with UEFI gets its EFI disk by itself.
+		if prior[slot] == nil && !hasOwnDevice {
 			return true
 		}
 		for _, s := range g.Settings {

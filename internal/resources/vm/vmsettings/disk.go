@@ -81,8 +81,8 @@ var DisksGroup = &settings.Group{
 		},
 		{
 			Name: "iothread", Place: settings.Prop{Name: "iothread"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Buses: []string{"scsi", "virtio"},
-			Doc:   "Whether the disk has its own I/O thread; `scsi` (with the controller `virtio-scsi-single`) and `virtio` only.",
+			Buses: []string{"scsi", "virtio"}, Initial: initialIOThread,
+			Doc: "Whether the disk has its own I/O thread; `scsi` (with the controller `virtio-scsi-single`) and `virtio` only. Defaults to `true` for a new disk that can have one.",
 		},
 		{
 			Name: "queues", Place: settings.Prop{Name: "queues"}, Form: settings.Integer{Least: 2},

@@ -81,6 +81,7 @@ var machineGroup = &settings.Group{
 			Form:         settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
 			BootHardware: true, Implied: impliedMachine,
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
+				"An x86 VM that is created with `win11` and without a template gets `q35`. " +
 				"Plain `q35` matches any of its versions, so the version that PVE pins for a new Windows guest causes no diff, and changing a version to `q35` or `pc` does not unpin the VM.",
 		},
 		{
@@ -349,12 +350,14 @@ var VirtiofsGroup = &settings.Group{
 // EFIGroup is the attribute for the EFI disk.
 var EFIGroup = &settings.Group{
 	Name: "efi_disk", Device: "efidisk0", InDevices: true, Volume: isDisk,
-	Doc: "The EFI disk, which stores the UEFI variables for `bios = \"ovmf\"`. It is created if the template has none.",
+	Doc: "The EFI disk, which stores the UEFI variables for `bios = \"ovmf\"`. It is created if the template has none. " +
+		"A VM that is created with `ovmf` and without a template gets one by itself, and keeps it when this attribute is removed, unless `on_removal` is `destroy`.",
 	Settings: []settings.Setting{
 		volumeStorageSetting, formatSetting, removalSetting,
 		{
 			Name: "type", Place: settings.Prop{Name: "efitype"}, Absent: types.StringValue("2m"), Form: settings.Choice("2m", "4m"), Fixed: true, Policy: settings.Keep,
-			Doc: "The size of the variable store: `4m`, which Secure Boot requires, or `2m`. It cannot be changed after the disk is created.",
+			Initial: ofNewVolume(NewEFIType),
+			Doc:     "The size of the variable store: `4m`, which Secure Boot requires, or `2m`. Defaults to `4m` for a new disk. It cannot be changed after the disk is created.",
 		},
 		{
 			Name: "pre_enrolled_keys", Place: settings.Prop{Name: "pre-enrolled-keys"}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Fixed: true, Policy: settings.Keep,
@@ -367,12 +370,14 @@ var EFIGroup = &settings.Group{
 // TPMGroup is the attribute for the TPM state.
 var TPMGroup = &settings.Group{
 	Name: "tpm", Device: "tpmstate0", InDevices: true, Volume: isDisk,
-	Doc: "The TPM state disk. It is created if the template has none.",
+	Doc: "The TPM state disk. It is created if the template has none. " +
+		"An x86 VM that is created with `win11` and `ovmf`, and without a template, gets one by itself, and keeps it when this attribute is removed, unless `on_removal` is `destroy`.",
 	Settings: []settings.Setting{
 		volumeStorageSetting, removalSetting,
 		{
 			Name: "version", Place: settings.Prop{Name: "version"}, Absent: types.StringValue("v1.2"), Form: settings.Choice("v1.2", "v2.0"), Fixed: true, Policy: settings.Keep,
-			Doc: "The TPM version: `v2.0`, which Windows 11 requires, or `v1.2`. It cannot be changed after the disk is created.",
+			Initial: ofNewVolume(NewTPMVersion),
+			Doc:     "The TPM version: `v2.0`, which Windows 11 requires, or `v1.2`. Defaults to `v2.0` for a new TPM. It cannot be changed after the disk is created.",
 		},
 	},
 }
@@ -387,7 +392,8 @@ var volumeStorageSetting = settings.Setting{
 var formatSetting = settings.Setting{
 	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"),
 	Live: settings.Immediate,
-	Doc:  "The volume's format, if the storage supports several. Defaults to the storage's default. Changing this converts the volume by copying it.",
+	Doc: "The volume's format, if the storage supports several. Defaults to `qcow2` for a new volume on a directory, NFS or CIFS storage, where other formats have no snapshots, and else to the storage's default. " +
+		"Changing this converts the volume by copying it.",
 }
 
 var removalSetting = guestschema.OnRemoval("What happens to the volume when it is removed from the configuration: `detach` keeps it as an unused disk of the VM, until the entry is [put back](../guides/vm-settings.md#put-a-disk-back); " +

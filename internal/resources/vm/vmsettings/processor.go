@@ -39,7 +39,8 @@ var cpuGroup = &settings.Group{
 			Name: "type", Key: "cpu", Place: CPUType, Absent: types.StringValue(DefaultCPU),
 			Form:         settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`), "must be a CPU model such as host or x86-64-v2-AES")}},
 			BootHardware: true, Implied: impliedCPU, Otherwise: cpuByArchitecture, Uses: []settings.Use{customCPU},
-			Doc: "The CPU type, such as `host` or `x86-64-v2-AES`. Rocky Linux, AlmaLinux and RHEL 9 need at least the latter, and version 10 `x86-64-v3`. " +
+			Doc: "The CPU type, such as `host`, or `x86-64-v3`, which version 10 of Rocky Linux, AlmaLinux and RHEL needs. " +
+				"Defaults to `x86-64-v2` for an x86 VM created without a template. " +
 				"An ARM VM gets `host` unless a type is set, or `max` without KVM. " +
 				"A custom model is named `custom-…`, which is the `cpu_type` of a `proxmox_cpu_model`. It requires `Mapping.Use` on `/mapping/cpu/…` (before PVE 9.2: `Sys.Audit` on `/nodes`).",
 		},
@@ -104,7 +105,8 @@ var memoryGroup = &settings.Group{
 		{
 			Name: "mib", Key: "memory", Place: memorySize, Absent: types.Int64Value(512), Form: settings.Integer{Least: 16},
 			Live: settings.HotplugMemory,
-			Doc:  "Memory in MiB. With `memory` in `hotplug`, at least 1024 and a multiple of 512; above 17 GiB the steps grow, and the plan names the nearest valid sizes.",
+			Doc: "Memory in MiB. Defaults to 2048 for a VM created without a template, or 4096 with `win11`. " +
+				"With `memory` in `hotplug`, at least 1024 and a multiple of 512; above 17 GiB the steps grow, and the plan names the nearest valid sizes.",
 		},
 		{
 			Name: "balloon_mib", Key: "balloon", Place: settings.Whole{}, Form: settings.Integer{},

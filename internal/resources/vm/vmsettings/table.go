@@ -38,12 +38,12 @@ var Table = &settings.Group{
 		{
 			Name: "os_type", Key: "ostype", Place: settings.Whole{}, Absent: types.StringValue("other"),
 			Form: settings.Choice("other", "wxp", "w2k", "w2k3", "w2k8", "wvista", "win7", "win8", "win10", "win11", "l24", "l26", "solaris"),
-			Doc:  "The guest OS type, for which PVE tunes the machine: `l26` is Linux; `win11` is Windows 11, 2022 and 2025.",
+			Doc:  "The guest OS type, for which PVE tunes the machine: `l26` is Linux; `win11` is Windows 11, 2022 and 2025. Defaults to `l26` for a VM created without a template.",
 		},
 		{
 			Name: "bios", Key: "bios", Place: settings.Whole{}, Absent: types.StringValue("seabios"), Form: settings.Choice("seabios", "ovmf"),
 			BootHardware: true,
-			Doc:          "The firmware: `seabios`, or `ovmf` (UEFI), which should have an `efi_disk`. An ARM VM that is created without a template gets `ovmf`.",
+			Doc:          "The firmware: `seabios`, or `ovmf` (UEFI). For a VM created without a template, defaults to `ovmf` on ARM or with `win11`, and else to `seabios`.",
 		},
 		{
 			Name: "scsi_controller", Key: "scsihw", Place: settings.Whole{}, Absent: types.StringValue("lsi"),

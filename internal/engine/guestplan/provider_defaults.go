@@ -1,0 +1,67 @@
+package guestplan
+
+import (
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+)
+
+// planProviderDefaults shows the pool and the storage that a new guest gets from the provider's defaults. They stay in
+// the state like imported values, and so a later change of the defaults causes no diff.
+func (d *Draft) planProviderDefaults() {
+	if settings.IsNull(d.Plan.Values[guests.PoolName]) {
+		d.Plan.Values[guests.PoolName] = d.fromDefaults(d.Defaults.Pool)
+	}
+	switch storage := d.defaultStorage(); {
+	case storage.IsNull():
+	case d.Kind.Kind == guestconfig.KindContainer:
+		d.planRootStorage(storage)
+	case settings.IsNull(d.Config.Values["storage"]) && !d.Defaults.ReportInherited: // That reports the boot disk's storage.
+		d.Plan.Values["storage"] = storage
+	}
+}
+
+// fromDefaults returns one of the provider's defaults. It is null if it is not set, and unknown until the provider is configured.
+func (c *Change) fromDefaults(text string) attr.Value {
+	switch {
+	case c.Client == nil:
+		return types.StringUnknown()
+	case text == "":
+		return types.StringNull()
+	}
+	return types.StringValue(text)
+}
+
+// defaultStorage returns the provider's default storage, or null for a linked clone, which stays on its template's.
+func (c *Change) defaultStorage() attr.Value {
+	storage, copied := c.fromDefaults(c.Defaults.Storage), c.predictor.Copy(c)
+	switch {
+	case storage.IsNull(), copied == nil, copied.Linked == predict.No:
+		return storage
+	case copied.Linked == predict.Maybe:
+		return types.StringUnknown()
+	}
+	return types.StringNull()
+}
+
+// planRootStorage plans the storage of a container's root volume, unless it is configured.
+func (d *Draft) planRootStorage(storage attr.Value) {
+	const name = "root_volume"
+	g, root := d.Kind.Table.Sub(name), d.Plan.Values[name]
+	switch {
+	case settings.IsUnknown(root), !settings.IsNull(settings.Field(d.Config.Values[name], "storage")):
+		return
+	case settings.IsNull(root) && storage.IsUnknown(): // The whole object may turn out to be null.
+		d.Plan.SetUnknown(name)
+		return
+	case settings.IsNull(root):
+		root = settings.Planner{}.Object(g, settings.At(name), nil, nil)
+	}
+	fields := settings.Fields(root)
+	fields["storage"] = storage
+	d.Plan.Values[name] = g.Object(fields)
+}
