@@ -236,6 +236,9 @@ func (t translation) apply(rows []mapping.Row, out *node) {
 		if row.Early != nil && t.usesEarlyRows() {
 			row = *row.Early
 		}
+		if row.ResetsSince != "" && t.usesTelmateBefore(row.ResetsSince) {
+			row.Scope = mapping.Fresh
+		}
 		matched := false
 		for _, each := range t.body.items {
 			number, ok := row.Match(each.name)

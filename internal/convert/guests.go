@@ -59,6 +59,9 @@ func (t translation) finishGuest(res *resource, tree *node) {
 	if res.provider == mapping.Telmate && tree.find("cloud_init") != nil && len(tree.find("cloud_init").keys) > 0 && tree.find("cloud_init", "drive_storage") == nil {
 		t.report.add(t.at, Differs, "cloud_init adds a cloud-init drive to a VM that has none")
 	}
+	if t.cloned != expr.True && res.typ.To != "proxmox_container" {
+		t.compareNewVM(res, tree)
+	}
 	if t.cloned != expr.False {
 		t.dropInherited(res, tree)
 		t.inherit(res, tree)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
@@ -25,6 +26,21 @@ func (m *module) telmateCandidate() int {
 		return m.callers[0].parent.telmateCandidate()
 	}
 	return math.MaxInt
+}
+
+var lockedTelmate = regexp.MustCompile(`(?im)^\s*provider\s+"[^"]*/telmate/proxmox"\s*\{[^}]*?\bversion\s*=\s*"([\w.+-]+)"`)
+
+// usesTelmateBefore reports whether the lock file, or else the constraints of all modules, pin Telmate/proxmox to a
+// release before the given one. Any other configuration gets the newest release that it allows.
+func (t translation) usesTelmateBefore(version string) bool {
+	var constraints []string
+	for _, m := range t.run.modules {
+		constraints = append(constraints, m.providers.textOf(mapping.Telmate))
+	}
+	if match := lockedTelmate.FindStringSubmatch(t.run.lock); match != nil {
+		constraints = match[1:]
+	}
+	return rangeOf(strings.Join(constraints, ",")).isBefore(releaseOf(version))
 }
 
 // isRecent reports whether the state has an argument that only recent versions of Telmate/proxmox

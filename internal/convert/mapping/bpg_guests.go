@@ -58,14 +58,14 @@ var bpgVM = Type{
 				each(to("architecture", "architecture").unset(empty, `"x86_64"`), to("type", "cpu.type").or(`"qemu64"`))).implied().only(Fresh).
 				resets("cpu.cores cpu.sockets cpu.numa cpu.type cpu.flags cpu.hidden"),
 			block("memory", "", each(
-				to("dedicated", "memory.mib").ofClone("512"), to("floating", "memory.balloon_mib").or("0"),
+				to("dedicated", "memory.mib").or("512"), to("floating", "memory.balloon_mib").or("0"),
 				to("hugepages", "memory.hugepages").unset(empty, `"disable"`), to("keep_hugepages", "memory.keep_hugepages"),
 				to("shared", "shared_memory").unset(zero).as(`{ size_mib = $ }`),
 			)).implied().only(Fresh).resets("memory.mib memory.balloon_mib"),
 			block("agent", "agent", off("enabled trim:fstrim_cloned_disks"), same("type"),
 				each(dropped("timeout|wait_for_ip", "`wait_for = \"addresses\"` is set where addresses are read, and `timeouts` limits it"))).
 				resets("enabled fstrim_cloned_disks type freeze_fs"),
-			block("operating_system", "", each(to("type", "os_type").ofClone(`"other"`))).resets("os_type"),
+			block("operating_system", "", each(to("type", "os_type").or(`"other"`))).implied().only(Fresh).resets("os_type"),
 			bpgDisk, bpgNetwork, bpgInitialization, bpgStartup,
 			slots("cdrom", "cdrom", `$interface == null ? "ide3" : $interface`, each(
 				to("file_id", "volume_id").or(`"cdrom"`), dropped("enabled", "bpg ignores it"),
@@ -143,7 +143,7 @@ var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`
 		to("file_format", "format").by(diskFormat).doc("a constant is omitted if the disk in the state has another format"),
 		to("datastore_id", "storage").or(`"local-lvm"`), to("size", "size_gib").or("8"),
 		to("discard", "discard").as(`$ == "on"`).ofClone("false"),
-		to("iothread", "iothread").onItsBuses().ofClone("false"),
+		to("iothread", "iothread").onItsBuses().or("false"),
 		to("ssd", "ssd").onItsBuses().ofClone("false"),
 		to("queues", "queues").unset(zero).onItsBuses(),
 		to("import_from", "import_from").unset(empty),
@@ -225,7 +225,8 @@ var bpgInitialization = block("initialization", "cloud_init", same("type upgrade
 	)).resets("custom.user custom.vendor custom.network custom.meta")
 
 var bpgDevices = each(
-	block("efi_disk", "efi_disk", same("file_format:format type pre_enrolled_keys"), each(to("datastore_id", "storage").or(`"local-lvm"`))),
+	block("efi_disk", "efi_disk", same("file_format:format pre_enrolled_keys"),
+		each(to("type", "type").or(`"2m"`).only(Fresh), to("datastore_id", "storage").or(`"local-lvm"`))),
 	block("tpm_state", "tpm", each(to("datastore_id", "storage").or(`"local-lvm"`), to("version", "version").or(`"v2.0"`))),
 	block("vga", "vga", each(to("type", "type").or(`"std"`), to("memory", "memory_mib").unset(zero).or("16"), to("clipboard", "clipboard").unset(empty),
 		dropped("enabled", "bpg ignores it"))).resets("clipboard"),

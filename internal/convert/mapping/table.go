@@ -166,6 +166,8 @@ type Row struct {
 	Scope Scope
 	// Recent is set if only Telmate/proxmox 3 writes the default.
 	Recent bool
+	// ResetsSince, if set, is the first release of Telmate/proxmox that also writes the default to a clone.
+	ResetsSince string
 	// Early, if set, takes the row's place before Telmate/proxmox 3.0.1-rc4, or before bpg/proxmox 0.122.
 	Early *Row
 	// Buses is a pattern of the slots on which a disk's option has an effect.

@@ -57,9 +57,17 @@ const (
 
 var timeouts = block("timeouts", "timeouts", same("create read update delete"))
 
+var telmateController = Row{
+	From: "scsihw", To: "scsi_controller", Default: `"lsi"`, ResetsSince: TelmateNewDefaults,
+	Doc: "before " + TelmateNewDefaults + ", a clone keeps its template's",
+}
+
+// TelmateNewDefaults is the release that gave scsihw the default lsi, and took the default l26 from qemu_os.
+const TelmateNewDefaults = "2.9.13"
+
 var telmateVM = Type{
 	From: "vm_qemu", To: "proxmox_vm", Role: Guest,
-	Resets: "bios scsi_controller on_boot tablet kvm hotplug agent.enabled memory.mib cpu.type cpu.cores cpu.sockets cpu.numa cpu.flags cpu.hidden",
+	Resets: "bios on_boot tablet kvm hotplug agent.enabled memory.mib cpu.type cpu.cores cpu.sockets cpu.numa cpu.flags cpu.hidden",
 	RecentResets: "protection tags rng startup " + telmateStartup + " memory.balloon_mib memory.shares cpu.vcpus cpu.limit cpu.units cpu.affinity " +
 		"cloud_init.user cloud_init.ssh_keys cloud_init.password_wo cloud_init.dns.servers cloud_init.dns.domain cloud_init.custom " +
 		"cloud_init.interfaces cloud_init.interfaces.*.ipv4 cloud_init.interfaces.*.ipv6",
@@ -72,10 +80,10 @@ var telmateVM = Type{
 		to("start_at_node_boot|onboot", "on_boot").ofClone("false"),
 		to("power_state|vm_state", "power").as(`$ == "started" ? "running" : $`),
 		to("oncreate", "power").by(startsOnce("oncreate", `$ == false ? "stopped" : null`)).doc("`false` becomes `\"stopped\"`, which also stops a VM that was started since"),
-		to("qemu_os", "os_type").unset(empty), to("scsihw", "scsi_controller").or(`"lsi"`), to("hotplug", "hotplug").unset(empty).as(hotplug),
+		to("qemu_os", "os_type").unset(empty), telmateController, to("hotplug", "hotplug").unset(empty).as(hotplug),
 		to("boot", "boot_order").by(bootOrder, "bootdisk"),
 		to("agent", "agent.enabled").as(isOne).ofClone("false"),
-		to("memory", "memory.mib").ofClone("512"),
+		to("memory", "memory.mib").or("512"),
 		to("balloon", "memory.balloon_mib").or("0").early(to("balloon", "memory.balloon_mib").unset(zero)).doc("before 3.0.1-rc4, "+zeroIgnored),
 		block("cpu", "cpu", same("cores sockets type numa"), optional(zero, "limit units vcores:vcpus"), optional(empty, "affinity"), each(cpuFlags)),
 		to("cpu_type|cpu", "cpu.type").or(`"host"`), to("cores", "cpu.cores").ofClone("1"), to("sockets", "cpu.sockets").ofClone("1"),
@@ -178,7 +186,7 @@ func ipconfig(s Source) expr.Expr {
 
 var telmateDiskOptions = rows(optional(empty, "cache asyncio:aio serial"), off("discard"), each(
 	to("backup", "backup").ofClone(expr.True),
-	to("iothread", "iothread").onItsBuses().ofClone(expr.False), to("emulatessd", "ssd").onItsBuses().ofClone(expr.False),
+	to("iothread", "iothread").onItsBuses().or(expr.False), to("emulatessd", "ssd").onItsBuses().ofClone(expr.False),
 	to("readonly", "read_only").onItsBuses(), to("wwn", "wwn").unset(empty).onItsBuses(), to("replicate", "replicate").or("false"),
 ), below("limits", optional(zero, "mbps_r_concurrent:mbps_read mbps_r_burst:mbps_read_max mbps_wr_concurrent:mbps_write mbps_wr_burst:mbps_write_max "+
 	"iops_r_concurrent:iops_read iops_r_burst:iops_read_max iops_r_burst_length:iops_read_max_seconds "+
@@ -209,7 +217,7 @@ var telmateDisks = each(
 		each(dropped("size|backup|replicate|format", "a cloud-init drive has no options")))),
 	diskOfKind("ignore", block("disk", "", each(dropped("slot", "slots that are not listed are left unchanged")))),
 	diskOfKind("", slots("disk", "disks", "", telmateVolume, optional(empty, "cache aio"), each(
-		to("iothread", "iothread").as(isOne).onItsBuses(), to("ssd", "ssd").as(isOne).onItsBuses(),
+		to("iothread", "iothread").as(isOne).onItsBuses().or(expr.False).only(Fresh), to("ssd", "ssd").as(isOne).onItsBuses(),
 		telmateReplicate, to("discard", "discard").unset(empty).as(`$ == "on"`),
 		to("backup", "backup").unset(zero, `"0"`).as(isOne).doc(zeroIgnored),
 		manual("file|volume", ownVolume), manual("media", ownVolume).unset(`"disk"`), dropped("storage_type", "it follows from the storage"),
