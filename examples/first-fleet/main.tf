@@ -27,28 +27,15 @@ resource "proxmox_image" "debian" {
 }
 
 variable "cpu_type" {
-  description = "The CPU type of a new template, which its clones inherit. Defaults to x86-64-v2, unless the cluster has ARM nodes. x86-64-v2-AES encrypts faster, if all nodes have AES."
+  description = "The CPU type of a new template, which its clones inherit. Defaults to x86-64-v2 on x86 nodes. x86-64-v2-AES encrypts faster, if all nodes have AES."
   type        = string
   default     = null
 }
 
-# This reads every node, and so waits for one that hangs. Set cpu_type to skip it.
-data "proxmox_nodes" "all" {
-  count = var.cpu_type == null ? 1 : 0
-}
-
-# Some images do not boot on the default CPU type of x86 nodes. ARM nodes need their own default.
-locals {
-  has_arm_nodes    = anytrue([for cluster in data.proxmox_nodes.all : contains(values(cluster.nodes)[*].architecture, "aarch64")])
-  default_cpu_type = local.has_arm_nodes ? null : "x86-64-v2"
-  cpu_type         = var.cpu_type != null ? var.cpu_type : local.default_cpu_type
-}
-
 resource "proxmox_template" "debian" {
-  name    = "debian"
-  os_type = "l26"
+  name = "debian"
 
-  cpu        = { type = local.cpu_type }
+  cpu        = { type = var.cpu_type }
   memory     = { mib = 1024 }
   disks      = { scsi0 = { import_from = proxmox_image.debian.volume_id, size_gib = 8 } }
   network    = { net0 = {} }

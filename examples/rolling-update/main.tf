@@ -18,7 +18,7 @@ variable "image" {
 }
 
 variable "cpu_type" {
-  description = "The CPU type of new VMs. Rocky Linux and AlmaLinux 10 need x86-64-v3. Defaults to x86-64-v2, unless the cluster has ARM nodes. x86-64-v2-AES encrypts faster, if all nodes have AES."
+  description = "The CPU type of new VMs. Rocky Linux and AlmaLinux 10 need x86-64-v3. Defaults to x86-64-v2 on x86 nodes. x86-64-v2-AES encrypts faster, if all nodes have AES."
   type        = string
   default     = null
 }
@@ -35,13 +35,6 @@ variable "web_servers" {
 
 data "proxmox_nodes" "all" {}
 
-# Some images do not boot on the default CPU type of x86 nodes. ARM nodes need their own default.
-locals {
-  has_arm_nodes    = contains(values(data.proxmox_nodes.all.nodes)[*].architecture, "aarch64")
-  default_cpu_type = local.has_arm_nodes ? null : "x86-64-v2"
-  cpu_type         = var.cpu_type != null ? var.cpu_type : local.default_cpu_type
-}
-
 resource "proxmox_image" "os" {
   storage   = var.storage.images
   content   = "import"
@@ -55,7 +48,7 @@ resource "proxmox_vm" "web" {
 
   name    = each.key
   storage = var.storage.disks
-  cpu     = { type = local.cpu_type }
+  cpu     = { type = var.cpu_type }
   disks = {
     scsi0 = { import_from = proxmox_image.os.volume_id, size_gib = 20 }
     scsi1 = { size_gib = 10 }
@@ -96,7 +89,7 @@ resource "proxmox_vm" "database" {
   name    = "database"
   replace = "auto"
   storage = var.storage.disks
-  cpu     = { type = local.cpu_type }
+  cpu     = { type = var.cpu_type }
   disks = {
     scsi0 = { import_from = proxmox_image.os.volume_id, size_gib = 20 }
     scsi1 = { volume = proxmox_volume.database.volume_id }

@@ -43,7 +43,6 @@ resource "proxmox_vm" "node" {
 
   name    = each.key
   storage = var.storage.disks
-  os_type = "l26"
 
   cpu     = { cores = 2, type = "host" }
   memory  = { mib = 4096 }

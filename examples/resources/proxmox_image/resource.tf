@@ -28,7 +28,7 @@ resource "proxmox_image" "talos" {
 
 resource "proxmox_vm" "talos" {
   name    = "talos-1"
-  cpu     = { cores = 2, type = "x86-64-v2-AES" } # Talos does not boot on the default, kvm64.
+  cpu     = { cores = 2 }
   memory  = { mib = 4096 }
   disks   = { scsi0 = { storage = "local-lvm", size_gib = 20 } }
   cdrom   = { ide0 = { volume_id = proxmox_image.talos.volume_id } }

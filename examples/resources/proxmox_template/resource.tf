@@ -7,7 +7,6 @@ resource "proxmox_template" "debian" {
   name    = "debian-13"
   storage = "local-lvm"
 
-  cpu        = { type = "x86-64-v2-AES" }
   disks      = { scsi0 = { import_from = "local:import/debian-13-genericcloud-amd64.qcow2" } }
   network    = { net0 = { bridge = "vmbr0" } }
   serial     = { serial0 = {} }
@@ -25,7 +24,6 @@ resource "proxmox_template" "with_agent" {
   name    = "debian-13-agent"
   storage = "local-lvm"
 
-  cpu        = { type = "x86-64-v2-AES" }
   disks      = { scsi0 = { import_from = "local:import/debian-13-genericcloud-amd64.qcow2" } }
   network    = { net0 = { bridge = "vmbr0" } }
   serial     = { serial0 = {} }

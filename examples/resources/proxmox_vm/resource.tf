@@ -72,8 +72,6 @@ resource "proxmox_vm" "image" {
   name = "image-1"
   node = "pve1"
 
-  os_type = "l26"
-  cpu     = { type = "x86-64-v2-AES" }
   disks   = { scsi0 = { import_from = "local:import/debian-13-genericcloud-amd64.qcow2", size_gib = 20, storage = "local-lvm" } }
   network = { net0 = { bridge = "vmbr0" } }
   serial  = { serial0 = {} }
@@ -100,11 +98,8 @@ resource "proxmox_vm" "desktop" {
   }
   network = { net0 = { bridge = "vmbr0" } }
 
-  os_type    = "win11"
-  bios       = "ovmf"
-  machine    = { type = "q35" }
-  efi_disk   = { type = "4m", pre_enrolled_keys = true, ms_cert = "2023k" }
-  tpm        = { version = "v2.0" }
+  os_type    = "win11" # brings UEFI, q35 and a TPM
+  efi_disk   = { pre_enrolled_keys = true, ms_cert = "2023k" }
   cpu        = { cores = 4, type = "host", limit = 3.5 }
   memory     = { mib = 8192, balloon_mib = 4096 }
   protection = true
