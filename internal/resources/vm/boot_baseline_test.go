@@ -162,6 +162,9 @@ func TestRemovedFirmwareFollowsTheArchitecture(t *testing.T) {
 	d, base := newDevice(t, "9.2"), fresh(block{"disks": blankDisk})
 	d.lab.LoginAsRoot(t)
 	mustRun(t, d.Resource, base.With(t, "bios", "ovmf"))
+	d.checkEdits(t, base, []checkedEdit{{name: "with its EFI disk", plans: block{firmware: "ovmf"}}})
+	d.byHand(t, byhand.Params{"delete": "efidisk0"})
+	d.Refresh(t)
 	d.checkEdits(t, base, []checkedEdit{
 		{name: "x86", plans: block{firmware: "seabios"}},
 		{name: "unknown", edit: block{"architecture": protocol.Unknown}, plans: block{firmware: protocol.Unknown}},

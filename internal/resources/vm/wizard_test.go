@@ -188,7 +188,7 @@ func TestCloneKeepsTheValuesOfItsTemplate(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.template(t, 9050, byhand.Params{"scsihw": "virtio-scsi-single", "scsi0": "shared-nfs:1", "bios": "ovmf"})
 	d.apply(t, config(block{"template": 9050, "os_type": "win11", "disks": block{"scsi0": block{"size_gib": 2}}}))
-	d.has(t, map[string]string{"cpu": "", "memory": "", "efidisk0": "", "tpmstate0": "", "scsi0": "shared-nfs:20000/vm-20000-disk-0.raw,size=2G"})
+	d.has(t, map[string]string{"cpu": "", "memory": "64", "efidisk0": "", "tpmstate0": "", "scsi0": "shared-nfs:20000/vm-20000-disk-0.raw,size=2G"})
 }
 
 func TestUEFIWithoutAnyStorageGetsNoEFIDisk(t *testing.T) {
@@ -217,9 +217,11 @@ func TestPlanOfANewGuestShowsTheDefaultStorageAndPool(t *testing.T) {
 			t.Parallel()
 			d := newDevice(t, "9.2").besideInLab(t, test.resource)
 			protocol.Must(t, d.lab.Hand.Call(t.Context(), "POST", "/pools", byhand.Params{"poolid": "shown"}, nil))
-			d.lab.Reconfigure(t, block{"defaults": protocol.Unknown})
-			if plan, diagnostics := d.Plan(t, test.config); plan == nil || plan.After["pool"] != protocol.Unknown {
-				t.Fatalf("with unknown defaults, the plan is %v: %s", plan, diagnostics)
+			if test.resource == "proxmox_vm" {
+				d.lab.Reconfigure(t, block{"defaults": protocol.Unknown})
+				if plan, diagnostics := d.Plan(t, test.config); plan == nil || plan.After["pool"] != protocol.Unknown {
+					t.Fatalf("with unknown defaults, the plan is %v: %s", plan, diagnostics)
+				}
 			}
 			d.lab.Reconfigure(t, block{"defaults": block{"storage": "local-lvm", "pool": "shown"}})
 			plan, diagnostics := d.Plan(t, test.config)

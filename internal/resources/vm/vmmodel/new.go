@@ -10,6 +10,8 @@ import (
 // boot on its CPU. So a VM without a template is created with the values of the web interface's wizard.
 
 const (
+	// MachineKey is the configuration key of machine.
+	MachineKey = "machine"
 	// UEFI is the firmware that has an EFI disk.
 	UEFI = "ovmf"
 	// Windows11 is the OS type that needs UEFI and a TPM.
@@ -28,7 +30,7 @@ func NewValues(isARM, isWindows11 bool) map[string]string {
 	}
 	values["cpu"] = "x86-64-v2" // The wizard's type adds AES, which some nodes lack.
 	if isWindows11 {
-		values[FirmwareKey], values["machine"] = UEFI, "q35"
+		values[FirmwareKey], values[MachineKey] = UEFI, "q35"
 	}
 	return values
 }

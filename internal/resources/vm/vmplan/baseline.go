@@ -35,10 +35,16 @@ func (v *vmFacts) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, v
 	values.Set(vmsettings.DisplayKey, baselineDisplay(c, values.Get(vmsettings.DisplayKey)))
 }
 
-// writeNewValues fills the keys that have no recorded value. An x86 system that was installed with SeaBIOS keeps it.
+// writeNewValues fills the keys that have no recorded value. An x86 system that was installed with SeaBIOS keeps it,
+// and Windows keeps the version of q35 that PVE has pinned, because it treats another one as new hardware.
 func (v *vmFacts) writeNewValues(c *guestplan.Change, values *predict.Values) {
 	keepsSeaBIOS := c.State.Text(vmmodel.FirmwareKey) == "seabios" && v.isConfiguredAsARM(c) == predict.No
 	for key, value := range v.newValues(c) {
+		if key == vmmodel.MachineKey && value.IsKnown() {
+			if present, _ := vmsettings.MachineType.Get(c.LastKnown(key).Text); strings.HasPrefix(present, "pc-q35-") {
+				value.Text = present
+			}
+		}
 		isKept := key == vmmodel.FirmwareKey && keepsSeaBIOS
 		if values.Get(key).Text == "" && !isKept {
 			values.Set(key, value)

@@ -72,12 +72,15 @@ var MigrationGroup = &settings.Group{
 	},
 }
 
+// MachineType is the place of the type in the key machine.
+var MachineType = settings.Prop{Name: "type", Bare: true}
+
 var machineGroup = &settings.Group{
 	Name: "machine", Uses: []settings.Use{hardware},
 	Doc: "The emulated machine. What is not set is inherited from the template.",
 	Settings: []settings.Setting{
 		{
-			Name: "type", Key: "machine", Place: settings.Prop{Name: "type", Bare: true},
+			Name: "type", Key: "machine", Place: MachineType,
 			Form:         settings.Text{Covers: coversMachine, Validators: []validator.String{validators.RegexMatches(machineType, "must be a machine type such as q35 or pc-i440fx-10.0")}},
 			BootHardware: true, Implied: impliedMachine,
 			Doc: "The machine type: `q35`, or a version such as `pc-q35-10.0` or `pc-i440fx-10.0`. PVE uses the newest `pc-i440fx` by default, and `virt` for an ARM VM. " +
