@@ -43,17 +43,17 @@ func TestShortForms(t *testing.T) {
 		"default of a possible clone": {"number", `clone_id = var.x; network { bridge = "b" }`, "network", `{ net0 = { bridge = "b", firewall = false, link_down = false, vlan = 0 } }`, nil},
 		"bus and position in a map": {
 			"map(string)", `dynamic "disk" {; for_each = var.x; content {; type = disk.value; ssd = 1; }; }`, "disks",
-			`{ for i, disk in values(var.x) : "${disk}${i}" => { ssd = can(regex("^(ide|sata|scsi)", disk)) ? true : null }`,
-			map[string]string{`{ b = "virtio", a = "scsi" }`: "{ scsi0 = { ssd = true }, virtio1 = {} }"},
+			`{ for i, disk in values(var.x) : "${disk}${i}" => { ssd = can(regex("^(ide|sata|scsi)", disk)) ? true : null, iothread = false }`,
+			map[string]string{`{ b = "virtio", a = "scsi" }`: "{ scsi0 = { ssd = true, iothread = false }, virtio1 = { iothread = false } }"},
 		},
 		"dynamic slots": {
 			"list(string)", `disks {; scsi {; dynamic "scsi0" {; ` + slot + `; dynamic "scsi1" {; ` + slot + `; }; }`, "disks", `merge( { for it in var.x : "scsi0" => {`,
-			map[string]string{"[]": "{}", `["a"]`: `{ scsi0 = { storage = "a", replicate = false }, scsi1 = { storage = "a", replicate = false } }`},
+			map[string]string{"[]": "{}", `["a"]`: `{ scsi0 = { storage = "a", iothread = false, replicate = false }, scsi1 = { storage = "a", iothread = false, replicate = false } }`},
 		},
 		"equal calls": {
 			"any", `disk {; type = "scsi"; mbps = var.x.a; mbps_rd = var.x.b; mbps_wr = var.x.b; iops = var.x.b; iops_rd = var.x.b; }`, "disks",
 			`{ scsi0 = { limits = { for key, value in { mbps = var.x.a`,
-			map[string]string{"{ a = 5, b = 0 }": `{ scsi0 = { limits = { mbps = "5" } } }`, "{ a = null, b = 0 }": "{ scsi0 = { limits = {} } }"},
+			map[string]string{"{ a = 5, b = 0 }": `{ scsi0 = { limits = { mbps = "5" }, iothread = false } }`, "{ a = null, b = 0 }": "{ scsi0 = { limits = {}, iothread = false } }"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -141,7 +141,7 @@ func TestSlotsFromTheState(t *testing.T) {
 	const state = `{"version": 4, "resources": [
 	  {"mode": "managed", "type": "TYPE", "name": "a", "instances": [{"attributes": {"disk": [{"slot": 2}, {"slot": 0, "interface": "sata3"}]}}]}]}`
 	for typ, c := range map[string][2]string{
-		"proxmox_vm_qemu": {`disk { type = "scsi" }; disk { type = "virtio" }`, "disks = { scsi2 = {}, virtio0 = {} }"},
+		"proxmox_vm_qemu": {`disk { type = "scsi" }; disk { type = "virtio" }`, "disks = { scsi2 = { iothread = false }, virtio0 = { iothread = false } }"},
 		"proxmox_virtual_environment_vm": {
 			`dynamic "disk" {; for_each = var.d; content {}; }; lifecycle { ignore_changes = [disk[1].size] }`, `[disks["sata3"].size_gib]`,
 		},

@@ -12,7 +12,7 @@ func TestValuesWithoutEffectStayWithoutEffect(t *testing.T) {
 		"balloon of 0":     {vm("balloon = 0"), early, []string{"!balloon"}},
 		"computed balloon": {vm("balloon = var.a"), early, []string{"balloon_mib = provider::proxmox::nullif(var.a, 0)"}},
 		"recent balloon":   {vm(""), recent, []string{"balloon_mib = 0"}},
-		"flags of 0":       {disk(`backup = 0; replicate = "0"`), early, []string{"scsi0 = { size_gib = 1 }"}},
+		"flags of 0":       {disk(`backup = 0; replicate = "0"`), early, []string{"scsi0 = { size_gib = 1, iothread = false }"}},
 		"flags of 1":       {disk("backup = 1; replicate = 1"), early, []string{"backup = true, replicate = true"}},
 		"computed flags":   {disk("backup = var.a; replicate = var.b"), early, []string{`nullif(var.a, 0, "0") == null ? null`, "var.b)) ? true : null"}},
 		"no backup":        {disk("backup = false"), early, []string{"backup = false"}},

@@ -138,7 +138,7 @@ func TestNothingStaysWithBPG(t *testing.T) {
 		},
 		"LUN": {
 			text: block("@vm", "a", `vm_id = 100; disk {; datastore_id = "san"; path_in_datastore = "0.0.1.scsi-36"; file_format = "raw"; size = 9; }`),
-			want: []string{`scsi0 = { lun = "san:0.0.1.scsi-36" }`},
+			want: []string{`scsi0 = { lun = "san:0.0.1.scsi-36", iothread = false }`},
 		},
 		"storages": {
 			text: block("@storage_pbs", "a", `encryption_key = file("a"); generate_encryption_key = false`) + block("@storage_nfs", "b", "snapshot_as_volume_chain = true"),

@@ -102,8 +102,9 @@ func TestValues(t *testing.T) {
 			`["", "web"]`: `[{ direction = "in", action = "DROP" }, { direction = "group", action = "web" }]`,
 		}},
 		{"proxmox_vm_qemu", `disk {; type = "virtio"; }; disk {; type = "scsi"; size = var.x; ssd = 1; }`, "disks", map[string]string{
-			`"512M"`: `{ virtio0 = {}, scsi1 = { size_gib = 0.5, ssd = true } }`, `20`: `{ virtio0 = {}, scsi1 = { size_gib = 20, ssd = true } }`,
-			`"1T"`: `{ virtio0 = {}, scsi1 = { size_gib = 1024, ssd = true } }`,
+			`"512M"`: `{ virtio0 = { iothread = false }, scsi1 = { size_gib = 0.5, ssd = true, iothread = false } }`,
+			`20`:     `{ virtio0 = { iothread = false }, scsi1 = { size_gib = 20, ssd = true, iothread = false } }`,
+			`"1T"`:   `{ virtio0 = { iothread = false }, scsi1 = { size_gib = 1024, ssd = true, iothread = false } }`,
 		}},
 		{"proxmox_vm_qemu", `ipconfig1 = var.x`, "cloud_init", map[string]string{
 			`""`:                         `{ upgrade = false, interfaces = {} }`,

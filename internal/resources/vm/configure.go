@@ -256,7 +256,7 @@ func (a *vmApply) newDisk(config *guestconfig.Config, slot string, planned map[s
 	if storage == "" {
 		return "", fmt.Errorf("the new disk %s needs a storage", slot)
 	}
-	return newDrive(storage, size, image, cmp.Or(settings.TextOf(planned["format"]), a.formatOfNew(slot, storage)))
+	return newDrive(storage, size, image, cmp.Or(settings.TextOf(planned["format"]), formatOfNew(a.Job, slot, storage)))
 }
 
 // newDrive returns the property string that creates a disk. image and format may be empty.

@@ -62,7 +62,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 // storage, such as one that boots from the network, gets none.
 func (a *vmApply) addFirmwareVolumes(blank *guestconfig.Config, values map[string]string) error {
 	for slot, options := range vmmodel.FirmwareVolumes(isARM(a.Job, blank), func(key string) string { return values[key] }) {
-		if values[slot] != "" || a.storage(blank) == "" {
+		if values[slot] != "" || storageOfNew(a.Job, blank) == "" {
 			continue
 		}
 		volume, err := a.newVolume(blank, slot, nil)

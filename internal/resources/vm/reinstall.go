@@ -150,7 +150,7 @@ func (r *reinstallWork) newDisks(config, template *guestconfig.Config) (map[stri
 		if source == "" {
 			size = strconv.FormatFloat(settings.InGiB(cmp.Or(settings.BytesOf(given["size_gib"]), guestconfig.SizeIn(config.Get(slot)))), 'f', -1, 64)
 		}
-		disk, err := newDrive(storage, size, source, cmp.Or(format, r.formatOfNew(slot, storage)))
+		disk, err := newDrive(storage, size, source, cmp.Or(format, formatOfNew(r.Job, slot, storage)))
 		if err != nil {
 			return nil, nil, err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -92,14 +93,14 @@ func (a *vmApply) newVolume(config *guestconfig.Config, slot string, planned map
 	if storage == "" {
 		return "", fmt.Errorf("the new volume %s needs a storage", slot)
 	}
-	return newDrive(storage, "1", "", cmp.Or(settings.TextOf(planned["format"]), a.formatOfNew(slot, storage)))
+	return newDrive(storage, "1", "", cmp.Or(settings.TextOf(planned["format"]), formatOfNew(a.Job, slot, storage)))
 }
 
 // formatOfNew returns the format of a new volume that configures none, or "" for the storage's default. That is raw on a
 // file storage, and one raw file keeps the whole VM from taking snapshots.
-func (a *vmApply) formatOfNew(slot, storage string) string {
-	needsRaw := slot == vmsettings.TPMGroup.Device && a.Decided.NeedsRawTPM
-	if needsRaw || !slices.Contains(a.Decided.FileStorages, storage) {
+func formatOfNew(job *guestapply.Job, slot, storage string) string {
+	needsRaw := slot == vmsettings.TPMGroup.Device && job.Decided.NeedsRawTPM
+	if needsRaw || !slices.Contains(job.Decided.FileStorages, storage) {
 		return ""
 	}
 	return "qcow2"
