@@ -44,7 +44,10 @@ func (l Login) VendorData(given ...string) (string, error) {
 	} else if l.Password != "" {
 		config.Password = l.Password
 		if !hashed.MatchString(l.Password) {
-			config.Password = crypt(l.Password, saltOf(l.Owner))
+			var err error
+			if config.Password, err = crypt(l.Password, saltOf(l.Owner)); err != nil {
+				return "", err
+			}
 		}
 		config.Chpasswd = map[string]bool{"expire": false}
 	}
