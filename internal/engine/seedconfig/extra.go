@@ -48,8 +48,6 @@ func AddExtra(attributes map[string]schema.Attribute) {
 	}
 }
 
-func (e Extra) isSet() bool { return isSet(e.Files) || isSet(e.FilesWO) || isSet(e.Label) }
-
 // files returns the entries of files and files_wo by name. The content of an unknown entry is "".
 func (e Extra) files() map[string]string {
 	files := map[string]string{}

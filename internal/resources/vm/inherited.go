@@ -4,35 +4,18 @@ import (
 	"context"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-func effectiveAttribute() schema.Attribute {
-	return schema.SingleNestedAttribute{
-		Computed: true, Attributes: vmmodel.EffectiveGroup.ComputedAttributes(),
-		MarkdownDescription: guestschema.Deprecated("`cloud_init` of the data source `proxmox_vm`") +
-			"The cloud-init settings, configured here or inherited from the template, without the password.",
-	}
-}
-
-// reportEffective sets cloud_init_effective.
-func reportEffective(state settings.Document, config *guestconfig.Config) {
-	state.Values[vmmodel.EffectiveName] = vmmodel.EffectiveIn(guests.EffectiveValues(config))
-}
-
 // readInherited refreshes the VM-specific attributes that are reported even if they are not
 // configured.
 func readInherited(ctx context.Context, f *guests.Refresh, state settings.Document) {
-	reportEffective(state, f.Inspection.Config)
 	if storage := vmmodel.BootStorage(f.Inspection.Config); f.Inherited && storage != "" && settings.IsNull(state.Values["storage"]) {
 		state.Values["storage"] = types.StringValue(storage)
 	}
@@ -60,21 +43,7 @@ func importedOnly(state settings.Document) bool {
 
 // saveInherited sets the values that [vmplan.vmDraft.Report] left unknown.
 func (a *vmApply) saveInherited(state settings.Document) {
-	planned := settings.Fields(state.Values[vmmodel.EffectiveName])
-	actual := settings.Fields(a.State.Values[vmmodel.EffectiveName])
 	if a.Latest != nil {
 		guestapply.SetIfUnknown(state, "storage", vmmodel.BootStorage(a.Latest))
-		actual = settings.Fields(vmmodel.EffectiveIn(guests.EffectiveValues(a.Latest)))
-	}
-	switch {
-	case planned != nil:
-		for name, value := range planned {
-			if value.IsUnknown() {
-				planned[name] = actual[name]
-			}
-		}
-		state.Values[vmmodel.EffectiveName] = vmmodel.EffectiveGroup.Object(planned)
-	case a.Latest != nil && state.Values[vmmodel.EffectiveName].IsUnknown():
-		reportEffective(state, a.Latest)
 	}
 }

@@ -27,7 +27,6 @@ func TestDeprecatedAttributesAndFilledValues(t *testing.T) {
 		d.State.At(t, "network", "net0").Want(t, block{"mac_address": mac, "ipv4_addresses": []any{address}, "ipv6_addresses": []any{}, "model": nil})
 		d.State.Want(t, block{"mac_addresses": block{"net0": mac}, "memory": nil, "storage": nil})
 		d.State.At(t, "disks", "scsi0").Want(t, block{"storage": "shared-nfs", "format": nil})
-		d.State.At(t, "cloud_init_effective", "interfaces", "net0", "ipv4").Want(t, block{"address": address + "/24", "method": "static"})
 		d.WantEmpty(t, withStaticAddress(address))
 	}
 }
@@ -38,7 +37,7 @@ func TestStateWithoutDeprecatedAttributesPlansEmpty(t *testing.T) {
 	d.apply(t, withStaticAddress("192.0.2.10"))
 	nic := d.State.At(t, "network", "net0")
 	nic["mac_address"], nic["ipv4_addresses"], nic["ipv6_addresses"] = nil, nil, nil
-	d.Forget(t, "mac_addresses", "cloud_init_effective")
+	d.Forget(t, "mac_addresses")
 	if plan, diagnostics := d.Plan(t, withStaticAddress("192.0.2.10")); plan == nil || !plan.Empty() {
 		t.Errorf("without a refresh the plan is not empty: %s", diagnostics)
 	}

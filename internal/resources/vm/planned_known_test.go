@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
@@ -24,7 +23,7 @@ func (d *device) wantPredicted(t *testing.T, config block, names ...string) {
 
 func withIPv4(address block) block { return block{"net0": block{"ipv4": address}} }
 
-func TestPlanPredictsEffectiveCloudInit(t *testing.T) {
+func TestPlanPredictsTheDevicesOfCloudInit(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, config(nil))
@@ -35,31 +34,12 @@ func TestPlanPredictsEffectiveCloudInit(t *testing.T) {
 		block{"type": "nocloud", "ssh_keys": []any{}, "dns": block{"domain": "example.org"}, "interfaces": block{"net0": block{}}},
 		nil,
 	} {
-		d.wantPredicted(t, config(block{"cloud_init": cloudInit}), "cloud_init_effective", "devices")
+		d.wantPredicted(t, config(block{"cloud_init": cloudInit}), "devices")
 	}
 }
 
 func vmKey(n int) string {
 	return fmt.Sprintf("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4%d key", n)
-}
-
-func TestEffectiveCloudInitWithUnknownValueAndDrift(t *testing.T) {
-	t.Parallel()
-	d := newDevice(t, "9.2")
-	with := func(user, domain string) block {
-		return config(block{"cloud_init": block{"user": user, "dns": block{"domain": domain}, "ssh_keys": []any{vmKey(1)}}})
-	}
-	d.apply(t, with("one", "one.example"))
-	saved := d.Save(t, protocol.Step{Config: with("two", "two.example"), Unknown: []string{"cloud_init.user"}})
-	saved.After.At(t, "cloud_init_effective").Want(t, block{"user": protocol.Unknown, "ssh_keys": []any{vmKey(1)}})
-	d.byHand(t, byhand.Params{"nameserver": "192.0.2.53"})
-	saved.Apply(t)
-	if len(saved.Applying.Errors()) > 0 {
-		t.Fatal(saved.Applying)
-	}
-	d.State.At(t, "cloud_init_effective").Want(t, block{"user": "two", "dns": block{"domain": "two.example", "servers": nil}})
-	d.refreshed(t)
-	d.State.At(t, "cloud_init_effective", "dns").Want(t, block{"servers": []any{"192.0.2.53"}})
 }
 
 func TestOtherDevicesStayKnown(t *testing.T) {

@@ -29,7 +29,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}))
 	maps.Copy(attributes, placeAttributes())
 	maps.Copy(attributes, reportedAttributes())
-	attributes["seed"], attributes[vmmodel.EffectiveName] = seedAttribute(), effectiveAttribute()
+	attributes["seed"] = seedAttribute()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a QEMU virtual machine.\n\nThe VM is cloned from a template, restored from a backup, " +

@@ -1,14 +1,12 @@
 package porting_test
 
 import (
-	"fmt"
 	"maps"
 	"net/http"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -153,12 +151,3 @@ func TestContainerHasAGatewayWithDHCP(t *testing.T) {
 	}
 }
 
-func TestDriveLocationKeepsEffectiveCloudInitKnown(t *testing.T) {
-	lab := newLab(t)
-	vm, config := lab.Manage(t, "proxmox_vm"), object{"name": "web", "template": 9000, "power": "stopped", "cloud_init": object{"user": "ops"}}
-	settle(t, vm, config, protocol.Create)
-	config = objecttest.With(config, object{"cloud_init": object{"user": "ops", "drive_storage": "local-lvm"}})
-	if planned := vm.Run(t, protocol.Step{Config: config}).After["cloud_init_effective"]; fmt.Sprint(planned) != fmt.Sprint(vm.State["cloud_init_effective"]) {
-		t.Errorf("cloud_init_effective is planned as %v", planned)
-	}
-}

@@ -36,6 +36,9 @@ func TestAccReleasedExamples(t *testing.T) {
 			if e.Name == haltedFleet { // Its apply is unfinished.
 				continue
 			}
+			if removed.MatchString(e.Configuration) { // It needs an upgrade step.
+				continue
+			}
 			t.Run(e.Name, func(t *testing.T) {
 				t.Parallel()
 				if testing.Short() && release != latest && !strings.HasPrefix(e.Name, "configurations/") {
@@ -106,6 +109,7 @@ func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
 	recorded, afterRead, afterRefresh := valuesOf(t, state), valuesOf(t, read), valuesOf(t, refreshed)
 	for _, path := range slices.Sorted(maps.Keys(recorded)) {
 		switch {
+		case removed.MatchString(path):
 		case afterRead[path] != recorded[path]:
 			t.Errorf("reading the state changes %s from %s to %q", path, recorded[path], afterRead[path])
 		case recorded[path] == `"9.2.11"` && afterRefresh[path] == `"9.3.1"`: // The lab was upgraded.

@@ -50,6 +50,9 @@ var exceptions = map[string]string{
 	"2d28bcfb data-sources/proxmox_guest_file/data-source.tf": "without changing any real infrastructure",
 }
 
+// removed matches the values of attributes that the schema no longer has.
+var removed = regexp.MustCompile(`\.cloud_init_effective\b`)
+
 // migrated matches the values that a refresh changes so that the plan shows a migration.
 var migrated = regexp.MustCompile(`^proxmox_volume\.\w+\.protected$`)
 

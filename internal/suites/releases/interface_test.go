@@ -33,7 +33,7 @@ func TestReleasedInterface(t *testing.T) {
 	}
 	eachRelease(t, func(t *testing.T, release string) {
 		for _, each := range breakingChanges(load[features](t, release, interfaceFile), current) {
-			if !slices.Contains(harmless, each) {
+			if !slices.Contains(harmless, each) && !removed.MatchString(each) {
 				t.Error(each)
 			}
 		}

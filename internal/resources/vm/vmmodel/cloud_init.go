@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -98,18 +96,6 @@ func FallbackDevice(plan, state settings.Document) string {
 // PrivateImportedPassword marks, for the plan, a VM that has the cloud-init password it was imported with.
 // The refresh writes it.
 const PrivateImportedPassword tfbase.PrivateKey[bool] = "imported_password"
-
-// EffectiveName is the attribute that reports the VM's actual cloud_init settings, configured or
-// not.
-const EffectiveName = "cloud_init_effective"
-
-// EffectiveGroup is the cloud_init_effective attribute.
-var EffectiveGroup = vmsettings.CloudInitGroup.Effective()
-
-// EffectiveIn returns cloud_init_effective for the values of a VM's configuration.
-func EffectiveIn(values map[string]string) attr.Value {
-	return (&settings.Reader{Values: values, Purpose: settings.Importing}).Object(EffectiveGroup, "", nil)
-}
 
 // Windows needs its cloud-init password as it is. PVE stores a hash unless the OS type that is in
 // effect before the request is Windows.

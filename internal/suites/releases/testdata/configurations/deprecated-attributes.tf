@@ -21,7 +21,6 @@ output "vm" {
     ipv6       = proxmox_vm.a.network["net0"].ipv6_addresses
     mac        = proxmox_vm.a.network["net0"].mac_address
     macs       = proxmox_vm.a.mac_addresses
-    cloud_init = proxmox_vm.a.cloud_init_effective
     storage    = proxmox_vm.a.disks["scsi0"].storage
     memory     = proxmox_vm.a.memory.mib
   }
