@@ -76,7 +76,7 @@ func TestMetaDataAndNetworkRendering(t *testing.T) {
 	network, err := seed.Network{Interfaces: []seed.Interface{
 		{Name: "eth0", MAC: "12:34:56:01:02:03", IPv4: seed.IP{Address: "10.0.0.11/24", Gateway: "10.0.0.1"}, IPv6: seed.IP{Address: "2001:db8::11/64", Gateway: "2001:db8::1"}},
 		{Name: "eth1", MAC: "bc:24:11:00:00:02", IPv4: seed.IP{DHCP: true}, IPv6: seed.IP{Auto: true}},
-	}, Servers: []string{"10.0.0.53"}, Search: []string{"example.com"}}.LegacyConfig()
+	}, Servers: []string{"10.0.0.53"}, Search: []string{"example.com"}}.Config(seed.Talos)
 	if err != nil {
 		t.Fatal(err)
 	}

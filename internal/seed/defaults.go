@@ -14,8 +14,6 @@ import (
 // Each may be empty.
 type Defaults struct {
 	HostName, Domain, User string
-	// AlwaysUpdates has cloud-init write the network at each boot even if the seed has none, as release 3128b596 did.
-	AlwaysUpdates bool
 }
 
 // VendorData returns those settings as vendor data, without any that the user's files decide.
@@ -38,8 +36,7 @@ func (d Defaults) VendorData(f Files) (string, error) {
 		DisableRoot *bool  `yaml:"disable_root,omitempty"`
 	}
 	own := ownDataOf(f)
-	wantsUpdates := f.NetworkConfig != "" || d.AlwaysUpdates
-	if wantsUpdates && !own.sets("updates") && !own.editsNetworkFile() {
+	if f.NetworkConfig != "" && !own.sets("updates") && !own.editsNetworkFile() {
 		config.Updates.Network.When = []string{"boot"}
 	}
 	if !own.sets("manage_etc_hosts") && !own.replaces("/etc/hosts") {

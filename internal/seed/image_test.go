@@ -49,10 +49,6 @@ func read(t *testing.T, f seed.Files) []byte {
 // or on another system are byte-identical.
 func TestImageIsAFunctionOfItsFiles(t *testing.T) {
 	t.Parallel()
-	const legacy = "d6f30a588ce990f0dbffc04bae62059b401dabc676f329228c3c70d4a1b57c40"
-	if got, err := seed.NewLegacyImage(example).SHA256(); err != nil || got != legacy {
-		t.Errorf("the digest in the legacy format is %s (error: %v), want %s", got, err, legacy)
-	}
 	const want = "816f9fe958adc1024a0bdc00bbc95a2f97a30990dd8c9ac2c73c9eb82b62dce2"
 	image, err := seed.NewImage(example)
 	if err != nil {

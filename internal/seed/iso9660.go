@@ -6,8 +6,12 @@ import (
 	"slices"
 )
 
-// The numbers in comments are sections of ECMA-119. A seed is uploaded again if its digest changes,
-// so every byte stays as released.
+// This file lays out an image itself. The libraries kdomanski/iso9660 and diskfs/go-diskfs both stage the files on
+// disk, and a seed contains secrets. The former also writes the current time into an image, and lacks the Joliet names
+// that Windows needs. The lab and the tests read the images with it, as an independent check.
+//
+// The numbers in comments are sections of ECMA-119.
+
 const (
 	primarySector = 16
 	terminator    = "\xffCD001\x01"
@@ -17,9 +21,9 @@ const (
 // volume is one view of an image's files. Joliet is the second view, from which Linux and Windows
 // get names with their case.
 type volume struct {
-	joliet             bool
-	label, application string
-	// paths is the sector of the first of two path tables, or 0 if there are none.
+	joliet bool
+	label  string
+	// paths is the sector of the first of two path tables.
 	paths int
 	// root is the first sector of the root directory, and rootSize its size in bytes.
 	root, rootSize int
@@ -45,9 +49,7 @@ func writeHead(volumes []volume, files []file, firstFile int) []byte {
 	for i, v := range volumes {
 		descriptor := head[(primarySector+i)*sector:]
 		v.describe(descriptor, total)
-		if v.paths != 0 {
-			v.writePathTables(head, descriptor)
-		}
+		v.writePathTables(head, descriptor)
 		copy(head[v.root*sector:], v.directory(files, firstFile))
 	}
 	copy(head[(primarySector+len(volumes))*sector:], terminator)
@@ -98,7 +100,7 @@ func (v volume) describe(to []byte, sectors int) {
 	copy(to[80:], both32(sectors))
 	copy(to[120:], slices.Concat(both16(1), both16(1), both16(sector))) // The first volume of one, and its block size.
 	copy(to[156:], record("\x00", v.root, v.rootSize, isDirectory))
-	copy(to[190:], v.text("", 384)+v.text(v.application, 128)) // The volume set, the publisher and the preparer have no names.
+	copy(to[190:], v.text("", 512)) // The volume set, the publisher, the preparer and the application have no names.
 	for _, at := range []int{702, 739, 776} {
 		copy(to[at:], v.text("", 37)) // There is no copyright, abstract or bibliographic file.
 	}

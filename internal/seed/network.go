@@ -67,7 +67,7 @@ func (ip IP) hasOutsideGateway() bool {
 // Config renders the network configuration for the system that reads it.
 func (n Network) Config(system System) (string, error) {
 	if n.needsVersion2(system) {
-		return YAML(n.version2(true))
+		return YAML(n.version2())
 	}
 	return YAML(n.version1(system))
 }
@@ -221,7 +221,7 @@ type nameservers struct {
 
 // version2 matches interfaces by MAC address and also names them, because not every renderer keeps
 // the kernel's name for an interface that is only matched. onLink marks gateways outside the subnet.
-func (n Network) version2(onLink bool) netplan {
+func (n Network) version2() netplan {
 	plan := netplan{Version: 2, Ethernets: map[string]ethernet{}}
 	for _, each := range n.Interfaces {
 		e := ethernet{Match: map[string]string{"macaddress": each.MAC}, SetName: each.Name, DHCP4: each.IPv4.DHCP, DHCP6: each.IPv6.DHCP}
@@ -233,7 +233,7 @@ func (n Network) version2(onLink bool) netplan {
 				e.Addresses = append(e.Addresses, ip.Address)
 			}
 			if ip.Gateway != "" {
-				e.Routes = append(e.Routes, route{everywhere, ip.Gateway, onLink && ip.hasOutsideGateway()})
+				e.Routes = append(e.Routes, route{everywhere, ip.Gateway, ip.hasOutsideGateway()})
 			}
 		}
 		add(each.IPv4, "0.0.0.0/0")

@@ -110,8 +110,8 @@ type Change struct {
 
 	Config, Plan Model
 	State        Former
-	// Prior has the inputs, other than the seed's attributes, with which the seed image in the state was built.
-	Prior Context
+	// Scope is the seed's [Context.Scope].
+	Scope string
 	// OtherContents is set if the new seed image has other contents, and is not just the same seed uploaded again.
 	OtherContents bool
 	// OtherMAC is set if the MAC address changes on a network device that cloud-init configures in the guest.
@@ -160,6 +160,9 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	}
 	boot, system := c.nextBoot(ctx, files), seed.SystemOf(files.UserData)
 	readsOnce := readsUserDataOnce(system)
+	if c.State.IsOpaque() && c.Plan.VolumeID.IsUnknown() {
+		c.warnOfOlderFormat(files, diags)
+	}
 	switch {
 	case !readsOnce:
 		boot.Warn(diags)
@@ -182,35 +185,38 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	case stays != "" || readsOnce:
 	case !c.Config.hasNetwork() && !seed.SetsUpdates(files):
 		hasOutdatedNetwork := (c.OtherMAC || c.State.hasNetwork()) && c.changesNetwork()
-		if hasOutdatedNetwork && !isNew && c.appliedNetworkOnce(prior) {
+		if hasOutdatedNetwork && !isNew && !c.updatedNetwork(prior) {
 			c.warnNetworkStays(diags, "The seed has no network configuration, so %s keeps the one that it has, which may name a former MAC address. "+
 				`To give it a new one, set %s, for example with the method "dhcp", and boot the guest twice. Or %s; the user data then runs again.`,
 				c.Guest, c.At.AtName("interfaces"), boot.Renew)
 		}
-	case c.wasLegacy():
-		c.warnLegacy(isNew, diags)
 	case c.changesNetwork() && !isNew && !c.updatedNetwork(prior):
-		if seed.WhyNetworkStays(prior, c.Windows) != "" {
-			c.warnTwoBoots(diags, "With the seed's former data, %s applies a network only as a new instance. "+twoBoots+postponed)
-		} else {
-			c.warnTwoBoots(diags, "The former seed had no network configuration, so %s keeps its present one at the next boot. "+twoBoots)
-		}
+		c.warnOfLateNetwork(prior, diags)
 	}
 }
 
-// appliedNetworkOnce reports whether, with the previous seed image, cloud-init applies the network configuration only
-// when the instance ID changes, rather than at each boot. The argument prior has the files of that image.
-func (c Change) appliedNetworkOnce(prior seed.Files) bool {
-	return c.wasLegacy() || !c.updatedNetwork(prior)
+// warnOfLateNetwork warns that a changed network does not arrive at the next boot, because of the previous seed image,
+// whose files are in the argument prior.
+func (c Change) warnOfLateNetwork(prior seed.Files, diags *diag.Diagnostics) {
+	const olderFormat = "The seed is in an older format, with which %s may apply a network only as a new instance. "
+	switch {
+	case c.State.IsOpaque() && !c.Plan.VolumeID.IsUnknown():
+		c.warnNetworkStays(diags, olderFormat+"Its device would stay down with the new MAC address. "+
+			"To get a seed that follows the MAC address, change the seed too, for example by setting %s, and boot the guest twice.", c.Guest, c.At.AtName("host_name"))
+	case c.State.IsOpaque():
+		warn(diags, "The guest may need two boots to apply the seed's network", c.At, olderFormat+twoBoots, c.Guest)
+	case seed.WhyNetworkStays(prior, c.Windows) != "":
+		c.warnTwoBoots(diags, "With the seed's former data, %s applies a network only as a new instance. "+twoBoots+postponed)
+	default:
+		c.warnTwoBoots(diags, "The former seed had no network configuration, so %s keeps its present one at the next boot. "+twoBoots)
+	}
 }
 
-// updatedNetwork reports whether the previous seed image told cloud-init to apply the network configuration at each
-// boot. Release 3128b596 did that even in images without a network configuration. The argument prior has the files of
-// the previous image, which must not be in the oldest (legacy) format.
+// updatedNetwork reports whether the previous seed image is known to have told cloud-init to apply the network
+// configuration at each boot. The argument prior has the files of that image.
 func (c Change) updatedNetwork(prior seed.Files) bool {
-	mayAlwaysUpdate := c.State.IsNamedByBytes() || c.State.IsImported()
-	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || mayAlwaysUpdate
-	return hasCause && seed.WhyNetworkStays(prior, c.Windows) == ""
+	hasCause := c.State.hasNetwork() || seed.SetsUpdates(prior) || c.State.IsImported()
+	return hasCause && !c.State.IsOpaque() && seed.WhyNetworkStays(prior, c.Windows) == ""
 }
 
 func (m Model) namesDevices() bool {
@@ -247,35 +253,17 @@ func (c Change) WarnFormerMACs(macs []string, diags *diag.Diagnostics) {
 	}
 }
 
-// warnLegacy warns that a guest applies a changed network configuration late or not at all, because it has booted with
-// a seed image in the oldest (legacy) format. isNew is set if the guest gets a new cloud-init instance ID.
-func (c Change) warnLegacy(isNew bool, diags *diag.Diagnostics) {
-	const cause = "An earlier release built the seed, with which %s applies a network only as a new instance. "
-	switch {
-	case !c.OtherContents && c.OtherMAC:
-		c.warnNetworkStays(diags, cause+"Its device would stay down with the new MAC address. "+
-			"To get a seed that follows the MAC address, change the seed too, for example by setting %s, and boot the guest twice.", c.Guest, c.At.AtName("host_name"))
-	case !c.OtherContents:
-	case !isNew:
-		c.warnTwoBoots(diags, cause+twoBoots+postponed)
-	case slices.ContainsFunc(c.Config.networkInputs(), isSet):
-		warn(diags, "The next boot also applies postponed changes of the network", c.At, cause+"It becomes one now. "+postponed, c.Guest)
+// warnOfOlderFormat announces that a seed image with an opaque digest is rebuilt in the current format.
+func (c Change) warnOfOlderFormat(files seed.Files, diags *diag.Diagnostics) {
+	writesNetwork := c.Config.hasNetwork() && seed.WhyNetworkStays(files, c.Windows) == ""
+	if c.OtherContents && !writesNetwork {
+		return
 	}
-}
-
-// wasLegacy reports whether the seed image in the state has the oldest (legacy) format. If the state does not record
-// the format, wasLegacy rebuilds the image from the state's values in the format of release 3128b596. The image is not
-// legacy if the digests match. Matching sizes are enough too, unless the seed has write-only files, which the rebuilt
-// image lacks. An imported image never counts as legacy, because its state has no values to rebuild it from.
-func (c Change) wasLegacy() bool {
-	if !c.State.IsNamedByBytes() || c.State.NotLegacy || c.State.IsImported() {
-		return false
+	detail := "The image is in an older format, and the apply writes it in the current one. That alone neither replaces nor restarts %s, and runs no user data again."
+	if writesNetwork {
+		detail += " From its second boot at the latest, the guest gets the seed's network at each boot, which undoes edits of cloud-init's network file. " + postponed
 	}
-	image, err := c.State.namedByBytes(c.Prior, of3128b596)
-	if err != nil {
-		return true
-	}
-	return image.Digest != c.State.Digest && (c.State.UsesSecrets() || !c.State.hasSizeOf(image))
+	warn(diags, "The seed is rebuilt in the current format", c.At, detail, c.Guest)
 }
 
 func (m Model) userDataInputs() []attr.Value {
@@ -346,5 +334,5 @@ func (c Change) plannedID(ctx context.Context, files seed.Files) string {
 	case m.hidesSecret() || !areKnown(ctx, append(m.instanceInputs(), m.UserDataWO, m.VendorDataWO)...):
 		return ""
 	}
-	return m.instanceID(Context{Scope: c.Prior.Scope, Former: c.State}, files)
+	return m.instanceID(Context{Scope: c.Scope, Former: c.State}, files)
 }

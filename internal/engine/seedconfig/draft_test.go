@@ -174,13 +174,13 @@ func TestNetworkOfGuest(t *testing.T) {
 	m.Interfaces = types.MapValueMust(types.ObjectType{AttrTypes: device}, map[string]attr.Value{
 		"net1": types.ObjectValueMust(device, map[string]attr.Value{"ipv4": static, "ipv6": types.ObjectNull(address.AttrTypes)}),
 	})
-	got, err := m.networkConfig(Context{MACs: map[string]string{"net1": "BC:24:11:00:00:01"}}, seed.Talos, current)
+	got, err := m.networkConfig(Context{MACs: map[string]string{"net1": "BC:24:11:00:00:01"}}, seed.Talos)
 	const want = "version: 2\nethernets:\n    eth1:\n        match:\n            macaddress: bc:24:11:00:00:01\n        set-name: eth1\n" +
 		"        dhcp4: false\n        dhcp6: false\n        addresses:\n            - 10.0.0.11/24\n"
 	if err != nil || got != want {
 		t.Errorf("got (error: %v):\n%s\nwant:\n%s", err, got, want)
 	}
-	if _, err := m.networkConfig(Context{MACs: map[string]string{"net0": "BC:24:11:00:00:01"}}, seed.Talos, current); err == nil {
+	if _, err := m.networkConfig(Context{MACs: map[string]string{"net0": "BC:24:11:00:00:01"}}, seed.Talos); err == nil {
 		t.Error("an address for a nonexistent device was accepted")
 	}
 }

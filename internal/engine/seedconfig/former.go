@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"terraform-provider-proxmox/internal/seed"
 )
 
 // Former is what is known about the seed image that a guest had before the planned change.
@@ -19,20 +17,11 @@ type Former struct {
 	// FirstKeys are the SSH keys that the guest may have from a seed without [seed.FollowKeys], or nil until an apply has
 	// recorded them: see [Former.FirstKeysWith].
 	FirstKeys []string
-	// NotLegacy is set if the seed image is recorded as written by release 3128b596. Such an image does not have the
-	// oldest (legacy) format.
-	NotLegacy bool
 }
 
-// IsNamedByBytes reports whether the digest in the seed image's file name is a hash of the image's bytes, as releases
-// up to 3128b596 wrote it. Later releases hash the image's inputs instead. For such an older image, only the state
-// shows what the inputs were.
-func (f Former) IsNamedByBytes() bool { return f.Digest != "" && !isOfInputs(f.Digest) }
-
-// hasSizeOf reports whether the previous seed image has the same size as the given image. If the given image is in a
-// newer format, equal sizes prove that the previous image is not in the oldest (legacy) format, which has fewer
-// sectors.
-func (f Former) hasSizeOf(image Image) bool { return f.Size.ValueInt64() == image.Size() }
+// IsOpaque reports whether the digest in the seed image's file name is no digest of inputs. Such an image is in an
+// older format, and only the state shows what it was built from. It stays until it is lost, moved or changed.
+func (f Former) IsOpaque() bool { return f.Digest != "" && !isOfInputs(f.Digest) }
 
 // BuiltFor returns the inputs that an image takes from its VM, as text: the host name and the MAC addresses. The seed's
 // attributes in the state do not show them.
@@ -55,59 +44,6 @@ func (m Model) IsImported() bool { return !slices.ContainsFunc(m.content(), isSe
 func (m Model) Repeats(prior Model) bool {
 	return m.SameInputs(prior) && m.InstanceID.Equal(prior.InstanceID)
 }
-
-// sameAsFormer checks whether the Terraform configuration still describes a seed image from an earlier release, whose
-// digest is a hash of its bytes. If so, it returns the rebuilt image with such a digest, and true. An image in the
-// oldest (legacy) format keeps that format until its inputs change, because a newer format would make the guest apply
-// the network configuration at each boot.
-func (m Model) sameAsFormer(c Context) (_ Image, found bool, _ error) {
-	former := c.Former
-	image, err := m.namedByBytes(c, current)
-	if err != nil || image.Digest == former.Digest {
-		return image, true, err
-	}
-	sameInputs := m.SameInputs(former.Model)
-	if !sameInputs && !former.IsImported() {
-		return Image{}, false, nil
-	}
-	if image, err = m.namedByBytes(c, of3128b596); err != nil || image.Digest == former.Digest {
-		return image, true, err
-	}
-	if former.NotLegacy || m.Extra.isSet() || former.hasSizeOf(image) {
-		image.Digest = former.Digest
-		return image, c.KeepsDigest && sameInputs && image.InstanceID == former.InstanceID.ValueString(), nil
-	}
-	image, err = m.namedByBytes(c, legacy)
-	return image, err != nil || c.RepeatsSecrets || image.Digest == former.Digest, err
-}
-
-// namedByBytes builds an image whose digest is computed from its bytes, as earlier releases did. Like a digest of
-// inputs, this digest covers the password's version instead of its hash, and omits the node's DNS settings.
-func (m Model) namedByBytes(c Context, f format) (Image, error) {
-	files, err := m.files()
-	if err != nil {
-		return Image{}, err
-	}
-	login := m.login(c)
-	image, err := m.build(c, files, login, f)
-	if err != nil {
-		return Image{}, err
-	}
-	if login.Password != "" {
-		login.Password = m.passwordStandIn()
-	}
-	c.NodeResolver = seed.Resolver{}
-	named, err := m.build(c, files, login, f)
-	if err != nil {
-		return Image{}, err
-	}
-	image.Digest, err = named.SHA256()
-	return image, err
-}
-
-// passwordStandIn returns the text that replaces the password in a digest. It looks like a password hash, so that it is
-// not hashed again.
-func (m Model) passwordStandIn() string { return "$6$version$" + m.PasswordWOVersion.String() }
 
 // needsCleanup reports whether the seed image needs [seed.ProfileCleanup], because the guest may still have the network
 // profile of an interface that the seed no longer configures. Once an image has needed the cleanup, all later images

@@ -15,32 +15,17 @@ type Image struct {
 	Digest string
 }
 
-// format selects how an image is written. Earlier releases wrote other bytes for the same inputs.
-type format int
-
-const (
-	current     format = iota
-	withCleanup        // withCleanup is the current format plus [seed.ProfileCleanup].
-	of3128b596         // of3128b596 is that release's format: most seeds get [seed.Defaults.AlwaysUpdates].
-	legacy             // legacy is the oldest format, see [seed.NewLegacyImage].
-)
-
 // Image builds the seed image from the configuration, and computes its digest.
 func (m Model) Image(c Context) (Image, error) {
-	if c.Former.IsNamedByBytes() {
-		if image, found, err := m.sameAsFormer(c); found {
-			return image, err
-		}
-	}
-	f, mark := current, plainMark
+	mark := plainMark
 	if m.needsCleanup(c) {
-		f, mark = withCleanup, cleanupMark
+		mark = cleanupMark
 	}
 	files, err := m.files()
 	if err != nil {
 		return Image{}, err
 	}
-	image, err := m.build(c, files, m.login(c), f)
+	image, err := m.build(c, files, mark == cleanupMark)
 	if err != nil {
 		return Image{}, err
 	}
@@ -48,7 +33,7 @@ func (m Model) Image(c Context) (Image, error) {
 	return image, nil
 }
 
-func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (image Image, err error) {
+func (m Model) build(c Context, files seed.Files, withCleanup bool) (image Image, err error) {
 	if err = files.CheckSize(); err != nil {
 		return image, err
 	}
@@ -56,7 +41,8 @@ func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (i
 		image.Image, err = seed.NewImage(files)
 		return image, err
 	}
-	defaults := seed.Defaults{User: login.User, AlwaysUpdates: f == of3128b596}
+	login := m.login(c)
+	defaults := seed.Defaults{User: login.User}
 	if search := m.resolver().Search; len(search) > 0 {
 		defaults.Domain = search[0]
 	}
@@ -69,32 +55,26 @@ func (m Model) build(c Context, files seed.Files, login seed.Login, f format) (i
 	system := seed.SystemOf(files.UserData)
 	switch {
 	case !m.Interfaces.IsNull():
-		if files.NetworkConfig, err = m.networkConfig(c, system, f); err != nil {
+		if files.NetworkConfig, err = m.networkConfig(c, system); err != nil {
 			return image, err
 		}
-	case system == seed.CloudInit && f != legacy:
+	case system == seed.CloudInit:
 		files.NetworkConfig = seed.LowerMACs(files.NetworkConfig)
 	}
 	var below, cleanup, keys string
-	if f != legacy && !c.ForTemplate {
+	if !c.ForTemplate {
 		if below, err = defaults.VendorData(files); err != nil {
 			return image, err
 		}
 	}
-	if f == withCleanup && system == seed.CloudInit {
+	if withCleanup && system == seed.CloudInit {
 		cleanup = seed.ProfileCleanup
 	}
-	if f == current || f == withCleanup {
-		if keys, err = m.followKeys(c, files); err != nil {
-			return image, err
-		}
+	if keys, err = m.followKeys(c, files); err != nil {
+		return image, err
 	}
 	if files.VendorData, err = login.VendorData(below, cleanup, keys, files.VendorData); err != nil {
 		return image, err
-	}
-	if f == legacy {
-		image.Image = seed.NewLegacyImage(files)
-		return image, nil
 	}
 	image.Image, err = seed.NewImage(files)
 	return image, err

@@ -49,13 +49,13 @@ func (m Model) instanceID(c Context, files seed.Files) string {
 }
 
 // wasDerivedWithKeys reports whether the name of the former image shows an ID that was derived with the configured
-// SSH keys. It serves an import and a restore, whose state has no ID.
+// SSH keys. It serves an import and a restore, whose state has no ID. An opaque digest always belongs to such an ID.
 func (m Model) wasDerivedWithKeys(c Context, files seed.Files) bool {
 	if c.Former.Digest == "" || m.SSHKeys.IsNull() {
 		return false
 	}
 	m.InstanceID = types.StringValue(m.derivedID(c.Scope, files, m.SSHKeys))
-	return c.Former.IsNamedByBytes() || m.inputsDigest(c, files, plainMark) == Identity(c.Former.Digest)
+	return c.Former.IsOpaque() || m.inputsDigest(c, files, plainMark) == Identity(c.Former.Digest)
 }
 
 // derivedID derives an instance ID from the data, the user, the password's version and the given SSH keys.

@@ -64,13 +64,6 @@ type Context struct {
 	NodeResolver seed.Resolver
 	// Former is the previous seed, which the new image replaces.
 	Former Former
-	// RepeatsSecrets is set if the seed has write-only values, and is unchanged according to [Model.Repeats]. A seed
-	// image in the oldest (legacy) format is then rebuilt in that format, even if that gives it another digest.
-	RepeatsSecrets bool
-	// KeepsDigest is set if a seed image is uploaded again only to move or restore it. A new digest would change the
-	// file name, and restart the VMs that use the image. So an image with unchanged inputs keeps the digest that an
-	// earlier release computed from its bytes, even if its bytes now differ.
-	KeepsDigest bool
 	// ForTemplate is set for the seed image that customizes a template. That image omits [seed.Defaults], which would
 	// leave the template's name in its clones.
 	ForTemplate bool

@@ -66,13 +66,10 @@ func (m Model) hasNetwork() bool {
 }
 
 // networkConfig renders the interfaces as a network configuration.
-func (m Model) networkConfig(c Context, system seed.System, f format) (string, error) {
+func (m Model) networkConfig(c Context, system seed.System) (string, error) {
 	network := m.networkIn(c)
 	if i := slices.IndexFunc(network.Interfaces, func(each seed.Interface) bool { return each.MAC == "" }); i >= 0 {
 		return "", fmt.Errorf("the guest has no network device %s", m.network().Interfaces[i].Name)
-	}
-	if f == legacy {
-		return network.LegacyConfig()
 	}
 	if len(network.Servers) == 0 {
 		network.Servers = c.NodeResolver.Servers

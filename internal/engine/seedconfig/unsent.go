@@ -24,15 +24,13 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 	otherID := d.derivesOtherID()
 	// Build with the instance ID from the state, because a seed image that was moved has kept that ID.
 	d.Config.InstanceID = d.State.InstanceID
-	if !d.Config.PasswordWOVersion.IsNull() {
-		d.Config.PasswordWO = types.StringValue(d.Config.passwordStandIn())
-	}
+	d.Config.PasswordWO = types.StringNull() // The digest has only its version, and hashing takes time.
 	image, err := d.image(ctx)
 	if err == nil && (image.Digest == "" || Identity(image.Digest) == Identity(d.State.Digest)) {
 		return
 	}
-	if err == nil && !otherID && !d.canCompare() {
-		return
+	if err == nil && !otherID && d.State.IsOpaque() {
+		return // Only the instance ID can show a change of such an image.
 	}
 	detail := fmt.Sprintf("The configuration gives another image than %s, which stays as it is. To write the new image, change %s. "+
 		"If the value differs in every run, as a short-lived token does, list the write-only attribute in lifecycle { ignore_changes }.", seed, strings.Join(versions, " or "))
@@ -45,22 +43,6 @@ func (d *Draft) WarnOfUnsentFiles(ctx context.Context, seed string, diags *diag.
 	// The warning has no attribute path, because the CLI would then print the configuration's line, which may contain
 	// the secret.
 	diags.AddWarning("A write-only value of a seed has changed without its version", detail)
-}
-
-// canCompare reports whether a digest that differs from the state's proves that the seed's inputs have changed. It
-// proves nothing if an earlier release computed the state's digest from the image's bytes, because this release may
-// write other bytes for the same inputs. The exception is an image in the oldest (legacy) format, which this release
-// can still reproduce exactly, and recognizes by its smaller size.
-func (d *Draft) canCompare() bool {
-	if !d.State.IsNamedByBytes() || d.Config.hasOnlyFiles() {
-		return true
-	}
-	files, err := d.Config.files()
-	if err != nil {
-		return false
-	}
-	image, err := d.Config.build(*d.Context, files, d.Config.login(*d.Context), legacy)
-	return err == nil && !d.State.NotLegacy && image.Size() == d.State.Size.ValueInt64()
 }
 
 // derivesOtherID reports whether the configured data gives another instance ID than the state's.

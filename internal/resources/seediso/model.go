@@ -33,7 +33,7 @@ func (m model) seed() seedconfig.Model {
 func (m model) former(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) seedconfig.Former {
 	return seedconfig.Former{
 		Model: m.seed(), Digest: cmp.Or(m.SHA256.ValueString(), privateLostDigest.Get(ctx, private, diags)),
-		HasGuest: true, FirstKeys: privateFirstKeys.Get(ctx, private, diags), NotLegacy: privateNotLegacy.Get(ctx, private, diags),
+		HasGuest: true, FirstKeys: privateFirstKeys.Get(ctx, private, diags),
 	}
 }
 
@@ -54,8 +54,6 @@ const (
 	privateCTime tfbase.PrivateKey[int64] = "ctime"
 	// privateFirstKeys are the [seedconfig.Former.FirstKeys], which an update writes.
 	privateFirstKeys tfbase.PrivateKey[[]string] = "first_keys"
-	// privateNotLegacy is the [seedconfig.Former.NotLegacy], which plans and updates read.
-	privateNotLegacy tfbase.PrivateKey[bool] = "current_format"
 	// privateLostDigest passes the digest of an image that is gone from the refresh to the plan and the update:
 	// see [seedconfig.Former].
 	privateLostDigest tfbase.PrivateKey[string] = "lost_digest"

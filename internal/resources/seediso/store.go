@@ -32,12 +32,12 @@ func (k *imageStore) compose(ctx context.Context, from seedconfig.Model, plan *m
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
 	}
-	made, err := from.Image(seedconfig.Context{
-		Owner: plan.UID.ValueString(), NodeResolver: resolver, Former: k.former, RepeatsSecrets: from.UsesSecrets() && plan.seed().Repeats(k.former.Model),
-		KeepsDigest: k.isRelocated,
-	})
+	made, err := from.Image(seedconfig.Context{Owner: plan.UID.ValueString(), NodeResolver: resolver, Former: k.former})
 	if err != nil {
 		return seedconfig.Image{}, records.Seed{}, err
+	}
+	if k.isRelocated && k.former.IsOpaque() && plan.seed().Repeats(k.former.Model) {
+		made.Digest = k.former.Digest // The VMs would restart for another digest.
 	}
 	name := records.Seed{Storage: plan.Storage.ValueString(), UID: plan.UID.ValueString(), Digest: made.Digest, OtherLabel: from.HasOtherLabel()}
 	plan.SetImage(name, made.InstanceID, made.Size())

@@ -108,8 +108,8 @@ func (s *seedWork) buildImage(ctx context.Context, config *guestconfig.Config, n
 	}
 	s.saved.FirstKeys = c.Former.FirstKeysWith(given.Model)
 	repeats, builtFor := planned.Repeats(prior.Model), given.BuiltFor(c)
-	c.RepeatsSecrets = repeats && planned.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: s.State.Name(), MACs: guestnet.MACs(s.State)})
-	s.isRepeated = c.RepeatsSecrets || (repeats && builtFor == s.saved.WasBuiltFor(s.State, prior))
+	repeatsSecrets := repeats && planned.UsesSecrets() && builtFor == prior.BuiltFor(seedconfig.Context{HostName: s.State.Name(), MACs: guestnet.MACs(s.State)})
+	s.isRepeated = repeatsSecrets || (repeats && builtFor == s.saved.WasBuiltFor(s.State, prior))
 	made, err := given.Image(c)
 	if err != nil {
 		return records.Seed{}, made, fmt.Errorf("cannot build the seed: %w", err)

@@ -2,8 +2,6 @@ package releases
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"fmt"
 	"io"
 	"maps"
 	"mime"
@@ -19,7 +17,7 @@ import (
 )
 
 // TestAccReleasedSeeds deletes each release's seeds, and applies its state again. Their inputs are the
-// same, so the guests must get the same meta data with its instance id, and from the legacy format the same bytes.
+// same, so the guests must get the same meta data with its instance id, and the same user data.
 func TestAccReleasedSeeds(t *testing.T) {
 	t.Parallel()
 
@@ -42,16 +40,11 @@ func TestAccReleasedSeeds(t *testing.T) {
 	})
 }
 
-// essentials returns, sorted, the checksum of each image in the legacy format, and of any other the files that the provider
-// must not improve.
+// essentials returns, sorted, the files of the images that the provider must not improve.
 func essentials(t *testing.T, images [][]byte) (all []string) {
 	t.Helper()
 
 	for _, content := range images {
-		if bytes.Contains(content, []byte("kdomanski")) { // Only the legacy format names that application.
-			all = append(all, fmt.Sprintf("%x", sha256.Sum256(content)))
-			continue
-		}
 		image, err := iso9660.OpenImage(bytes.NewReader(content))
 		acctest.Must(t, err)
 		root, err := image.RootDir()

@@ -84,15 +84,15 @@ func capitalsInMAC(t *testing.T, g *guest) {
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "holders": "lan"})
 }
 
-// upgradedSeed changes the address of a guest that was first booted with a seed of release 3128b596.
+// upgradedSeed changes the address of a guest that was first booted with a seed in the second format.
 func upgradedSeed(t *testing.T, g *guest) {
 	g.inheritMixed(t)
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "runs": "user"})
-	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.12")})
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.12")}, rebuilt, maybeSecondBoot)
 	g.boot(t, facts{"addresses": "10.0.0.12/24", "gateways": "10.0.0.1", "lookup": mirror, "runs": "user"})
 }
 
-// repairedSeed follows REPAIRS.md with a guest whose own network a seed of release 3128b596 undoes.
+// repairedSeed follows REPAIRS.md with a guest whose own network a seed in the second format undoes.
 func repairedSeed(t *testing.T, g *guest) {
 	g.inheritLeased(t)
 	g.write(t, "test/typed", g.ownAddress())

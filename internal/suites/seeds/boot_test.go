@@ -140,11 +140,11 @@ func automaticIPv6(t *testing.T, g *guest) {
 	}
 }
 
-// releasedSeed follows REPAIRS.md with a guest that was first booted with a seed of release 2d28bcfb.
+// releasedSeed follows REPAIRS.md with a guest that was first booted with a seed in the oldest format.
 func releasedSeed(t *testing.T, g *guest) {
 	g.adoptReleased(t, g.one)
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "servers": "", "fqdn": "", "logins": "", "runs": "user"})
-	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.12")}, secondBoot)
+	g.apply(t, o{"seed.interfaces": onNet0("10.0.0.12")}, rebuilt, maybeSecondBoot)
 	g.boot(t, facts{"addresses": "10.0.0.11/24"})
 	g.boot(t, facts{"addresses": "10.0.0.12/24", "gateways": "10.0.0.1", "lookup": mirror, "fqdn": "web", "logins": "", "runs": "user"})
 	g.apply(t, o{"seed.user_data": countsRuns + "# Root logs in.\n"}, newInstance)

@@ -11,7 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// releasedNetwork is what release 2d28bcfb wrote for onNet0("10.0.0.11").
+// releasedNetwork is what the oldest format has for onNet0("10.0.0.11").
 const releasedNetwork = `version: 2
 ethernets:
     eth0:
@@ -27,7 +27,7 @@ ethernets:
               via: 10.0.0.1
 `
 
-// adoptReleased creates a stopped VM with the seed that release 2d28bcfb wrote for root and a static address.
+// adoptReleased creates a stopped VM with the files that the oldest format has for root and a static address.
 func (v *vm) adoptReleased(t *testing.T, key string) {
 	t.Helper()
 	v.change(t, o{"seed.user_data": countsRuns, "seed.user": "root", "seed.ssh_keys": []any{key}, "seed.interfaces": onNet0("10.0.0.11")})
@@ -62,26 +62,41 @@ func (v *vm) swap(t *testing.T, image *seed.Image) records.Seed {
 	return name
 }
 
-// adopt replaces the VM's seed with one in the legacy format, and imports the VM, which must keep it.
-// The suite of releases compares that format with the bytes that the releases uploaded.
+// adopt gives the VM an image with an opaque digest, and the state that belongs to it. The next plan must be empty.
+// The suite of releases has the real images and states.
 func (v *vm) adopt(t *testing.T, files seed.Files) {
 	t.Helper()
 	_, current := v.drive(t)
 	files.MetaData = current["meta-data"]
-	v.importWith(t, v.swap(t, seed.NewLegacyImage(files)))
+	image, err := seed.NewImage(files)
+	protocol.Must(t, err)
+	name := v.swap(t, image)
+	v.State = with(t, v.State, o{"seed.volume_id": name.String(), "seed.sha256": name.Digest, "seed.size": image.Size()})
+	v.lab.NextRun(t)
+	v.Forget(t)
+	v.SetPrivate(t, "seed", o{"node": "pve1", "current": true})
+	v.WantEmpty(t, v.config) // As with -refresh=false.
+	v.WantSettled(t, protocol.Step{Config: v.config})
+	v.Refresh(t)
 }
 
-// importWith imports the VM, which must keep its image and its instance id.
-func (v *vm) importWith(t *testing.T, name records.Seed) {
+// reimport imports the VM, and applies its configuration.
+func (v *vm) reimport(t *testing.T) protocol.Diagnostics {
 	t.Helper()
-	state := v.State.At(t, "seed")
 	v.lab.NextRun(t)
 	imported, diagnostics := v.lab.Import(t, "proxmox_vm", "", o{"vmid": vmid})
 	if imported == nil {
 		t.Fatal(diagnostics)
 	}
 	v.Resource = imported
-	wantWarnings(t, v.change(t, nil))
+	return v.change(t, nil)
+}
+
+// importWith imports the VM, which must keep its image and its instance id.
+func (v *vm) importWith(t *testing.T, name records.Seed) {
+	t.Helper()
+	state := v.State.At(t, "seed")
+	wantWarnings(t, v.reimport(t))
 	v.State.At(t, "seed").Want(t, o{"volume_id": name.String(), "instance_id": state["instance_id"]})
 }
 
@@ -90,19 +105,12 @@ func TestReleasedSeedStaysUntilItsInputsChange(t *testing.T) {
 	v := newVM(t)
 	v.adoptReleased(t, keyOne)
 	released := v.State.At(t, "seed")
-	v.change(t, running)
-	starts := len(v.lab.PowerChanges())
-
-	protocol.Must(t, v.lab.Hand.DeleteImage(t.Context(), "pve1", fmt.Sprint(released["volume_id"])))
-	for _, changes := range []o{nil, {"description": "other"}, {"seed.storage": "local"}, {`network["net1"]`: device(secondMAC)}, {"node": "pve2"}} {
+	for _, changes := range []o{running, {"description": "other"}, {`network["net1"]`: device(secondMAC)}} {
 		wantWarnings(t, v.change(t, changes))
-		v.State.At(t, "seed").Want(t, o{"sha256": released["sha256"], "instance_id": released["instance_id"]})
-		if len(v.lab.PowerChanges()) != starts && changes["node"] == nil {
-			t.Fatalf("%v restarted the VM", changes)
-		}
+		v.State.At(t, "seed").Want(t, o{"volume_id": released["volume_id"]})
 	}
 
-	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}), secondBoot, "applied earlier")
+	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}), rebuilt, maybeSecondBoot, "applied earlier")
 	v.State.Want(t, o{"ipv4_address": "10.0.0.11"})
 	v.change(t, o{"power": "stopped"})
 	v.change(t, running)
@@ -113,11 +121,46 @@ func TestReleasedSeedStaysUntilItsInputsChange(t *testing.T) {
 	v.State.At(t, "seed").Want(t, o{"instance_id": released["instance_id"]})
 }
 
+func TestReleasedSeedIsRebuiltWithoutARestartOrReplacement(t *testing.T) {
+	t.Parallel()
+	for name, changes := range map[string]o{"lost": nil, "moved": {"seed.storage": "local"}, "migrated": {"node": "pve2"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			v := newVM(t)
+			v.config = v.config.With(t, "seed.replace_on_change", true)
+			v.adoptReleased(t, keyOne)
+			v.change(t, running)
+			released, uid, starts := v.State.At(t, "seed"), v.State["uid"], len(v.lab.PowerChanges())
+			if changes == nil {
+				protocol.Must(t, v.lab.Hand.DeleteImage(t.Context(), "pve1", fmt.Sprint(released["volume_id"])))
+			}
+			wantWarnings(t, v.change(t, changes), rebuilt, "applied earlier")
+			v.State.Want(t, o{"uid": uid, "reboot_required": []any{}})
+			v.State.At(t, "seed").Want(t, o{"instance_id": released["instance_id"]})
+			if v.State.Get(t, "seed.sha256") == released["sha256"] {
+				t.Error("the image has kept its opaque digest")
+			}
+			if len(v.lab.PowerChanges()) != starts && name != "migrated" {
+				t.Error("the VM has restarted")
+			}
+		})
+	}
+}
+
+func TestImportedReleasedSeedKeepsItsInstance(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.adoptReleased(t, keyOne)
+	id := v.State.Get(t, "seed.instance_id")
+	v.reimport(t).WantContains(t, rebuilt)
+	v.State.At(t, "seed").Want(t, o{"instance_id": id})
+}
+
 func TestReleasedSeedWithANewInstance(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
 	v.adoptReleased(t, keyOne)
-	wantWarnings(t, v.change(t, o{"seed.user_data": countsRuns + "# Again.\n"}), newInstance, "postponed changes")
+	wantWarnings(t, v.change(t, o{"seed.user_data": countsRuns + "# Again.\n"}), newInstance, rebuilt, "applied earlier")
 }
 
 func TestReleasedSeedWithANewMAC(t *testing.T) {
@@ -128,23 +171,4 @@ func TestReleasedSeedWithANewMAC(t *testing.T) {
 	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}), networkLost, "seed.interfaces")
 	wantWarnings(t, v.change(t, o{"seed.host_name": "web"}))
 	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.11")}), secondBoot)
-}
-
-func TestReleasedSeedWithAnUnversionedSecret(t *testing.T) {
-	t.Parallel()
-	v := newVM(t)
-	v.change(t, o{"seed.user_data_wo": countsRuns, "seed.user_data_wo_version": 1, "seed.interfaces": onNet0("10.0.0.11")})
-	v.adopt(t, seed.Files{UserData: countsRuns, NetworkConfig: releasedNetwork})
-	v.change(t, running)
-	starts := len(v.lab.PowerChanges())
-	for _, changes := range []o{{"seed.user_data_wo": countsRuns + "# Other.\n"}, {`network["net1"]`: device(secondMAC)}, {"seed.storage": "local"}} {
-		wantWarnings(t, v.change(t, changes))
-		if _, files := v.drive(t); files["network-config"] != releasedNetwork || len(v.lab.PowerChanges()) != starts {
-			t.Fatalf("%v changed the format, or restarted the VM", changes)
-		}
-	}
-	wantWarnings(t, v.change(t, o{"seed.instance_id": "two"}), newInstance)
-	if _, files := v.drive(t); files["network-config"] == releasedNetwork {
-		t.Error("a new instance has kept the legacy format")
-	}
 }

@@ -13,7 +13,7 @@ import (
 
 var mixed = o{"seed.user_data": countsRuns, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"servers": []any{"10.0.0.53", "2001:db8::2"}}}
 
-// What release 3128b596 wrote: the vendor data of any seed, and the network of mixed.
+// What the second format has: the vendor data of any seed, and the network of mixed.
 const (
 	formerVendorData = "#cloud-config\nupdates:\n    network:\n        when:\n            - boot\nmanage_etc_hosts: localhost\n"
 	formerNetwork    = `version: 1
@@ -44,20 +44,10 @@ func (v *vm) inheritLeased(t *testing.T) {
 	v.inherit(t, "")
 }
 
-// inherit gives the VM the image and the state that release 3128b596 left. The next plan must be empty.
+// inherit gives the VM a seed in the second format.
 func (v *vm) inherit(t *testing.T, network string) {
 	t.Helper()
-	_, current := v.drive(t)
-	image, err := seed.NewImage(seed.Files{UserData: countsRuns, MetaData: current["meta-data"], VendorData: formerVendorData, NetworkConfig: network})
-	protocol.Must(t, err)
-	name := v.swap(t, image)
-	v.State = with(t, v.State, o{"seed.volume_id": name.String(), "seed.sha256": name.Digest, "seed.size": image.Size()})
-	v.lab.NextRun(t)
-	v.Forget(t)
-	v.SetPrivate(t, "seed", o{"node": "pve1", "current": true})
-	v.WantEmpty(t, v.config) // As with -refresh=false.
-	v.WantSettled(t, protocol.Step{Config: v.config})
-	v.Refresh(t)
+	v.adopt(t, seed.Files{UserData: countsRuns, VendorData: formerVendorData, NetworkConfig: network})
 }
 
 func TestFormerSeedStaysUntilItsInputsChange(t *testing.T) {
@@ -70,28 +60,9 @@ func TestFormerSeedStaysUntilItsInputsChange(t *testing.T) {
 			wantWarnings(t, v.change(t, changes))
 			v.State.At(t, "seed").Want(t, o{"volume_id": former["volume_id"]})
 		}
-		wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}))
+		wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}), rebuilt, maybeSecondBoot)
 		v.State.Want(t, o{"ipv4_address": "10.0.0.12"})
 		v.State.At(t, "seed").Want(t, o{"instance_id": former["instance_id"]})
-	}
-}
-
-func TestFormerSeedIsWrittenAgainWithoutARestart(t *testing.T) {
-	t.Parallel()
-	for name, changes := range map[string]o{"lost": nil, "moved": {"seed.storage": "local"}} {
-		v := newVM(t)
-		v.inheritMixed(t)
-		v.change(t, running)
-		former, starts := v.State.At(t, "seed"), len(v.lab.PowerChanges())
-		if changes == nil {
-			protocol.Must(t, v.lab.Hand.DeleteImage(t.Context(), "pve1", fmt.Sprint(former["volume_id"])))
-		}
-		wantWarnings(t, v.change(t, changes))
-		v.State.At(t, "seed").Want(t, o{"instance_id": former["instance_id"]})
-		v.State.Want(t, o{"reboot_required": []any{}})
-		if len(v.lab.PowerChanges()) != starts {
-			t.Errorf("the %s seed has restarted the VM", name)
-		}
 	}
 }
 
@@ -120,17 +91,6 @@ func TestFormerSeedFollowsChangesOutsideTerraform(t *testing.T) {
 	v.State.At(t, "seed").Want(t, o{"instance_id": former["instance_id"]})
 }
 
-func TestFormerSeedFollowsANewMAC(t *testing.T) {
-	t.Parallel()
-	v := newVM(t)
-	v.inheritLeased(t)
-	v.change(t, running)
-	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}))
-	if v.State["ipv4_address"] == nil {
-		t.Error("the guest has no address")
-	}
-}
-
 func TestFormerSeedWithAnUnversionedSecret(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
@@ -142,34 +102,6 @@ func TestFormerSeedWithAnUnversionedSecret(t *testing.T) {
 			t.Errorf("want a warning: %t, got %s", want, plan)
 		}
 	}
-}
-
-// TestImportedFormerSeedIsNotLegacy has the state of an import, in which release 3128b596 recorded no format.
-func TestImportedFormerSeedIsNotLegacy(t *testing.T) {
-	t.Parallel()
-	for _, changes := range []o{{"seed.interfaces": onNet0("10.0.0.12")}, {"seed.storage": "local"}} {
-		v := newVM(t)
-		if changes["seed.storage"] != nil {
-			v.config = with(t, v.config, o{"seed.user_data_wo": countsRuns, "seed.user_data_wo_version": 1})
-			v.change(t, o{"seed.interfaces": mixed["seed.interfaces"], "seed.dns": mixed["seed.dns"]})
-			v.inherit(t, formerNetwork)
-		} else {
-			v.inheritMixed(t)
-		}
-		v.SetPrivate(t, "seed", o{"node": "pve1"})
-		wantWarnings(t, v.change(t, changes))
-		if _, files := v.drive(t); !strings.Contains(files["vendor-data"], "updates") {
-			t.Errorf("%v has given the seed the legacy format", changes)
-		}
-	}
-}
-
-func TestImportKeepsAFormerSeedWithoutANetwork(t *testing.T) {
-	t.Parallel()
-	v := newVM(t)
-	v.inheritLeased(t)
-	name, _ := records.ParseSeed(fmt.Sprint(v.State.Get(t, "seed.volume_id")))
-	v.importWith(t, name)
 }
 
 func TestFormerSharedSeedIsWrittenAgainWithoutARestart(t *testing.T) {
@@ -197,7 +129,7 @@ func TestFormerSharedSeedIsWrittenAgainWithoutARestart(t *testing.T) {
 			if what == "lost" {
 				protocol.Must(t, v.lab.Hand.DeleteImage(t.Context(), "pve1", fmt.Sprint(shared.State["volume_id"])))
 			}
-			run(t, shared, config)
+			wantWarnings(t, run(t, shared, config), rebuilt)
 			v.change(t, inDrive(shared.State["volume_id"]))
 			if len(v.lab.PowerChanges()) != starts {
 				t.Fatalf("the %s image has restarted the VM", what)
@@ -210,13 +142,11 @@ func TestFormerSharedSeedIsWrittenAgainWithoutARestart(t *testing.T) {
 	}
 }
 
-func TestImportKeepsAFormerSeedWithTodaysBytes(t *testing.T) {
+// The refresh of a state without addresses has recorded such a value.
+func TestFormerSeedWithoutARecordedMACStays(t *testing.T) {
 	t.Parallel()
 	v := newVM(t)
-	v.change(t, o{"seed.user_data": countsRuns, "seed.interfaces": onNet0("10.0.0.11"), "seed.dns": o{"servers": []any{"10.0.0.53"}}})
-	_, files := v.drive(t)
-	image, err := seed.NewImage(seed.Files{UserData: countsRuns, MetaData: files["meta-data"], VendorData: formerVendorData, NetworkConfig: files["network-config"]})
-	protocol.Must(t, err)
-	v.importWith(t, v.swap(t, image))
-	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.12")}))
+	v.inheritMixed(t)
+	v.SetPrivate(t, "seed", o{"node": "pve1", "built_for": "name=web,net0="})
+	v.WantEmpty(t, v.config)
 }

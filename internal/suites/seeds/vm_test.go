@@ -29,14 +29,16 @@ const (
 
 // Parts of the plan's warnings.
 const (
-	newInstance = "new SSH host keys"
-	keyStays    = "A removed SSH key stays"
-	userStays   = "The former user stays"
-	loginLost   = "does not reach the guest"
-	secondBoot  = "needs two boots"
-	networkLost = "may keep its former network"
-	formerMAC   = "names a former MAC address"
-	seedLost    = "Without its seed"
+	newInstance     = "new SSH host keys"
+	keyStays        = "A removed SSH key stays"
+	userStays       = "The former user stays"
+	loginLost       = "does not reach the guest"
+	secondBoot      = "needs two boots"
+	networkLost     = "may keep its former network"
+	formerMAC       = "names a former MAC address"
+	seedLost        = "Without its seed"
+	rebuilt         = "rebuilt in the current format"
+	maybeSecondBoot = "may need two boots"
 )
 
 // running are the changes that start a VM, restart it for cloud-init, and ask its agent for the addresses.
@@ -107,7 +109,7 @@ func wantWarnings(t *testing.T, got protocol.Diagnostics, want ...string) {
 	t.Helper()
 	got.WantContains(t, want...)
 	for _, each := range got {
-		for _, known := range []string{newInstance, keyStays, userStays, loginLost, secondBoot, networkLost, formerMAC, seedLost} {
+		for _, known := range []string{newInstance, keyStays, userStays, loginLost, secondBoot, networkLost, formerMAC, seedLost, rebuilt, maybeSecondBoot} {
 			if strings.Contains(each.Summary, known) && !strings.Contains(fmt.Sprint(want), known) {
 				t.Errorf("unexpected warning: %s: %s", each.Summary, each.Detail)
 			}

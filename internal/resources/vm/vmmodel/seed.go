@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -16,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -36,8 +38,6 @@ type SeedPrivate struct {
 	Given bool `json:"instance_id_given,omitempty"`
 	// FirstKeys are the [seedconfig.Former.FirstKeys].
 	FirstKeys []string `json:"first_keys,omitzero"`
-	// NotLegacy is the [seedconfig.Former.NotLegacy].
-	NotLegacy bool `json:"current,omitempty"`
 	// BuiltFor is the [seedconfig.Model.BuiltFor] of an image whose name does not tell its inputs. The first refresh
 	// takes it from the prior state, before that learns of changes outside Terraform.
 	BuiltFor string `json:"built_for,omitempty"`
@@ -83,12 +83,12 @@ func (n *SeedPrivate) Due() (names []string) {
 
 // IsEmpty reports whether there is nothing to save.
 func (n *SeedPrivate) IsEmpty() bool {
-	return n.Node == "" && n.CTime == 0 && !n.Given && !n.NotLegacy && n.BuiltFor == "" && n.FirstKeys == nil && n.LostDigest == "" && len(n.Outdated) == 0
+	return n.Node == "" && n.CTime == 0 && !n.Given && n.BuiltFor == "" && n.FirstKeys == nil && n.LostDigest == "" && len(n.Outdated) == 0
 }
 
 // Former returns what a state and its private state tell of the seed. prior is the state's seed.
 func (n *SeedPrivate) Former(state settings.Document, prior SeedModel) seedconfig.Former {
-	return seedconfig.Former{Model: prior.Model, Digest: cmp.Or(prior.SHA256.ValueString(), n.LostDigest), HasGuest: state.Provisioned(), FirstKeys: n.FirstKeys, NotLegacy: n.NotLegacy}
+	return seedconfig.Former{Model: prior.Model, Digest: cmp.Or(prior.SHA256.ValueString(), n.LostDigest), HasGuest: state.Provisioned(), FirstKeys: n.FirstKeys}
 }
 
 // IsDisplaced reports whether the VM has another of its seeds in place of the state's. It has booted with
@@ -111,10 +111,19 @@ func (n *SeedPrivate) IsDisplaced(state settings.Document) bool {
 // WasBuiltFor returns BuiltFor, which is the state's until a refresh has recorded it. It returns "" if the
 // image's name tells its inputs, or the state does not.
 func (n *SeedPrivate) WasBuiltFor(state settings.Document, prior SeedModel) string {
-	if !n.Former(state, prior).IsNamedByBytes() || prior.IsImported() {
+	if !n.Former(state, prior).IsOpaque() || prior.IsImported() {
 		return ""
 	}
-	return cmp.Or(n.BuiltFor, prior.BuiltFor(seedconfig.Context{HostName: state.Name(), MACs: guestnet.MACs(state)}))
+	if lacksMACs := strings.HasSuffix(n.BuiltFor, "="); n.BuiltFor != "" && !lacksMACs {
+		return n.BuiltFor
+	}
+	macs := guestnet.MACs(state)
+	for slot := range prior.Interfaces.Elements() { // The oldest states have no addresses.
+		if nic, err := codec.ParseNIC(settings.TextOf(state.Devices()[slot])); err == nil && nic.MAC != nil {
+			macs[slot] = cmp.Or(macs[slot], *nic.MAC)
+		}
+	}
+	return prior.BuiltFor(seedconfig.Context{HostName: state.Name(), MACs: macs})
 }
 
 // SeedImage is a seed's image on a node.

@@ -143,7 +143,7 @@ func TestEachDetailOfASeedIsSaved(t *testing.T) {
 		{Node: "pve1"},
 		{CTime: 1},
 		{Given: true},
-		{NotLegacy: true},
+		{FirstKeys: []string{}},
 		{BuiltFor: "name=web"},
 		{LostDigest: "a"},
 		{Outdated: []vmmodel.SeedImage{{Node: "pve1"}}},

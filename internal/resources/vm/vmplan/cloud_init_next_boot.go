@@ -82,8 +82,7 @@ func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestp
 	}
 	return seedconfig.Change{
 		Guest: vmmodel.Kind.Describe(c.State), At: settings.At("seed"), Config: given.Model, State: v.seed.Former(c.State, prior), Plan: planned.Model,
-		Prior:         seedconfig.Context{Scope: c.Plan.UID(), HostName: c.State.Name(), MACs: guestnet.MACs(c.State)},
-		OtherContents: v.getsOtherSeed, IsDisplaced: v.seed.IsDisplaced(c.State), Windows: plansWindows(c),
+		Scope: c.Plan.UID(), OtherContents: v.getsOtherSeed, IsDisplaced: v.seed.IsDisplaced(c.State), Windows: plansWindows(c),
 		IsUnread: slices.Contains(c.State.RebootRequired(), guests.SeedKey),
 		OtherMAC: changesFallbackMAC(c) || changesMAC(c, maps.Keys(given.Interfaces.Elements())),
 	}
