@@ -97,7 +97,7 @@ func TestValues(t *testing.T) {
 			`"dhcp"`: `{ net0 = { bridge = "vmbr0", ipv4 = { method = "dhcp", gateway = "g" } } }`,
 			`"a/24"`: `{ net0 = { bridge = "vmbr0", ipv4 = { address = "a/24", gateway = "g" } } }`,
 		}},
-		{"@container", `mount_point { volume = var.x }`, "mount_points", map[string]string{`"/srv"`: `{ mp0 = { volume = "/srv" } }`, `"zfs"`: `{ mp0 = { storage = "zfs" } }`}},
+		{"@container", `mount_point { volume = var.x }`, "mount_points", map[string]string{`"/srv"`: `{ mp0 = { volume = "/srv", backup = false } }`, `"zfs"`: `{ mp0 = { storage = "zfs", backup = false } }`}},
 		{"@firewall_rules", `dynamic "rule" {; for_each = var.x; content {; type = "in"; action = "DROP"; security_group = rule.value; }; }`, "rules", map[string]string{
 			`["", "web"]`: `[{ direction = "in", action = "DROP" }, { direction = "group", action = "web" }]`,
 		}},

@@ -297,8 +297,9 @@ var bpgContainer = Type{
 		block("disk", "root_volume", same("acl quota replicate mount_options"),
 			each(to("datastore_id", "storage").or(`"local"`).only(Fresh), to("size", "size_gib").or("4").only(Fresh))).implied().only(Fresh),
 		block("console", "console", same("enabled type:mode tty_count")).resets("enabled mode tty_count"),
-		block("features", "features", same(featureOptions)).resets(featureOptions),
-		slots("mount_point", "mount_points", `"mp${$position}"`, same("path "+mountOptions), each(
+		block("features", "features", each(withoutNesting), same("keyctl fuse mknod mount")).implied().only(Fresh).resets(featureOptions),
+		slots("mount_point", "mount_points", `"mp${$position}"`, same("path acl mount_options quota read_only replicate shared"), each(
+			outsideBackup,
 			to("volume", "storage").as(`can(regex("[/:]", $)) ? null : $`), to("volume", "volume").as(`can(regex("[/:]", $)) ? $ : null`),
 			to("size", "size_gib").by(gib),
 		)).resets(mountOptions),

@@ -272,7 +272,7 @@ func blockRemark(row Row) string {
 func resets(text string, rows []Row) string {
 	all := strings.Fields(text)
 	paths := slices.DeleteFunc(slices.Clone(all), func(path string) bool {
-		return slices.ContainsFunc(rows, func(row Row) bool { return row.To == path && row.Default != "" }) ||
+		return slices.ContainsFunc(rows, func(row Row) bool { return row.To == path && row.Default != "" && row.Scope != Fresh }) ||
 			slices.ContainsFunc(all, func(outer string) bool { return strings.HasPrefix(path, outer+".") })
 	})
 	if len(paths) == 0 {

@@ -9,6 +9,12 @@ import (
 
 var containerID = read("id", `"${$.node}/lxc/${$.vmid}"`)
 
+// These rows have the old providers' defaults, where a new container now gets the web interface's.
+var (
+	withoutNesting = to("nesting", "nesting").or("false").only(Fresh)
+	outsideBackup  = to("backup", "backup").or("false")
+)
+
 var telmateLXC = Type{
 	From: "lxc", To: "proxmox_container", Role: Guest,
 	Resets: "protection on_boot tags architecture memory.mib memory.swap_mib cpu.units cpu.limit features " +
@@ -25,11 +31,12 @@ var telmateLXC = Type{
 				doc("Telmate's default, `false`, is not written out, so that no running container is stopped: a new container is started"),
 			to("full", "linked_clone").as(`$clone == null || $ != false ? null : true`), asTemplate,
 			to("nameserver", "dns.servers").unset(empty).as(words), to("ssh_public_keys", "ssh_keys").unset(empty).as(listed),
-			block("features", "features", same("nesting fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))).resets(featureOptions),
+			block("features", "features", each(withoutNesting), same("fuse keyctl mknod"), each(to("mount", "mount").unset(empty).as(words))).
+				implied().only(Fresh).resets(featureOptions),
 			block("rootfs", "root_volume", same("storage acl quota shared"), each(telmateReplicate, to("size", "size_gib").by(gib))).
 				resets("acl mount_options quota replicate shared"),
-			slots("mountpoint", "mount_points", `"mp${$slot}"`, same("mp:path acl backup quota shared"), each(
-				telmateReplicate,
+			slots("mountpoint", "mount_points", `"mp${$slot}"`, same("mp:path acl quota shared"), each(
+				outsideBackup, telmateReplicate,
 				to("storage", "storage").as(`substr($, 0, 1) == "/" ? null : $`),
 				to("volume", "volume").as(`$ != null && $ != "" ? $ : try(regex("^/.*", $storage), null)`),
 				to("size", "size_gib").by(func(s Source) expr.Expr {
@@ -90,7 +97,7 @@ var guestMount = rows(same("guest_path:path host_path:volume storage quota read_
 
 var guestACL = to("acl", "acl").unset(`"default"`).as(`tostring($) == "true"`)
 
-var guestFeatures = same("create_device_nodes:mknod fuse nesting keyctl")
+var guestFeatures = rows(same("create_device_nodes:mknod fuse keyctl"), each(withoutNesting))
 
 var telmateLXCGuest = Type{
 	From: "lxc_guest", To: "proxmox_container", Role: Guest,
@@ -103,8 +110,8 @@ var telmateLXCGuest = Type{
 			block("template", "", each(to("file", "template").as(`"${$storage}:vztmpl/${$}"`))),
 			block("clone", "", same("id:clone_from linked:linked_clone storage:root_volume.storage"), each(manual("name", needsVMID))),
 			block("cpu", "cpu", optional(zero, "cores limit units")), block("dns", "dns", same("searchdomain:domain nameserver:servers")),
-			block("features", "features", each(block("unprivileged", "", guestFeatures), block("privileged", "", guestFeatures,
-				each(to("nfs", "mount").as(`compact([$ == true ? "nfs" : "", $smb == true ? "cifs" : ""])`))))),
+			block("features", "features", each(block("unprivileged", "", guestFeatures).implied().only(Fresh), block("privileged", "", guestFeatures,
+				each(to("nfs", "mount").as(`compact([$ == true ? "nfs" : "", $smb == true ? "cifs" : ""])`))))).implied().only(Fresh),
 			block("root_mount", "root_volume", same("storage quota"), each(to("size", "size_gib").by(gib), to("replicate", "replicate").or("false"), guestACL)).
 				resets(guestRootResets),
 			slots("mount", "mount_points", `$slot`, guestMount, each(
