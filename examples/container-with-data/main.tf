@@ -38,7 +38,6 @@ resource "proxmox_container" "database" {
       storage  = var.data.storage
       size_gib = var.data.size_gib
       path     = "/var/lib/postgresql"
-      backup   = true # unlike a VM's disk, a mount point is not backed up by default
     }
   }
   network  = { net0 = { bridge = "vmbr0", ipv4 = { method = "dhcp" } } }

@@ -8,11 +8,10 @@ resource "proxmox_container" "db" {
 
   root_volume = { storage = "local-lvm", size_gib = 8 }
   mount_points = {
-    mp0 = { storage = "local-lvm", size_gib = 100, path = "/var/lib/postgresql", backup = true }
+    mp0 = { storage = "local-lvm", size_gib = 100, path = "/var/lib/postgresql" }
   }
 
   network  = { net0 = { name = "eth0", bridge = "vmbr0", ipv4 = { method = "dhcp" } } }
-  features = { nesting = true }
   wait_for = "addresses" # without it, the first apply ends before DHCP has given an address
 
   # Changing the template rebuilds the root volume and keeps mp0 with its data.

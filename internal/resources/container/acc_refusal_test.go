@@ -10,22 +10,6 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestAccContainer_backupWarning checks the warning for a mount point that does not set backup.
-func TestAccContainer_backupWarning(t *testing.T) {
-	t.Parallel()
-	target := newTarget(t)
-	workspace := target.Workspace(t)
-	const warning = "No backup will include mp0"
-	for backup, warned := range map[string]bool{"": true, "backup = false": false, "backup = true": false} {
-		acctest.Must(t, workspace.Write(block(target, oldTemplate,
-			`mount_points = { mp0 = { storage = "local-lvm", size_gib = 1, path = "/x", `+backup+` } }`)))
-		output := acctest.Unwrap(acctest.MustRun(t, workspace, "plan"))
-		if strings.Contains(output, warning) != warned {
-			t.Errorf("%q: want a warning: %v, got:\n%s", backup, warned, output)
-		}
-	}
-}
-
 // TestAccContainer_privileged checks that planning a privileged container requires the privilege
 // for it.
 func TestAccContainer_privileged(t *testing.T) {

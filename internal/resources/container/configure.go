@@ -126,7 +126,9 @@ func (a *containerApply) initialSettings(had map[string]string) (map[string]stri
 		return a.newDevice(g, slot, settings.Fields(planned))
 	}}
 	config, planned := a.Managed.Object(), a.Plan.Object()
-	if had != nil {
+	if had == nil {
+		w.Desired = ctmodel.NewValues(a.Plan)
+	} else {
 		mounts := a.Managed.MountPoints()
 		had = maps.Clone(had)
 		maps.DeleteFunc(had, func(key, _ string) bool {

@@ -223,11 +223,6 @@ func TestLimitsOfInPlaceUpdate(t *testing.T) {
 	if plan == nil || len(plan.Replace) != 1 || !strings.Contains(plan.Replace[0], "template") {
 		t.Errorf("got plan %v, want template to force replacement: %s", plan, diagnostics)
 	}
-	plan, diagnostics = guest.Plan(t, keeping(object{"reinstall": nil, "mount_points": object{"mp0": data(nil), "mp2": data(object{"path": "/x", "backup": nil})}}))
-	if plan == nil {
-		t.Fatal(diagnostics)
-	}
-	diagnostics.Warnings().WantContains(t, "No backup will include mp2")
 
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPut, "/nodes/pve1/lxc/20000/config", byhand.Params{"delete": "mp0"}, nil))
 	lab.NextRun(t)

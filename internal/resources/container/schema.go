@@ -31,10 +31,10 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages an LXC container.\n\nThe container is created from an OS template, cloned or restored from a backup, and is unprivileged by default. " +
-			"A setting that you remove from the configuration returns to its value in the source of a clone, or else to the Proxmox VE default. " +
+			"A setting that you remove from the configuration returns to its value in the source of a clone, or else to its default. " +
 			"A marker line in the notes identifies the container; a container without that line is never changed or deleted. " +
 			"With `reinstall`, a changed template rebuilds the container under the same VMID and keeps the data of its mount " +
-			"points.\n\nUnlike a VM's disks, mount points are backed up only with `backup = true`. " +
+			"points.\n\nA new mount point is backed up unless it has `backup = false`. " +
 			"The root volume is always backed up, bind mounts and devices never. `in_backup` reports this for each volume.",
 		Version:    guests.SchemaVersion,
 		Attributes: attributes,

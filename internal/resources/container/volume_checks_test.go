@@ -83,15 +83,3 @@ func TestPendingVolumeKeepsItsOwnSizeAndStorage(t *testing.T) {
 		t.Errorf("mp0 has changed from %s to %s", before, after)
 	}
 }
-
-func TestBackupWarningIsOnlyForNewVolumes(t *testing.T) {
-	t.Parallel()
-	given := keeping(nil).With(t, "mount_points.mp1.backup", nil)
-	lab, guest := labWithContainer(t, given)
-	planCase{config: given.With(t, "hostname", "other"), verb: protocol.Update, omits: "No backup"}.check(t, guest)
-	lab.LoginAsRoot(t)
-	wantPlans(t, lab, guest, planCases{
-		"a volume":     {config: given.With(t, "mount_points.mp2", data(object{"path": "/a", "backup": nil})), verb: protocol.Update, says: "No backup will include mp2."},
-		"a bind mount": {config: given.With(t, "mount_points.mp2", object{"path": "/a", "volume": "/srv"}), verb: protocol.Update, omits: "No backup"},
-	})
-}

@@ -39,12 +39,12 @@ func wantRebootRequired(t *testing.T, guest *protocol.Resource, keys ...string) 
 func TestPendingSettingsAreTakenBack(t *testing.T) {
 	t.Parallel()
 	off := placed(object{"node": "pve1", "vmid": 20000})
-	on := off.With(t, "features.nesting", true).With(t, "dns.servers", []any{"10.0.0.2"})
+	on := off.With(t, "features.nesting", false).With(t, "dns.servers", []any{"10.0.0.2"})
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for name, test := range map[string]struct{ first, last object }{
-			"deleted":    {off, off},
-			"turned off": {off, off.With(t, "features.nesting", false)},
-			"restarted":  {off.With(t, "dns.servers", []any{"10.0.0.1"}), off.With(t, "reboot", "auto")},
+			"deleted":   {off, off},
+			"set back":  {off, off.With(t, "features.nesting", true)},
+			"restarted": {off.With(t, "dns.servers", []any{"10.0.0.1"}), off.With(t, "reboot", "auto")},
 		} {
 			t.Run(name, func(t *testing.T) {
 				lab := labWithVersion(t, version)
@@ -56,7 +56,7 @@ func TestPendingSettingsAreTakenBack(t *testing.T) {
 				wantRebootRequired(t, guest)
 				wantEmpty(t, lab, guest, test.last)
 				rebootInPVE(t, lab)
-				wantStored(t, lab, map[string]string{"features": "", "nameserver": ""})
+				wantStored(t, lab, map[string]string{"features": "nesting=1", "nameserver": ""})
 				wantEmpty(t, lab, guest, test.last)
 			})
 		}
@@ -76,15 +76,15 @@ func TestEveryOrderOfEditsEndsAsConfigured(t *testing.T) {
 			"mount_points": object{"mp0": data(object{"path": "/a"}), "mp1": object{"volume": "/srv/a", "path": "/srv"}},
 		},
 		'b': {
-			"features": object{"nesting": true}, "dns": object{"domain": "b.test"}, "timezone": "host",
+			"features": object{"nesting": false}, "dns": object{"domain": "b.test"}, "timezone": "host",
 			"passthrough":  object{"dev0": object{"path": "/dev/zero"}},
 			"mount_points": object{"mp0": data(object{"path": "/b"}), "mp1": object{"volume": "/srv/b", "path": "/srv"}},
 		},
 	}
 	stored := map[rune]map[string]string{
-		'-': {"features": "", "searchdomain": "", "timezone": "", "dev0": "", "mp0": "", "mp1": ""},
-		'a': {"features": "keyctl=1", "searchdomain": "a.test", "timezone": "Europe/Vienna", "dev0": ".*/dev/null", "mp0": ".*mp=/a.*", "mp1": "/srv/a,.*"},
-		'b': {"features": "nesting=1", "searchdomain": "b.test", "timezone": "host", "dev0": ".*/dev/zero", "mp0": ".*mp=/b.*", "mp1": "/srv/b,.*"},
+		'-': {"features": "nesting=1", "searchdomain": "", "timezone": "", "dev0": "", "mp0": "", "mp1": ""},
+		'a': {"features": "(nesting=1,keyctl=1|keyctl=1,nesting=1)", "searchdomain": "a.test", "timezone": "Europe/Vienna", "dev0": ".*/dev/null", "mp0": ".*mp=/a.*", "mp1": "/srv/a,.*"},
+		'b': {"features": "(nesting=0)?", "searchdomain": "b.test", "timezone": "host", "dev0": ".*/dev/zero", "mp0": ".*mp=/b.*", "mp1": "/srv/b,.*"},
 	}
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		for _, order := range []string{"-a-", "-ab", "a-a", "a-b", "ab-", "aba", "-a-a", "-a-b", "-ab-", "-aba", "a-a-", "a-ab", "a-b-", "a-ba", "ab-a", "ab-b", "aba-", "abab"} {
@@ -123,12 +123,12 @@ func TestDeletionLeavesAnOperatorsPendingValues(t *testing.T) {
 	given := placed(object{"node": "pve1"})
 	lab, guest := labWithContainer(t, given)
 	apply(t, guest, given.With(t, "dns.domain", "a.test"))
-	do(t, lab, http.MethodPut, guestPath+"/config", "tty", "4", "features", "nesting=1")
+	do(t, lab, http.MethodPut, guestPath+"/config", "tty", "4", "features", "nesting=0")
 	refresh(t, lab, guest)
 	apply(t, guest, given)
 	wantRebootRequired(t, guest, "features", "tty")
 	rebootInPVE(t, lab)
-	wantStored(t, lab, map[string]string{"searchdomain": "", "tty": "4", "features": "nesting=1"})
+	wantStored(t, lab, map[string]string{"searchdomain": "", "tty": "4", "features": "nesting=0"})
 }
 
 // TestDeletionThatFailsAfterItsRevertIsRepeated fails or loses each of the two requests.

@@ -25,7 +25,7 @@ func TestUndoneReinstallChangesTheContainerBeforeItStarts(t *testing.T) {
 	const ct = "proxmox_container.c"
 	for name, change := range map[string]edit{
 		"bridge":   set(ct, "network.net0.bridge", "vmbr1"),
-		"features": set(ct, "features.nesting", true),
+		"features": set(ct, "features.nesting", false),
 		"storage":  set(ct, "root_volume.storage", "local-lvm"),
 		"node":     set(ct, "node", "pve2"),
 	} {

@@ -20,7 +20,7 @@ func TestDeletedLinesLeaveNoPendingValueInAContainer(t *testing.T) {
 				set(ct, "console.tty_count", 1),
 				set(ct, "on_destroy.unknown_disks", "destroy"),
 			}, Want: succeeded},
-			{Edits: []edit{set(ct, "console.tty_count", 3), set(ct, "features.nesting", true), set(ct, "mount_points.mp0.path", "/other")}, Want: succeeded},
+			{Edits: []edit{set(ct, "console.tty_count", 3), set(ct, "features.nesting", false), set(ct, "mount_points.mp0.path", "/other")}, Want: succeeded},
 			removal,
 			{Want: succeeded},
 			{Before: []act{{Do: "stop", On: ct}, {Do: "start", On: ct}}, Want: succeeded},

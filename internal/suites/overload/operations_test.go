@@ -48,7 +48,7 @@ func operations() (all []operation) {
 		{
 			"container",
 			o{"hostname": "app", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "root_volume": o{"size_gib": 2, "storage": "shared-nfs"}},
-			o{"features": o{"nesting": true}},
+			o{"features": o{"nesting": false}},
 			o{"root_volume": o{"size_gib": 2, "storage": "other"}},
 		},
 	} {

@@ -14,13 +14,8 @@ const poweredOff = "A guest was powered off, because it did not shut down"
 
 // edits are the updates that shut a guest down, and keep its system.
 var edits = map[string]func(*world) o{
-	"restart": func(w *world) o {
-		if w.kind == container {
-			return o{"features": o{"nesting": true}}
-		}
-		return needsRestart(w)
-	},
-	"power": changes(o{"power": "stopped"}),
+	"restart": needsRestart,
+	"power":   changes(o{"power": "stopped"}),
 }
 
 // forEachEdit runs a test with a guest that ignores the request to shut down, and whose configuration has an edit.
@@ -172,7 +167,7 @@ func TestPlanAnnouncesThatHAForcesAVMToStop(t *testing.T) {
 
 func TestContainerInHAKeepsItsPower(t *testing.T) {
 	t.Parallel()
-	inWorld(t, container, o{"ha": o{}, "features": o{"nesting": true}}, func(w *world) {
+	inWorld(t, container, o{"ha": o{}}, func(w *world) {
 		w.Faults().IgnoreShutdown(vmid, true)
 		w.set(needsRestart(w))
 		if w.try().Single(w.t, "stop.force = true", `its HA state is now "error"`); w.stops() != 0 {

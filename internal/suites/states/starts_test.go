@@ -29,11 +29,7 @@ func (w *world) try() protocol.Diagnostics {
 
 func TestFailedStartFailsTheApply(t *testing.T) {
 	t.Parallel()
-	restarts := func(w *world) {
-		if w.set(needsRestart(w)); w.kind == container {
-			w.set(o{"features": o{"nesting": true}})
-		}
-	}
+	restarts := func(w *world) { w.set(needsRestart(w)) }
 	starts := func(w *world) { w.set(o{"power": "running"}) }
 	for name, c := range map[string]struct {
 		before o

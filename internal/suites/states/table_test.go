@@ -156,9 +156,6 @@ func TestEveryOperationInEveryState(t *testing.T) {
 		t.Run(fmt.Sprintf("%s/%s/%s/late=%t", each.kind, each.situation.name, each.name, each.isLate), func(t *testing.T) {
 			t.Parallel()
 			more := o{}
-			if each.kind == container {
-				more["features"] = o{"nesting": true}
-			}
 			if source := each.row.Source; source != gueststate.Lock && source != gueststate.QEMU || each.name == "HA stop" {
 				more["ha"] = o{}
 			}

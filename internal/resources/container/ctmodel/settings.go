@@ -130,7 +130,8 @@ var memoryGroup = &settings.Group{
 var featuresGroup = &settings.Group{
 	Name: "features", Doc: "Advanced container features. All but `nesting` require root@pam logged in with a password.",
 	Settings: []settings.Setting{
-		feature("nesting", isNever, "Whether to allow nested containers, which systemd also needs. Requires `VM.Allocate`."),
+		feature("nesting", isNever, "Whether to allow nested containers, which systemd also needs. Requires `VM.Allocate`. "+
+			"Defaults to `true` for an unprivileged container that is created from an OS template."),
 		feature("keyctl", isOn, "Whether to allow the keyctl system call, which Docker needs in an unprivileged container."),
 		feature("fuse", isOn, "Whether FUSE file systems may be mounted. Backups and suspending may hang then."),
 		feature("mknod", isOn, "Whether an unprivileged container may create device nodes."),

@@ -48,7 +48,7 @@ var RootGroup = &settings.Group{
 var MountGroup = &settings.Group{
 	Name: "mount_points", Slots: settings.Numbered("mp"), Arrange: arrangeMount, Live: settings.MostlyImmediate, InDevices: true, Volume: IsVolume,
 	Doc: "The mount points, by slot (`mp0` …): new volumes with `storage` and `size_gib`, existing ones by `volume`, or bind mounts and devices " +
-		"of the node. Unlike a VM's disks, a mount point is backed up only with `backup = true`.",
+		"of the node.",
 	Settings: append([]settings.Setting{
 		{
 			Name: "path", Source: settings.Required, Place: settings.Prop{Name: "mp"},
@@ -64,7 +64,8 @@ var MountGroup = &settings.Group{
 		},
 		{
 			Name: "backup", Place: settings.Prop{Name: "backup"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
-			Doc: "Whether backups include the volume. Defaults to `false`, unlike a VM's disks.",
+			Initial: initialBackup,
+			Doc:     "Whether backups include the volume. Defaults to `true` for a new mount point. One that is cloned, restored or exists already keeps its value.",
 		},
 		{
 			Name: "in_backup", Source: settings.Reported, Place: InBackup{}, Form: settings.Boolean{}, Absent: types.BoolValue(false),

@@ -122,19 +122,20 @@ func checkMovedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 }
 
-// checkBackups warns about new mount points that do not set backup.
-func checkBackups(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	var open []string
-	for slot, mount := range c.Elements("mount_points") {
-		_, before := c.State.MountPoints()[slot]
-		isAdded := !before && isNewVolume(c, slot)
-		if isAdded && settings.IsNull(mount["backup"]) && !ctmodel.IsHostPath(settings.TextOf(mount["volume"])) {
-			open = append(open, slot)
+// warnOfMountsWithoutBackup warns of the volumes that no backup includes, unless their configuration says so.
+func warnOfMountsWithoutBackup(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	var slots []string
+	for slot, planned := range c.Plan.MountPoints() {
+		isExcluded := settings.IsFalse(settings.Field(planned, "in_backup")) && !ctmodel.IsHostPath(settings.TextOf(settings.Field(planned, "volume")))
+		if isExcluded && settings.IsNull(settings.Field(c.Config.MountPoints()[slot], "backup")) {
+			slots = append(slots, slot)
 		}
 	}
-	if len(open) > 0 {
-		f.AddAttributeWarning(settings.At("mount_points"), "No backup will include some mount points",
-			"No backup will include "+strings.Join(open, ", ")+". Unlike a VM's disks, mount points are excluded from backups by default. Set backup = true, or backup = false to silence this warning.")
+	if len(slots) > 0 {
+		slices.Sort(slots)
+		f.AddAttributeWarning(settings.At("mount_points"), "No backup includes some mount points",
+			fmt.Sprintf("Backups of %s succeed without the data of %s. Set backup = true in mount_points, or backup = false if you do not need that data.",
+				ctmodel.Kind.Describe(c.State), strings.Join(slots, ", ")))
 	}
 }
 

@@ -17,6 +17,7 @@ var checks = guestplan.Checks{
 		guestcheck.KeptVLANs,
 		guestcheck.Groups,
 		guestcheck.FailoverProblemsFromRefresh,
+		warnOfMountsWithoutBackup,
 	},
 	Settings: []guestplan.Check{
 		guestcheck.ProviderSettings,
@@ -34,7 +35,6 @@ var checks = guestplan.Checks{
 		guestcheck.Protection,
 		checkAddresses,
 		checkDescription,
-		checkBackups,
 		checkCreateOnly,
 		checkSetup,
 		checkScript,

@@ -47,6 +47,8 @@ func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) 
 		return predict.Value{Text: text}.Without("hwaddr", "type")
 	case g != ctmodel.RootGroup && g != ctmodel.MountGroup:
 		return predict.Value{}
+	case settings.IsUnknown(volume): // It may be a path, which no backup includes.
+		return predict.ExistingVolume("").Without("backup")
 	case !settings.IsNull(volume):
 		return predict.ExistingVolume(ctmodel.RawLine.Encode(settings.TextOf(volume)))
 	case isUnread && slot == ctmodel.RootSlot:
@@ -57,9 +59,30 @@ func (predictor) NewDevice(c *guestplan.Change, g *settings.Group, slot string) 
 	return predict.NewVolume(c.Defaults.Storage)
 }
 
-// WriteBaseline adds nothing, because the API does not tell what an OS template sets.
-func (predictor) WriteBaseline(_ *guestplan.Change, _ *guestplan.Origin, _ *predict.Values, write func()) {
+// WriteBaseline adds what a container gets from the provider. The API does not tell what an OS template sets.
+func (p predictor) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, values *predict.Values, write func()) {
+	if origin.IsNone {
+		writeNewValues(c, values)
+	}
+	for slot, mount := range c.Elements(ctmodel.MountGroup.Name) {
+		if ctmodel.IsHostPath(settings.TextOf(mount["volume"])) && values.Get(slot).Exists() == predict.No {
+			values.Set(slot, p.NewDevice(c, ctmodel.MountGroup, slot)) // It would otherwise count as a new volume.
+		}
+	}
 	write()
+}
+
+// writeNewValues fills the keys of [ctmodel.NewValues] that have no value.
+func writeNewValues(c *guestplan.Change, values *predict.Values) {
+	if c.Plan.Values["unprivileged"].IsUnknown() {
+		values.Set("features", values.Get("features").Without("nesting"))
+		return
+	}
+	for key, text := range ctmodel.NewValues(c.Plan) {
+		if values.Get(key).Text == "" {
+			values.Set(key, predict.Value{Text: text})
+		}
+	}
 }
 
 // AddSteps adds what a container gets from its OS template, and a reinstall.
@@ -78,6 +101,9 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 			for _, key := range ctmodel.KeysFromTemplate(c.Plan.Text("template")) {
 				values.Set(key, predict.Unknown)
 			}
+		}
+		if createsFromOSTemplate(c) {
+			writeNewValues(c, values)
 		}
 		writeSettings(values)
 		restoreGateways(c, values)
