@@ -5,12 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // ClonedVolumes returns what a full clone puts on a storage. With "", each volume is on that of its source.
@@ -26,97 +23,66 @@ func ClonedVolumes(source *guestconfig.Config, storage string) (arrivals []Arriv
 	return arrivals
 }
 
-// cloneQueue has the full clones of a run, in the order of their requests. One that has ended stays for as long as the
-// cached free space may not show it.
-type cloneQueue struct {
-	mu     sync.Mutex
-	clones []*queuedClone
-}
-
-type queuedClone struct {
-	node     string
-	arrivals []Arrival
-	leaves   bool
-	// done is closed at the time of end.
-	done chan struct{}
-	end  time.Time
-}
-
-func (q *queuedClone) uses(node, storage string) bool {
-	return q.node == node && slices.ContainsFunc(q.arrivals, func(a Arrival) bool { return a.Storage == storage })
-}
-
-func (q *queuedClone) hasEnded() bool {
-	select {
-	case <-q.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// queueClones returns the queue, and then adds to it.
-func (c *Client) queueClones(more ...*queuedClone) (earlier []*queuedClone) {
-	queue := runfacts.Of[cloneQueue](c.Facts)
-	queue.mu.Lock()
-	defer queue.mu.Unlock()
-	earlier = slices.DeleteFunc(queue.clones, func(q *queuedClone) bool { return q.hasEnded() && c.Clock.Now().Sub(q.end) > viewTTL })
-	queue.clones = slices.Concat(earlier, more)
-	return earlier
+// withoutOldClones drops the clones that ended so long ago that the cached free space shows them.
+func (c *Client) withoutOldClones(clones []*RoomClaim) []*RoomClaim {
+	return slices.DeleteFunc(clones, func(clone *RoomClaim) bool { return clone.IsReleased() && c.Clock.Now().Sub(clone.end) > viewTTL })
 }
 
 // HasPassingClones reports whether clones of this run are on their way to other nodes, and take space only for a while.
-func (c *Client) HasPassingClones() bool { return anyLeaves(c.queueClones()) }
+func (c *Client) HasPassingClones() bool {
+	claims, unlock := c.lockRoomClaims()
+	defer unlock()
+	return anyPassing(c.withoutOldClones(claims.with(RoomForClone)))
+}
 
-func anyLeaves(clones []*queuedClone) bool {
-	return slices.ContainsFunc(clones, func(q *queuedClone) bool { return q.leaves })
+func anyPassing(clones []*RoomClaim) bool {
+	return slices.ContainsFunc(clones, func(clone *RoomClaim) bool { return clone.IsPassing })
 }
 
 // AwaitRoom lets a full clone on its source's node wait for the earlier ones of this run, while it is certain not to fit
-// beside them. leaves is set if it migrates afterwards, and it then fails if it does not even fit alone. Call done once
-// its volumes are in their places, also after an error.
-func (c *Client) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string, leaves bool) (done func(), err error) {
-	own := &queuedClone{node: source.Node, arrivals: ClonedVolumes(source, storage), leaves: leaves, done: make(chan struct{})}
-	earlier := c.queueClones(own)
+// beside them. leaves is set if it migrates afterwards, and it then fails if it does not even fit alone. Release the
+// claim once its volumes are in their places, also after an error.
+func (c *Client) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string, leaves bool) (*RoomClaim, error) {
+	own := &RoomClaim{Purpose: RoomForClone, Sizes: map[Place]codec.Size{}, IsPassing: leaves, arrivals: ClonedVolumes(source, storage)}
+	for _, each := range own.arrivals { // No clone waits on a shared storage, so each place counts as the node's.
+		own.Sizes[Place{source.Node, each.Storage}] += each.Size
+	}
+	earlier := c.withoutOldClones(c.ClaimRoom(own))
 	for _, each := range own.arrivals {
-		if err == nil {
-			err = c.awaitRoomOn(ctx, each.Storage, own, slices.Clone(earlier))
+		if err := c.awaitRoomOn(ctx, Place{source.Node, each.Storage}, own, slices.Clone(earlier)); err != nil {
+			return own, err
 		}
 	}
-	return sync.OnceFunc(func() {
-		own.end = c.Clock.Now()
-		close(own.done)
-	}), err
+	return own, nil
 }
 
-func (c *Client) awaitRoomOn(ctx context.Context, name string, own *queuedClone, earlier []*queuedClone) error {
-	earlier = slices.DeleteFunc(earlier, func(q *queuedClone) bool { return !q.uses(own.node, name) })
-	if !own.leaves && !anyLeaves(earlier) {
+func (c *Client) awaitRoomOn(ctx context.Context, place Place, own *RoomClaim, earlier []*RoomClaim) error {
+	node, name := place.Node, place.Storage
+	earlier = slices.DeleteFunc(earlier, func(clone *RoomClaim) bool { return clone.Sizes[place] == 0 })
+	if !own.IsPassing && !anyPassing(earlier) {
 		return nil
 	}
-	storages, _ := c.View.Storages(ctx, own.node) // Without the sizes, nothing is certain.
+	storages, _ := c.View.Storages(ctx, node) // Without the sizes, nothing is certain.
 	for isFresh := false; ; isFresh = true {
 		storage, arrivals := storages.Named(name), arrivalsOn(name, own.arrivals)
-		for _, q := range earlier {
-			arrivals = append(arrivals, arrivalsOn(name, q.arrivals)...)
+		for _, clone := range earlier {
+			arrivals = append(arrivals, arrivalsOn(name, clone.arrivals)...)
 		}
 		if storage.Shared {
 			return nil
 		}
-		switch shortage := storage.Shortage(own.node, arrivals, c.View.Written(ctx)); {
-		case !shortage.IsCertain, len(earlier) == 0 && !own.leaves:
+		switch shortage := storage.Shortage(node, arrivals, c.View.Written(ctx)); {
+		case !shortage.IsCertain, len(earlier) == 0 && !own.IsPassing:
 			return nil
 		case !isFresh:
 		case len(earlier) == 0:
 			return fmt.Errorf("the clone is created on its template's node before it migrates, but %s. Free space there, or choose a storage that has room, such as a shared one", shortage.Text)
 		default:
-			select {
-			case <-earlier[0].done:
-			case <-ctx.Done():
-				return fmt.Errorf("waiting for other clones to leave storage %s on %s: %w", name, own.node, ctx.Err())
+			if err := earlier[0].Wait(ctx); err != nil {
+				return fmt.Errorf("waiting for other clones to leave storage %s: %w", place, err)
 			}
 		}
-		earlier = slices.DeleteFunc(earlier, (*queuedClone).hasEnded)
-		storages, _ = c.View.FreshStorages(ctx, own.node)
+		earlier = slices.DeleteFunc(earlier, (*RoomClaim).IsReleased)
+		storages, _ = c.View.FreshStorages(ctx, node)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -42,8 +43,8 @@ type Creation struct {
 	isNameReleased bool
 	// damagedOn is the storage that ran full while the guest was copied to it, or "": see [privateDamaged].
 	damagedOn string
-	// roomDone releases the storage space that [proxmox.Client.AwaitRoom] has reserved for the clone. It may be nil.
-	roomDone func()
+	// room is the storage space that is claimed for the clone, or nil.
+	room *proxmox.RoomClaim
 }
 
 // load reads what an earlier apply has recorded about an unfinished creation.
@@ -137,16 +138,12 @@ func (c *Creation) recordStart(err error) { c.failedToStart = err != nil }
 // AwaitRoom waits until the node of the template or guest to be cloned has enough storage space for a full clone, in
 // addition to the other clones of the run.
 func (c *Creation) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string) (err error) {
-	c.roomDone, err = c.Client.AwaitRoom(ctx, source, storage, c.Plan.Node() != "" && c.Plan.Node() != source.Node)
+	c.room, err = c.Client.AwaitRoom(ctx, source, storage, c.Plan.Node() != "" && c.Plan.Node() != source.Node)
 	return err
 }
 
 // releaseRoom lets the other clones of the run proceed that wait for this clone's storage space.
-func (c *Creation) releaseRoom() {
-	if c.roomDone != nil {
-		c.roomDone()
-	}
-}
+func (c *Creation) releaseRoom() { c.room.Release() }
 
 // BeforeFirstBoot records that a new guest has all of its volumes. Call it if the guest has to boot before
 // [Apply.StartConfigured].

@@ -36,7 +36,7 @@ type DiskSwap struct {
 	// again: see [vmreinstall.Outgoing.IsProvisional].
 	HasProvisionalFingerprints bool
 	// Room is the storage space that is reserved for growing the new disks, or nil.
-	Room *vmreinstall.Reservation
+	Room *proxmox.RoomClaim
 	// backup is set if the new disks come from a backup, whose settings the swap writes too.
 	backup *vmreinstall.Backup
 	// OwesStart is set once the swap has begun to stop a VM that is to run afterwards.

@@ -310,7 +310,7 @@ func (r *reinstallation) createNeededHolder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer r.release(claimed)
+	defer claimed.Release()
 	return r.createHolder(ctx, root)
 }
 

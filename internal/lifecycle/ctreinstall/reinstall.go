@@ -219,7 +219,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err != nil {
 		return err
 	}
-	defer r.release(claimed)
+	defer claimed.Release()
 	hasNewHolder := !hadHolder && r.holder.VMID != 0
 	err = r.requireRoom(ctx, config, hasNewHolder)
 	isTrialUndone := r.isTrial && hasNewHolder && r.holder.VMID == 0
@@ -250,7 +250,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.moveKept(ctx, r.guest, r.holder); err != nil {
 		return err
 	}
-	claimed.isDestroying.Store(true)
+	claimed.RecordFreeing()
 	destroyed, err := lifecycle.Destroy(ctx, r.c, r.guest, lifecycle.DestroyOptions{
 		ShutdownTimeout: r.spec.Power.ShutdownTimeout, ForceStop: r.spec.Power.ForceStop,
 		Check: r.checkDestroyable, Progress: r.spec.New.Progress,

@@ -84,7 +84,7 @@ func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) erro
 	if err != nil {
 		return err
 	}
-	defer r.release(claimed)
+	defer claimed.Release()
 	tried := records.TriedBackup{VolID: r.spec.Backup.VolID, OldProgress: old.Progress, Config: essentialsOf(r.spec.Backup.Config, r.guest.VMID)}
 	spec := r.holderSpec(tried.String())
 	spec.Settings = mounts
@@ -93,7 +93,7 @@ func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) erro
 	switch {
 	case errors.As(err, new(*lifecycle.UnfinishedError)):
 		return r.adoptHolder(ctx, err, func() error {
-			r.release(claimed)
+			claimed.Release()
 			return r.tryBackup(ctx, old)
 		})
 	case err != nil:

@@ -83,7 +83,7 @@ func (r *reinstallation) runTrial(ctx context.Context, holderRoot string) (skipp
 	if err != nil {
 		return nil, err
 	}
-	defer r.release(claimed)
+	defer claimed.Release()
 	err = r.createHolder(ctx, holderRoot)
 	// On such a storage, requireRoom still checks that the new container fits.
 	cannotReserve := storage.Features().Thick && apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // A new disk has the size of the template's disk or image until it replaces the old disk, because PVE does not resize a
@@ -43,102 +41,57 @@ func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config
 	return growth
 }
 
-// Reservation is the storage space that one reinstall expects to use. Other reinstalls in the same run treat that
-// space as taken.
-type Reservation struct {
-	all *reservations
-	// sizes has the reserved space by storage. The key of a local storage includes its node.
-	sizes map[string]codec.Size
-	// grown is the sequence number of the event that the new disks were resized, or 0 before that event.
-	// ended is the sequence number of the event that the reinstall has ended, or 0 before that event.
-	grown, ended int
-}
-
-// reservations has the reservations of all reinstalls in a run, and counts their events.
-type reservations struct {
-	mu     sync.Mutex
-	list   []*Reservation
-	events int
-}
-
-// RecordGrown records that the new disks were resized, so that the storages now report the reserved space as used. r
-// may be nil.
-func (r *Reservation) RecordGrown() {
-	if r != nil {
-		r.all.record(&r.grown)
-	}
-}
-
-// Release records the end of the reinstall, which may have freed its old disks. r may be nil.
-func (r *Reservation) Release() {
-	if r != nil {
-		r.all.record(&r.ended)
-	}
-}
-
-func (all *reservations) record(event *int) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	all.events++
-	*event = all.events
-}
-
-func (all *reservations) countEvents() int {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return all.events
-}
-
-// add reserves the space g if it fits on the storages. The argument events is the number of resizes and ends of
-// reinstalls that had happened when the storages were read. If the space does not fit, the result mayFit reports
-// whether another reinstall may still free some.
-func (all *reservations) add(g Growth, node string, storages proxmox.NodeStorages, events int) (_ *Reservation, mayFit bool, _ error) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	own := &Reservation{all: all, sizes: map[string]codec.Size{}}
-	isSeen := func(event int) bool { return event != 0 && event <= events }
-	for name, size := range g {
-		s, place, needed, isInUse := storages.Named(name), name, size, false
-		if !s.Shared {
-			place += " on " + node
-		}
-		for _, other := range all.list {
-			if other.sizes[place] == 0 || isSeen(other.ended) {
+// lack returns an error if the claim own does not fit beside the earlier ones. The storages were read at the given
+// version. The result mayFit reports whether another reinstall may still free some room.
+func lack(own *proxmox.RoomClaim, earlier []*proxmox.RoomClaim, storages proxmox.NodeStorages, version proxmox.RoomVersion) (mayFit bool, _ error) {
+	for place, size := range own.Sizes {
+		needed, isInUse := size, false
+		for _, other := range earlier {
+			if other.Sizes[place] == 0 || other.WasReleasedAt(version) {
 				continue
 			}
 			isInUse = true
-			if !isSeen(other.grown) {
-				needed += other.sizes[place]
+			if !other.WasTakenAt(version) {
+				needed += other.Need(place)
 			}
 		}
-		own.sizes[place] = size
-		if s.Total > 0 && needed > codec.Size(s.Avail) {
-			return nil, isInUse, fmt.Errorf("storage %s has %.1f GiB free, and the new disks grow by %.1f GiB: %w", place, float64(s.Avail)/(1<<30), float64(size)/(1<<30), ErrNoRoom)
+		if s := storages.Named(place.Storage); s.Total > 0 && needed > codec.Size(s.Avail) {
+			return isInUse, fmt.Errorf("storage %s has %.1f GiB free, and the new disks grow by %.1f GiB: %w", place, float64(s.Avail)/(1<<30), float64(size)/(1<<30), ErrNoRoom)
 		}
 	}
-	all.list = append(all.list, own)
-	return own, false, nil
+	return false, nil
 }
 
 // freeingTime is how long ZFS gets to free the blocks of a deleted disk, which it does in the background.
 const freeingTime = 30 * time.Second
 
-// Reserve reserves the space g. If that does not fit beside the reservations of the run's other reinstalls, it waits
-// for them, because each frees its old disks when it ends. A storage that reports no size is not checked. The function
-// suspend pauses the caller's timeout during the wait.
-func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, suspend func() (resume func())) (own *Reservation, err error) {
-	all := runfacts.Of[reservations](c.Facts)
+// Reserve claims the space g. If that does not fit beside the claims of the run's other reinstalls, it waits for them,
+// because each frees its old disks when it ends. A storage that reports no size is not checked. The function suspend
+// pauses the caller's timeout during the wait. The caller records when the disks have grown, and releases the claim at
+// the end of the reinstall.
+func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, suspend func() (resume func())) (own *proxmox.RoomClaim, err error) {
 	var freedBy time.Time
-	err = c.Retry(ctx, func() (again bool, lack error) {
-		events := all.countEvents()
+	err = c.Retry(ctx, func() (mayFit bool, lacking error) {
+		version := c.RoomVersion(proxmox.RoomForGrowth)
 		storages, _ := c.View.FreshStorages(ctx, node)
-		if own, again, lack = all.add(g, node, storages, events); again {
+		claim := &proxmox.RoomClaim{Purpose: proxmox.RoomForGrowth, Sizes: map[proxmox.Place]codec.Size{}}
+		for name, size := range g {
+			claim.Sizes[storages.PlaceOf(node, name)] = size
+		}
+		c.ClaimRoomIf(claim, func(earlier []*proxmox.RoomClaim) bool {
+			mayFit, lacking = lack(claim, earlier, storages, version)
+			return lacking == nil
+		})
+		if lacking == nil {
+			own = claim
+		}
+		if mayFit {
 			defer suspend()()
 			// The error is ignored here, because the enclosing call of Retry reports an interrupt.
-			_ = c.Retry(ctx, func() (bool, error) { return all.countEvents() == events, nil })
+			_ = c.Retry(ctx, func() (bool, error) { return c.RoomVersion(proxmox.RoomForGrowth) == version, nil })
 			freedBy = c.Clock.Now().Add(freeingTime)
 		}
-		return lack != nil && c.Clock.Now().Before(freedBy), lack
+		return lacking != nil && c.Clock.Now().Before(freedBy), lacking
 	})
 	return own, err
 }

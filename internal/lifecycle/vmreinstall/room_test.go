@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
@@ -61,11 +62,11 @@ func TestReservationsShareAStorage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var first atomic.Pointer[Reservation]
+			var first atomic.Pointer[proxmox.RoomClaim]
 			var taken atomic.Int64
 			grow := sync.OnceFunc(func() {
 				taken.Store(6)
-				first.Load().RecordGrown()
+				first.Load().RecordTaken()
 			})
 			list := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				tank := clienttest.Entry{"storage": "tank", "type": "lvm", "content": "images", "enabled": 1, "active": 1, "shared": test.isShared}

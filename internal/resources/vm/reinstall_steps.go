@@ -93,7 +93,7 @@ func (a *vmApply) serveWithNewDisks(ctx context.Context, swap vmreinstall.Swap) 
 	if err := a.configure(ctx); err != nil {
 		return err
 	}
-	a.DiskSwap.Room.RecordGrown()
+	a.DiskSwap.Room.RecordTaken()
 	if err := a.bootWithNewDisks(ctx, swap); err != nil {
 		return err
 	}
