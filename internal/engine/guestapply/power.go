@@ -44,8 +44,11 @@ func (p *Power) start(ctx context.Context) error {
 	case wasStopped, want == "" && guests.HAPower(p.Plan) == guests.PowerStopped, want == lifecycle.PowerStopped && !p.State.Exists():
 		p.reached = guests.PowerStopped
 		return nil
-	case want == "", p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State):
-		// The guest is started if no power state is wanted, or if it was running before its reinstall.
+	case want == "": // Without the attribute power, a new guest is started.
+		want = lifecycle.PowerRunning
+	case p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State):
+		// An unchanged power is not enforced, so a reinstalled guest returns to the state that it had. One that was
+		// stopped has ended in the first case, so this one was running.
 		want = lifecycle.PowerRunning
 	}
 	if want != lifecycle.PowerRunning {

@@ -81,14 +81,25 @@ func (t *Turn) TagHolderOrNewContainer(ctx context.Context, guest proxmox.Guest)
 		return nil
 	}
 	_, err := lifecycle.Configure(ctx, t.Client, guest, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return t.retagging(config, func(tags *records.GroupTags) {
-			tags.NotReady, tags.InTurn = t.notReady, tags.InTurn || t.tagsTurn
-			if guest.VMID != t.Guest.VMID {
-				tags.StandsFor, tags.AntiAffinity = t.Guest.VMID, ""
-			}
-		}), nil
+		if isHolder := guest.VMID != t.Guest.VMID; isHolder {
+			return t.retagging(config, t.standInForMember), nil
+		}
+		return t.retagging(config, t.showTurn), nil
 	})
 	return err
+}
+
+// showTurn gives the tags of a guest that a reinstall has created the readiness and the turn of the member. A tag for a
+// turn that the guest already has stays, because an earlier apply may have written it.
+func (t *Turn) showTurn(tags *records.GroupTags) {
+	tags.NotReady, tags.InTurn = t.notReady, tags.InTurn || t.tagsTurn
+}
+
+// standInForMember edits the tags of a holder container, so that the group counts it as the member. It gets no
+// anti-affinity group, because it never runs.
+func (t *Turn) standInForMember(tags *records.GroupTags) {
+	t.showTurn(tags)
+	tags.StandsFor, tags.AntiAffinity = t.Guest.VMID, ""
 }
 
 // groupTags returns the tags for the guest's planned rolling update and anti-affinity groups. The argument current has

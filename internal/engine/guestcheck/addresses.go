@@ -42,14 +42,21 @@ func warnOfRestoredAddresses(ctx context.Context, c *guestplan.Change, diags *di
 	if c.After().Up == predict.No {
 		return
 	}
+	uses := addressesOfRestored(c)
+	if uses.hasNew() { // The original's claim costs an API call, and has to come first: the second claim of an address warns.
+		claimForOriginal(ctx, c)
+	}
+	claimAddresses(c, uses, diags)
+}
+
+// addressesOfRestored returns the addresses of a restored guest. All of them are new if the apply starts the guest,
+// because no plan has warned of them while it was stopped.
+func addressesOfRestored(c *guestplan.Change) addressUses {
 	uses := addressesAfter(c)
 	for i := range uses {
 		uses[i].isNew = uses[i].isNew || startsStoppedGuest(c)
 	}
-	if slices.ContainsFunc(uses, func(use addressUse) bool { return use.isNew }) {
-		claimForOriginal(ctx, c)
-	}
-	claimAddresses(c, uses, diags)
+	return uses
 }
 
 // startsStoppedGuest reports whether the guest is known to be stopped before the apply, and to run after it.
@@ -88,14 +95,21 @@ type addressUse struct {
 	isNew bool
 }
 
-func addressesAfter(c *guestplan.Change) (uses []addressUse) {
+type addressUses []addressUse
+
+// hasNew reports whether the apply brings one of the addresses online.
+func (uses addressUses) hasNew() bool {
+	return slices.ContainsFunc(uses, func(use addressUse) bool { return use.isNew })
+}
+
+func addressesAfter(c *guestplan.Change) (uses addressUses) {
 	for _, address := range connectedAddresses(c.After().Guest, c.Plan) {
 		uses = append(uses, addressUse{address, c.Creates() || !slices.Contains(connectedAddresses(c.Before(), c.State), address)})
 	}
 	return uses
 }
 
-func claimAddresses(c *guestplan.Change, uses []addressUse, diags *diag.Diagnostics) {
+func claimAddresses(c *guestplan.Change, uses addressUses, diags *diag.Diagnostics) {
 	for _, use := range uses {
 		user := guestnet.User{
 			Kind: c.Kind.Kind, Name: c.Plan.Text(c.Kind.NameAttribute), VMID: c.Plan.VMID(), OldVMID: c.OldVMID(),

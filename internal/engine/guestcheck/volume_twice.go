@@ -22,23 +22,37 @@ func VolumesInTwoSlots(_ context.Context, c *guestplan.Change, f *guestplan.Find
 	if !c.UpdatesInPlace() || c.Recreates() {
 		return
 	}
-	before, after := c.Before(), c.After()
 	for _, slot := range slices.DeleteFunc(slices.Sorted(maps.Keys(drivesOf(c))), c.ReplacesDisk) {
-		had, others := before.Current.Get(slot), slices.DeleteFunc(otherSlotsOf(before, before.Current, slot), c.ReplacesDisk)
-		staying := slices.DeleteFunc(slices.Clone(others), func(other string) bool { return after.Wanted.Get(other).Exists() == predict.No })
-		switch size := settings.Field(c.Kind.DeviceIn(c.Config, slot), "size_gib"); {
+		volid, others := c.Before().Current.Get(slot).Volume(), slotsSharingVolume(c, slot)
+		switch staying := withoutRemoved(c, others); {
 		case len(others) == 0:
 			warnOfSecondSlot(c, f, slot)
 		case movesVolume(c, slot):
 			f.AddError(fmt.Sprintf("Cannot move %s of %s: its volume is also in %s", slot, c.Kind.Describe(c.State), strings.Join(others, ", ")),
 				fmt.Sprintf("Remove %s first, in an apply of its own or in Proxmox VE. That only detaches %s from there, and its data stays in %s.",
-					strings.Join(others, ", "), had.Volume(), slot))
-		case len(staying) > 0 && guests.MustGrow(guestconfig.SizeIn(had.Text), size):
+					strings.Join(others, ", "), volid, slot))
+		case len(staying) > 0 && growsVolume(c, slot):
 			f.AddWarning("A volume grows that is also in another slot",
 				fmt.Sprintf("Growing %s of %s also grows %s, because both have the volume %s. Proxmox VE keeps showing the old size there. "+
-					"Raise size_gib there too, or remove one of the slots, which keeps the data.", slot, c.Kind.Describe(c.State), strings.Join(staying, ", "), had.Volume()))
+					"Raise size_gib there too, or remove one of the slots, which keeps the data.", slot, c.Kind.Describe(c.State), strings.Join(staying, ", "), volid))
 		}
 	}
+}
+
+// slotsSharingVolume returns the other slots that have a slot's volume before the update. A slot whose disk a reinstall
+// replaces does not count.
+func slotsSharingVolume(c *guestplan.Change, slot string) []string {
+	return slices.DeleteFunc(otherSlotsOf(c.Before(), c.Before().Current, slot), c.ReplacesDisk)
+}
+
+// withoutRemoved returns the slots that may still have a device after the update.
+func withoutRemoved(c *guestplan.Change, slots []string) []string {
+	return slices.DeleteFunc(slices.Clone(slots), func(slot string) bool { return c.After().Wanted.Get(slot).Exists() == predict.No })
+}
+
+// growsVolume reports whether the volume in a slot is smaller than configured.
+func growsVolume(c *guestplan.Change, slot string) bool {
+	return guests.MustGrow(guestconfig.SizeIn(c.Before().Current.Get(slot).Text), settings.Field(c.Kind.DeviceIn(c.Config, slot), "size_gib"))
 }
 
 // warnOfSecondSlot warns if the update attaches a slot's volume in a second slot. It warns only for the first of these

@@ -236,18 +236,24 @@ func (a applier) matchesPlan(ctx context.Context, plan settings.Document) bool {
 	return len(differing(plan, now)) == 0
 }
 
-// changedSince returns the attributes that have changed since the object was last read. Elements
-// that PVE itself removed from a set do not count, see [settings.ForObject.Shrinks].
+// changedSince returns the attributes that differ between an object's state and what it is now. A set from which PVE
+// itself has removed elements does not count.
 func (k *Kind) changedSince(state, now settings.Document) []string {
-	shrinking := settingsWhere(&k.Settings, func(s *settings.Setting) bool { return s.Shrinks })
 	return slices.DeleteFunc(union(differing(state, now), differing(now, state)), func(name string) bool {
-		before, _ := state.Values[name].(types.Set)
-		left, _ := now.Values[name].(types.Set)
-		shrinks := slices.ContainsFunc(shrinking, func(s *settings.Setting) bool { return s.Name == name })
-		return shrinks && !slices.ContainsFunc(left.Elements(), func(item attr.Value) bool {
-			return !slices.ContainsFunc(before.Elements(), item.Equal)
-		})
+		return k.shrinksByItself(name) && !hasNewElement(state.Values[name], now.Values[name])
 	})
+}
+
+// shrinksByItself reports whether PVE removes deleted members from an attribute: see [settings.ForObject.Shrinks].
+func (k *Kind) shrinksByItself(name string) bool {
+	return len(settingsWhere(&k.Settings, func(s *settings.Setting) bool { return s.Shrinks && s.Name == name })) > 0
+}
+
+// hasNewElement reports whether the set after has an element that the set before lacks.
+func hasNewElement(before, after attr.Value) bool {
+	had, _ := before.(types.Set)
+	has, _ := after.(types.Set)
+	return slices.ContainsFunc(has.Elements(), func(item attr.Value) bool { return !slices.ContainsFunc(had.Elements(), item.Equal) })
 }
 
 func union(a, b []string) []string {

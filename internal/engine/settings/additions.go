@@ -44,8 +44,9 @@ func (g *Group) Additions(prior, before, after attr.Value) map[string]attr.Value
 	return added
 }
 
-// withAdditions returns a copy of the object prior, extended with the settings and devices that [Group.Additions]
-// finds. It returns nil if there are none.
+// withAdditions is [Group.Additions] for one nested object or device, such as cpu or disks["scsi0"], and returns it
+// whole. prior is its value in the state, and may be null. before and after are its values in PVE around a failed
+// update. The result is prior plus what the update has written and prior lacks, or nil if there is nothing to add.
 func (g *Group) withAdditions(prior, before, after attr.Value) attr.Value {
 	switch {
 	case !IsKnown(after):

@@ -13,10 +13,13 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// Predict simulates [Writer.Guest] during the plan. It writes a table's settings into the argument values, which is the
-// guest's predicted PVE configuration and may be partly unknown. A setting that is unknown in the Terraform
-// configuration becomes unknown there. The function create returns the initial value of a device in a slot that is, or
-// may be, empty.
+// Predict works out during the plan which PVE configuration the apply will leave. It runs the apply's own code,
+// [Writer.Guest], but on a prediction, and sends nothing.
+//
+// The argument values has the guest's PVE keys before the apply, and is edited to have those after it. A value that
+// the plan does not know yet, such as one from another resource, is marked as unknown in it. config and planned are the
+// resource's configured and planned attributes, which table describes. The function create returns the property string
+// with which the apply would add a device to an empty slot.
 func (w *Writer) Predict(table *Group, values *predict.Values, config, planned attr.Value, create func(g *Group, slot string) predict.Value) {
 	w.predicted, w.Desired = values, values.Texts()
 	w.Create = func(g *Group, slot string, _ attr.Value) (string, error) {

@@ -6,6 +6,7 @@ import (
 	_ "embed" // For the wrapper.
 	"encoding/base64"
 	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -94,24 +95,42 @@ var errInterrupted = &FailedError{
 func ResultIn(interfaces []proxmox.AgentInterface) (found bool, _ error) {
 	for _, each := range interfaces {
 		for _, prefix := range each.IPs {
-			if !prefix.Addr().Is4() || !prefix.Addr().IsLoopback() {
-				continue
-			}
-			address := prefix.Addr().As4()
-			switch kind, number := address[2], address[3]; {
-			case address[1] != resultNetwork:
-			case kind == exited && number == 0:
-				return true, nil
-			case kind == exited:
-				return true, &FailedError{Cause: fmt.Sprintf("its setup script exited with status %d", number)}
-			case kind == noStatus && number == reasonInterrupted:
-				return true, errInterrupted
-			case kind == noStatus && number == reasonMissing:
-				return true, errMissing
-			case kind == noStatus:
-				return true, &FailedError{Cause: "its setup script could not be unpacked", Hint: "The container needs base64 and gzip, and free space on its root volume."}
+			if result, isResult := resultAt(prefix.Addr()); isResult {
+				return true, result.err()
 			}
 		}
 	}
 	return false, nil
+}
+
+// scriptResult is what wrapper.sh has reported.
+type scriptResult struct {
+	// hasExited is set if the script has run to its end. number is then its exit status, and otherwise the reason why not.
+	hasExited bool
+	number    byte
+}
+
+// resultAt returns the result that an address encodes, or false for an ordinary address.
+func resultAt(address netip.Addr) (scriptResult, bool) {
+	if !address.Is4() || !address.IsLoopback() {
+		return scriptResult{}, false
+	}
+	octets := address.As4()
+	network, kind, number := octets[1], octets[2], octets[3]
+	return scriptResult{hasExited: kind == exited, number: number}, network == resultNetwork && (kind == exited || kind == noStatus)
+}
+
+// err returns nil if the script has succeeded, and otherwise a [*FailedError].
+func (r scriptResult) err() error {
+	switch {
+	case r.hasExited && r.number == 0:
+		return nil
+	case r.hasExited:
+		return &FailedError{Cause: fmt.Sprintf("its setup script exited with status %d", r.number)}
+	case r.number == reasonInterrupted:
+		return errInterrupted
+	case r.number == reasonMissing:
+		return errMissing
+	}
+	return &FailedError{Cause: "its setup script could not be unpacked", Hint: "The container needs base64 and gzip, and free space on its root volume."}
 }

@@ -88,8 +88,12 @@ func Fingerprints(ctx context.Context, c *proxmox.Client, config *guestconfig.Co
 // usageTimeout limits the read of one volume's used space, because the VM is down meanwhile.
 const usageTimeout = 5 * time.Second
 
-// Outgoing collects the fingerprints of the disks that a swap detaches. To keep the downtime short, it lists no
-// storage while the VM is down.
+// Outgoing collects the fingerprints of the disks that a swap detaches. A later run deletes or reattaches such a disk
+// only if it still has its fingerprint, because PVE may have given its name to another volume.
+//
+// A disk that the VM writes to has its final fingerprint only once the VM is stopped. So [ReadOutgoing] reads what it
+// can before the shutdown, and [Outgoing.AfterStop] reads the other disks one by one. It never lists a whole storage,
+// which can be slow and would lengthen the downtime.
 type Outgoing struct {
 	// IsProvisional is set if [Fingerprints] may find better fingerprints later. Only a storage's volume list has the
 	// ctime of a file, so the file's used space serves as its fingerprint until the VM runs again.
