@@ -77,7 +77,8 @@ func (e ending) fail(cause, detail string) { e.Diags.AddError("Cannot "+e.action
 
 // warnUnfinished warns that the guest is not fully provisioned. The argument rest follows the cause in the detail.
 func (e ending) warnUnfinished(cause, rest string) {
-	e.Diags.AddWarning("The guest is not fully provisioned: "+cause, fmt.Sprintf("%s %d is not fully provisioned: %s. %s", e.Kind.Title(), e.Guest.VMID, cause, rest))
+	summary := "The guest is not fully provisioned: " + cause
+	e.Diags.AddWarning(summary, fmt.Sprintf("%s %d is not fully provisioned: %s. %s", e.Kind.Title(), e.Guest.VMID, cause, rest))
 }
 
 func (e ending) warnInterrupted() {

@@ -16,7 +16,7 @@ import (
 
 // fixedWords matches the expressions that may be part of a warning's summary: they have only a few
 // values, such as the kind of a guest.
-var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|operation|being|summary|hidden\.Summary|twoDrivesSummary|foreignSystemSummary|a\.timeout|waited\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
+var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|operation|being|summary|hidden\.Summary|twoDrivesSummary|foreignSystemSummary|e\.limit|e\.outcome\(\)|v\.what|at\.String\(\)|\w+\.Kind)(\.(title|String)\(\))?$`)
 
 // aboutData matches the summaries of the warnings that a plan deletes data, takes guests down or resets settings.
 // Those of engine/consequences are judged by the histories.
@@ -69,7 +69,7 @@ func summaryOfWarning(node ast.Node) ast.Expr {
 	switch function := types.ExprString(call.Fun); {
 	case function == "warn", strings.HasPrefix(function, "explain.AddWarning"), strings.HasSuffix(function, ".AddAttributeWarning"):
 		return call.Args[1]
-	case strings.HasSuffix(function, ".AddWarning"):
+	case strings.HasSuffix(function, ".AddWarning"), strings.HasSuffix(function, ".warnUnfinished"):
 		return call.Args[0]
 	}
 	return nil
