@@ -98,11 +98,6 @@ func valueOf(typ attr.Type, raw any) attr.Value {
 	return value
 }
 
-// UnknownLike returns an unknown value of the same type as value.
-func UnknownLike(value attr.Value) attr.Value {
-	return valueOf(value.Type(context.Background()), tftypes.UnknownValue)
-}
-
 // Save encodes the document into the argument to, which is a response's plan or state. The result has the type of the
 // value that it replaces.
 func (d Document) Save(ctx context.Context, to *tftypes.Value, diags *diag.Diagnostics) {
