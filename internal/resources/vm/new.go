@@ -33,7 +33,8 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 		return lifecycle.VMSpec{}, errors.New("a VM without a template needs a node: set node, or the provider's defaults.node")
 	}
 	blank := &guestconfig.Config{Kind: guestconfig.KindVM, Node: node}
-	blank.Current = vmmodel.NewValues(isARM(a.Job, blank), a.Managed.Text("os_type") == vmmodel.Windows11)
+	forARM := isARM(a.Job, blank) || vmmodel.HasARMMachine(a.Managed)
+	blank.Current = vmmodel.NewValues(forARM, a.Managed.Text("os_type") == vmmodel.Windows11)
 	w, err := a.wanted(blank)
 	if err != nil {
 		return lifecycle.VMSpec{}, err
@@ -43,7 +44,7 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 	name, description := values["name"], values["description"]
 	delete(values, "name")
 	delete(values, "description")
-	if err := a.addFirmwareVolumes(blank, values); err != nil {
+	if err := a.addFirmwareVolumes(blank, values, forARM); err != nil {
 		return lifecycle.VMSpec{}, err
 	}
 	bootFromImage(values, a.Plan)
@@ -60,8 +61,8 @@ func (a *vmApply) vmSpec(ctx context.Context) (lifecycle.VMSpec, error) {
 
 // addFirmwareVolumes adds the EFI disk and the TPM state that a new VM needs and does not configure. A VM without any
 // storage, such as one that boots from the network, gets none.
-func (a *vmApply) addFirmwareVolumes(blank *guestconfig.Config, values map[string]string) error {
-	for slot, options := range vmmodel.FirmwareVolumes(isARM(a.Job, blank), func(key string) string { return values[key] }) {
+func (a *vmApply) addFirmwareVolumes(blank *guestconfig.Config, values map[string]string, forARM bool) error {
+	for slot, options := range vmmodel.FirmwareVolumes(forARM, func(key string) string { return values[key] }) {
 		if values[slot] != "" || storageOfNew(a.Job, blank) == "" {
 			continue
 		}

@@ -107,7 +107,7 @@ func TestExistingVMKeepsItsSlot(t *testing.T) {
 	c.apply(vm, with(config, o{"seed": o{"storage": "shared-nfs", "user_data": "#cloud-config\npackages: [vim]\n"}}))
 	c.wantDrive(vm, "ide2", ":iso/")
 
-	_, err := c.Do("PUT", "/nodes/pve1/qemu/20000/config", map[string]string{"delete": "vmgenid"}) // An ARM node creates none.
+	_, err := c.Do("PUT", "/nodes/pve1/qemu/20000/config", map[string]string{"delete": "vmgenid,cpu"}) // A VM that is created on ARM gets neither.
 	protocol.Must(t, err)
 	running := with(config, quickStop, o{"power": "running"})
 	c.refuses(vm, running, "cannot have IDE drives", "seed.slot", "qm set VMID --delete ide2")

@@ -29,6 +29,8 @@ var irreversible = []exception{
 	{`template/(cdrom[^./]*|network|cloud_init)/.*`, `^boot_order is `, lastingByPVE},
 	// The samples of these rows have no value without the one that the guest inherits.
 	{`(vm/(cloud_init\S+ipv4\.method|vga\.clipboard)|container/environment)/imported/removed`, `^(cloud_init\S*|vga\.clipboard|environment) is <nil>`, lastingImported},
+	// A disk gets its I/O thread by the controller that the VM has when the disk is added.
+	{`(vm|template)/(scsi_controller|combination \d+)(/.*)?`, `^disks\S+\.iothread is `, lastingCreation},
 	{`template/os_type(/imported)?/removed`, `^machine\.type is pc-`, lastingByPVE},
 }
 

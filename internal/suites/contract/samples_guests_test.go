@@ -117,6 +117,7 @@ var vmSamples = map[string]sample{
 	"boot_order":                        of("scsi0", "net0"),
 	"start_date":                        of("2006-06-17T16:01:21", "2007-06-17"),
 	"scsi_controller":                   of("virtio-scsi-pci", "pvscsi"),
+	"vm.os_type template.os_type":       of("wxp", "w2k"), // PVE pins the machine of a VM that becomes a Windows VM.
 	"hotplug":                           of("network", "disk"),
 
 	"vm.architecture": of("x86_64", "aarch64").and(o{"/drop_inherited": []any{"ide2"}, "/cpu.type": "max", "/bios": "ovmf", "/efi_disk": o{}}).

@@ -3,6 +3,7 @@ package vmmodel
 import (
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
@@ -33,6 +34,12 @@ func NewValues(isARM, isWindows11 bool) map[string]string {
 		values[FirmwareKey], values[MachineKey] = UEFI, "q35"
 	}
 	return values
+}
+
+// HasARMMachine reports whether a configuration has the machine type of ARM. Unofficial builds of PVE 8 run on ARM without
+// reporting it, and there this is the only sign that an x86 CPU would not start.
+func HasARMMachine(config settings.Document) bool {
+	return strings.HasPrefix(settings.TextOf(settings.Field(config.Values["machine"], "type")), "virt")
 }
 
 // FirmwareVolumes returns the options, by slot, of the EFI disk and the TPM state that a VM without a template gets

@@ -22,6 +22,9 @@ func isBuilt(c *guestplan.Change) bool { return c.Creates() && !inherits(c.Plan)
 
 // isConfiguredAsARM tells whether a VM that inherits no architecture is an ARM VM.
 func (v *vmFacts) isConfiguredAsARM(c *guestplan.Change) predict.Fact {
+	if vmmodel.HasARMMachine(c.Config) {
+		return predict.Yes
+	}
 	if c.HasUnknown("architecture") {
 		return predict.Maybe
 	}
