@@ -23,7 +23,8 @@ func (g *Group) KeptRemovals(applied Applied, config, plan, state Document) (rem
 	g.eachKept(state, func(s *Setting, at path.Path) {
 		prior := state.At(at)
 		isRemoved := IsNull(config.At(at)) && applied.Has(at)
-		if isRemoved && prior.Equal(plan.At(at)) && !s.IsAbsent(prior) {
+		isDefault := s.Initial == nil && s.IsAbsent(prior) // A new device gets the initial value instead.
+		if isRemoved && prior.Equal(plan.At(at)) && !isDefault {
 			removals = append(removals, KeptRemoval{at, s, prior})
 		}
 	})

@@ -174,6 +174,9 @@ var impliedDefaults = o{
 
 // defaultOf returns a row's default as it is configured, or nil.
 func defaultOf(t *testing.T, a *attribute, row *rows.Setting) (value any) {
+	if row.Fixed && row.Initial != nil {
+		return row.Initial("", rows.Surroundings{Own: "local-zfs:1"})
+	}
 	if !rows.IsKnown(row.Absent) {
 		return impliedDefaults[a.key]
 	}
