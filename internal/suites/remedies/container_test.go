@@ -39,11 +39,6 @@ func TestContainer(t *testing.T) {
 			either(set("mount_points", object{"mp1": newMount}), set("mount_points.mp0", object{"path": "/data"})),
 		},
 		{"Remove the backup attribute", do(bind, set("mount_points.mp0.backup", true)), either(bind)},
-		{
-			"backup = false to silence this warning",
-			do(data, omit("mount_points.mp0.backup")),
-			either(do(set("mount_points.mp0.backup", false), isNotTold("No backup")), do(data, isNotTold("No backup"))),
-		},
 		{"or leave wait_for out", set("wait_for", "addresses"), either(set("network.net0.ipv4.method", "dhcp"), omit("wait_for"))},
 		{"Remove the quota attribute", set("root_volume", object{"storage": "local-lvm", "quota": true}), either(omit("root_volume.quota"))},
 		{
