@@ -3,11 +3,11 @@ package provider
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts/notes"
+	"terraform-provider-proxmox/internal/textfile"
 )
 
 // vmidNotes passes configured VMIDs from a plan to its apply. The protocol has no place for them: a
@@ -20,8 +20,8 @@ type vmidNotes struct {
 }
 
 func newVMIDNotes(connection proxmox.Connection, store notes.Store) *vmidNotes {
-	ca, _ := os.ReadFile(connection.CAFile) // The client reports any error.
-	return &vmidNotes{store: store, cluster: sha256.Sum256(slices.Concat([]byte(connection.Endpoint), connection.CAPEM, ca))}
+	ca, _ := textfile.Read(connection.CAFile) // The client reports any error.
+	return &vmidNotes{store: store, cluster: sha256.Sum256(slices.Concat([]byte(connection.Endpoint), connection.CAPEM, []byte(ca)))}
 }
 
 func (n *vmidNotes) fact(vmid int) string { return fmt.Sprintf("%x/%d", n.cluster, vmid) }

@@ -6,6 +6,8 @@ package textfile
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -117,10 +119,33 @@ func PasswordHint(password string) string {
 
 var uuid = lazyregexp.New(`^[^/\\]*[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 
-// Read returns the content of a file. Its error omits a path that is a key, a certificate or a
+// maxFileMiB is the size limit of [Read]. A system's bundle of CA certificates has about one MiB.
+const maxFileMiB = 4
+
+// readLimited returns the content of a file that is within the limit. A pipe or a device has no size, so it is read up
+// to the limit.
+func readLimited(path string) ([]byte, error) {
+	const limit = maxFileMiB << 20
+	tooLarge := fmt.Errorf("%s is too large: a file with a secret, a key or certificates may have at most %d MiB, so check the path", path, maxFileMiB)
+	file, err := os.Open(path) //nolint:gosec // The path is the user's own setting.
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	if info, err := file.Stat(); err == nil && info.Size() > limit {
+		return nil, tooLarge
+	}
+	content, err := io.ReadAll(io.LimitReader(file, limit+1))
+	if len(content) > limit {
+		return nil, tooLarge
+	}
+	return content, err
+}
+
+// Read returns the content of a file, unless it is too large. Its error omits a path that is a key, a certificate or a
 // token's secret, as when the content is set in place of the path.
 func Read(path string) (string, error) {
-	content, err := os.ReadFile(path) //nolint:gosec // The path is the user's own setting.
+	content, err := readLimited(path)
 	if err == nil {
 		return string(content), nil
 	}

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -170,11 +171,11 @@ var tokenSecret = lazyregexp.New(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\n$`
 // mayOverwrite reports whether a file may be overwritten: it does not exist, or contains a token
 // secret, as it does when a token is recreated.
 func mayOverwrite(file string) bool {
-	content, err := os.ReadFile(file) //nolint:gosec // The user names it.
+	content, err := textfile.Read(file)
 	if err != nil {
 		return os.IsNotExist(err)
 	}
-	return tokenSecret.Match(content)
+	return tokenSecret.MatchString(content)
 }
 
 // saveSecret writes the secret of a new token to its file.
