@@ -449,9 +449,10 @@ func ctFeature(c *call) (any, error) {
 	return map[string]any{"hasFeature": boolInt(c.lab.ctHasFeature(conf, c.params.str("feature"), snap))}, nil
 }
 
+// ctHasFeature reports whether all mount points have a feature. A bind mount or a device has none.
 func (l *Lab) ctHasFeature(conf guestConfig, feature, snap string) bool {
 	for _, key := range conf.mounts() {
-		if m := guestconf.ParseMount(conf[key]); m.Kind() == "volume" && !l.volumeHas(feature, m.Volume(), snap) {
+		if m := guestconf.ParseMount(conf[key]); m.Kind() != "volume" || !l.volumeHas(feature, m.Volume(), snap) {
 			return false
 		}
 	}

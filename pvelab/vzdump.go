@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"terraform-provider-proxmox/pvelab/internal/apischema"
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
 )
 
@@ -56,16 +55,17 @@ func backUp(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	for _, vmid := range c.params.list("vmid") {
+	included, err := b.includedGuests()
+	if err != nil {
+		return nil, err
+	}
+	for _, vmid := range included {
 		// Guests on other nodes are skipped. Guests that do not exist fail visibly.
-		if g := c.lab.guests[number(vmid)]; g == nil || g.node == c.node {
-			b.vmids = append(b.vmids, number(vmid))
+		if g := c.lab.guests[vmid]; g == nil || g.node == c.node {
+			b.vmids = append(b.vmids, vmid)
 		}
 	}
-	if len(c.params.list("vmid")) == 0 {
-		return nil, badParams(map[string]string{"vmid": apischema.TextMissing})
-	}
-	if len(b.vmids) == 0 {
+	if len(b.vmids) == 0 && !b.params.boolean("all") {
 		return statusOK, nil
 	}
 	slices.Sort(b.vmids)
@@ -79,12 +79,43 @@ func backUp(c *call) (any, error) {
 	return c.lab.startTask(c, c.node, "vzdump", id, b.work), nil
 }
 
+// includedGuests returns the guests of the cluster that the parameters select.
+func (b *backup) includedGuests() (vmids []int, _ error) {
+	given, lab := b.params, b.c.lab
+	for _, name := range words("all exclude pool") {
+		if given.str("vmid") != "" && given.str(name) != "" && given.str(name) != "0" {
+			return nil, badParams(map[string]string{name: "option conflicts with option 'vmid'"})
+		}
+	}
+	if given.has("exclude") && !given.has("pool") {
+		given["all"] = "1"
+	}
+	switch {
+	case given.has("pool"):
+		pool := lab.pools[given.str("pool")]
+		if pool == nil {
+			return nil, fail("pool '%s' does not exist", given.str("pool"))
+		}
+		return sortedKeys(pool.vms), nil
+	case given.boolean("all"): // It skips the guests that the caller may not back up.
+		return slices.DeleteFunc(sortedKeys(lab.guests), func(vmid int) bool {
+			return slices.Contains(given.list("exclude"), fmt.Sprint(vmid)) || !b.c.can(guestPath(vmid), "VM.Backup")
+		}), nil
+	case len(given.list("vmid")) == 0:
+		return nil, badParams(map[string]string{"vmid": "property is missing"})
+	}
+	for _, vmid := range given.list("vmid") {
+		vmids = append(vmids, number(vmid))
+	}
+	return vmids, nil
+}
+
 // backupOptions are the options in the first log line, which PVE prints in random order.
-var backupOptions = words("compress mode storage remove notes-template protected prune-backups")
+var backupOptions = words("all exclude pool compress mode storage remove notes-template protected prune-backups")
 
 func (b *backup) commandLine() string {
 	var line strings.Builder
-	line.WriteString("vzdump " + strings.Join(b.params.list("vmid"), " "))
+	line.WriteString(strings.Join(append(words("vzdump"), b.params.list("vmid")...), " "))
 	for _, name := range backupOptions {
 		if !b.params.has(name) {
 			continue
