@@ -18,16 +18,35 @@ fail() {
 command -v jq >/dev/null || fail 'Install jq, which reads the plan.'
 cli=$1
 shift
-messages=$(mktemp)
-trap 'rm -f "$messages"' EXIT
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+messages=$work/messages
+
+# The last -out counts.
+saved=$work/plan previous=
+for option; do
+	case $previous in -out | --out) saved=$option ;; esac
+	case $option in -out=* | --out=*) saved=${option#*=} ;; esac
+	previous=$option
+done
 
 # The warnings come last, so only the exit status proves that none is missing.
 status=0
-"$cli" plan -json -input=false "$@" >"$messages" || status=$?
+"$cli" plan -json -input=false -out="$work/plan" "$@" >"$messages" || status=$?
 jq -r '.diagnostic // empty | "\(.severity): \(.summary)", "  with \(.address // empty)", .detail, ""' "$messages" >&2 ||
 	fail 'The output of the plan is not JSON.'
 [ $status = 0 ] || fail "The plan has failed with the exit status $status."
 jq -es 'any(.type == "change_summary")' "$messages" >/dev/null || fail 'The plan has not finished.'
+
+# No warning repeats an edit of power or link_down, so these come from the saved plan.
+if jq -es 'any(.change.action == "update" and (.change.resource.resource_type | . == "proxmox_vm" or . == "proxmox_container"))' "$messages" >/dev/null; then
+	"$cli" show -json "$saved" >"$work/diff" || fail 'The saved plan cannot be shown.'
+	jq -c '.resource_changes[]? | select(.change.actions == ["update"] and (.type == "proxmox_vm" or .type == "proxmox_container"))
+		| .address as $address | .change | .before as $old | select($old.status == "running" or $old.status == "paused")
+		| (.after.power | select(. != $old.power and . != $old.status and (. == "stopped" or . == "paused")) | "power to \(.)"),
+			(.after.network // {} | to_entries[] | select(.value.link_down and $old.devices[.key] and ($old.network[.key].link_down | not)) | "link_down of \(.key)")
+		| {outage: {effect: "downtime", address: $address, text: "plan to set \(.)"}}' "$work/diff" >>"$messages" || fail 'The saved plan cannot be read.'
+fi
 
 report=$(jq -rs --arg downtime "${ALLOW_DOWNTIME:-}" --arg loss "${ALLOW_DATA_LOSS:-}" '
 	def oneOf(list): . as $value | any(list; . == $value);
@@ -81,6 +100,7 @@ report=$(jq -rs --arg downtime "${ALLOW_DOWNTIME:-}" --arg loss "${ALLOW_DATA_LO
 		(.diagnostic // empty | (.address // "") as $address
 			| {effect: (.summary | announced), address: ($address, $twins[$ids[$address] // ""][]?), text: .summary}),
 		(select(.type == "planned_change") | .change | {effect: planned, address: .resource.addr, text: "plan to \(.action)"}),
+		(.outage // empty),
 		(.invocation.action_addr // empty | {effect: (.action_type | invoked), address: .addr, text: "plan to invoke"})
 	)
 	| unique[]

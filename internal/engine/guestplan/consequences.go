@@ -153,6 +153,8 @@ func (a announcement) describeCauseOfReboot() string {
 	return "the change"
 }
 
+// shutdown returns the plan's warning that the update shuts the guest down. There is no warning for a graceful shutdown
+// that an edit of power asks for, because the diff already shows that.
 func (a announcement) shutdown() consequences.Statement {
 	s := consequences.Statement{Of: consequences.Shutdown, Holds: a.After().ShutsDown, At: settings.At("power")}
 	switch {
@@ -162,6 +164,8 @@ func (a announcement) shutdown() consequences.Statement {
 		s.Detail = "That depends on power, enforce_power or ha, whose value is unknown until apply."
 	case !guests.Stops(a.Plan, a.State):
 		s.At, s.Detail = settings.At(guestschema.HA.Name).AtName("state"), "The HA manager stops it because of ha.state, and the apply waits for that."
+	case a.Differs("power") && a.describePowerCut(s.Of) == "":
+		s.Holds = predict.No
 	case a.Differs("power"):
 		s.Detail = `It stays down until power is "running" again.`
 	default:
@@ -172,10 +176,10 @@ func (a announcement) shutdown() consequences.Statement {
 }
 
 // pause returns the plan's warning that the update pauses the guest. There is no warning if the attribute power is
-// unknown, because the plan then already warns that the guest may be shut down.
+// unknown, because the plan then already warns that the guest may be shut down, or if the diff shows its edit.
 func (a announcement) pause() consequences.Statement {
 	s := consequences.Statement{Of: consequences.Pause, At: settings.At("power"), Detail: `It does not respond until power is "running" again.`}
-	if a.Plan.Power() == guests.PowerPaused && a.State.Status() != guests.PowerPaused {
+	if a.Plan.Power() == guests.PowerPaused && a.State.Status() != guests.PowerPaused && !a.Differs("power") {
 		pauses := guests.ChangesPower(a.Plan, a.State)
 		s.Holds = predict.Known(pauses).Unless(!pauses && a.HasUnknown("enforce_power"))
 	}
@@ -210,14 +214,15 @@ func (a announcement) describeRoute() string {
 }
 
 // disconnection returns the plan's warning that the update disconnects network devices. There is no warning for a guest
-// that goes down anyway.
+// that goes down anyway, or for a device whose link_down the diff turns on.
 func (a announcement) disconnection() consequences.Statement {
 	after := a.After()
-	s := consequences.Statement{Of: consequences.Disconnection, Holds: after.Disconnects(), At: settings.At("network")}
-	if after.GoesDown == predict.Yes {
-		s.Holds = predict.No
-	}
+	s := consequences.Statement{Of: consequences.Disconnection, At: settings.At("network")}
 	for _, slot := range slices.Sorted(maps.Keys(after.Disconnected)) {
+		if after.GoesDown == predict.Yes || a.turnsLinkDown(slot) {
+			continue
+		}
+		s.Holds = max(s.Holds, after.Disconnected[slot])
 		switch isDown, _ := after.Wanted.Get(slot).Property("link_down"); {
 		case after.Disconnected[slot] == predict.No:
 		case after.Disconnected[slot] == predict.Maybe:
@@ -244,6 +249,12 @@ func (a announcement) disconnection() consequences.Statement {
 	}
 	s.Detail = strings.TrimSpace(s.Detail)
 	return s
+}
+
+// turnsLinkDown reports whether link_down = true is new in the configuration of a network device.
+func (a announcement) turnsLinkDown(slot string) bool {
+	at := settings.At("network").AtMapKey(slot).AtName("link_down")
+	return settings.IsTrue(a.Config.At(at)) && !settings.IsTrue(a.State.At(at))
 }
 
 // keepsOldLease reports whether an interface of a running container moves to another network, but keeps the address

@@ -100,8 +100,8 @@ func TestAccVM_ha(t *testing.T) {
 		has(t, "the job", jobs(t, target, vmid)["pve2"], map[string]string{"rate": "10"})
 		acctest.EmptyPlan(t, workspace)
 
-		// HA follows power and ha.state, and the plan announces it.
-		wantInOutput(t, apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }")), "is shut down by this apply")
+		// HA follows power and ha.state.
+		apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }"))
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
 		acctest.EmptyPlan(t, workspace)
 		apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }"))

@@ -82,7 +82,7 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 			r.failGravely(c.name+" of a "+typeOf(s.address)+" happens unannounced", "%s", s.address)
 		case e.isNews:
 			r.fail(c.name+" of a "+typeOf(s.address)+" happens unannounced", "%s", s.address)
-		case c == liveMigration && e.happened: // The diff of a configured node announces it.
+		case (c == liveMigration || c == shutdown) && e.happened: // The diff of node or power announces it.
 			r.counts[c.counter("will")]++
 		}
 	}
@@ -129,11 +129,12 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	hasNewPending = hasNewPending || slices.ContainsFunc(awaiting, func(key string) bool { return after.config[key] != before.config[key] })
 	hasUnlisted := len(awaiting) > 0 || after.instance != before.instance
 
+	isShutDown := before.running && !after.running
 	deleted, left := r.deletionOf(s, before), r.disksThatLeft(before, after)
 	exactly := func(happened bool) effect { return effect{happened, happened} }
 	return map[string]effect{
 		restart.name:       {cameBack, cameBack && !isReinstalled && !isCold && !s.restores()},
-		shutdown.name:      exactly(before.running && !after.running),
+		shutdown.name:      {isShutDown, isShutDown && !s.changes("power")},
 		liveMigration.name: {isLive, isLive && s.block["node"] == nil},
 		coldMigration.name: exactly(isCold),
 		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},

@@ -70,11 +70,20 @@ func runScript(t *testing.T, workspace *cli.Workspace, script string, env []stri
 // checkMessages runs check-plan.sh with a stand-in for the CLI, which prints the messages and then runs a command.
 func checkMessages(t *testing.T, messages, end string, env ...string) scriptRun {
 	t.Helper()
+
+	return checkSavedPlan(t, messages, "{}", end, env...)
+}
+
+// checkSavedPlan is [checkMessages] with what the stand-in shows as the saved plan.
+func checkSavedPlan(t *testing.T, messages, diff, end string, env ...string) scriptRun {
+	t.Helper()
 	needJQ(t)
 
 	dir := t.TempDir()
 	write(t, dir, "messages", []byte(messages))
 	write(t, dir, "plan", []byte("cat messages; "+end))
+	write(t, dir, "diff", []byte(diff))
+	write(t, dir, "show", []byte("cat diff"))
 	write(t, dir, "script.sh", content(t, checkPlanScript))
 	command := child.Command(t, "sh", "script.sh", "sh") // The script then runs "sh plan".
 	command.Dir, command.Env = dir, append(os.Environ(), env...)
@@ -98,6 +107,32 @@ func TestCheckPlanFailsUnlessThePlanIsComplete(t *testing.T) {
 	checkMessages(t, planFinished+`{"diagnostic":{"summary":"VM`, "exit 0").want(t, 1, "not JSON")
 	checkMessages(t, `{"type":"version"}`, "exit 0").want(t, 1, "has not finished")
 	checkMessages(t, "", "exit 0").want(t, 1, "has not finished")
+}
+
+func TestCheckPlanFindsTheOutagesInTheDiff(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+
+	const running, linkDown = `"status":"running","devices":{"net0":"virtio"}`, `"network":{"net0":{"link_down":true}}`
+	for _, test := range []struct{ before, after, want string }{
+		{running, `"power":"stopped"`, "power to stopped"},
+		{running, `"power":"paused"`, "power to paused"},
+		{running, linkDown, "link_down of net0"},
+		{running, `"power":"running","network":{"net0":{"link_down":false},"net1":{"link_down":true}}`, ""},
+		{running + "," + linkDown, linkDown, ""},
+		{running + `,"power":"stopped"`, `"power":"stopped"`, ""},
+		{`"status":"stopped"`, `"power":"stopped"`, ""},
+	} {
+		for _, kind := range []string{"proxmox_vm", "proxmox_container"} {
+			diff := fmt.Sprintf(`{"resource_changes":[{"address":"a","type":%q,"change":{"actions":["update"],"before":{%s},"after":{%s}}}]}`, kind, test.before, test.after)
+			got := checkSavedPlan(t, plannedChange("a", kind, "update")+planFinished, diff, "exit 0")
+			if test.want == "" {
+				got.want(t, 0, "no downtime")
+			} else {
+				got.want(t, 2, "NOT ALLOWED: downtime: a: plan to set "+test.want)
+			}
+		}
+	}
 }
 
 func TestCheckPlanAllowsOnlyTheListedAddresses(t *testing.T) {

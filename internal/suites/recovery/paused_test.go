@@ -17,9 +17,7 @@ func TestRestartAroundAPause(t *testing.T) {
 			return settle(t, vm, protocol.Update, config).Planning
 		}
 
-		said := change("paused", 2)
-		said.Without("is paused").Single(t, "is restarted by this apply")
-		said.Without("is restarted").Single(t, "is paused by this apply")
+		change("paused", 2).Single(t, "is restarted by this apply")
 		vm.State.Want(t, object{"status": "paused", "reboot_required": []any{}})
 		change("paused", 1).Single(t, "Changes are pending", `set power = "running" and reboot = "auto"`)
 		vm.State.Want(t, object{"status": "paused", "reboot_required": []any{"cores"}})
