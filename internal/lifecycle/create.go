@@ -147,7 +147,11 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 	if s.Storage != "" {
 		o.scope[map[guestconfig.Kind]string{guestconfig.KindVM: "images", guestconfig.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
 	}
-	return createGuest(ctx, c, o)
+	created, err := createGuest(ctx, c, o)
+	if err == nil && s.target() != "" {
+		volumesDue.Put(c.Facts, s.UID, c.Clock.Now().Add(lateVolumeWait))
+	}
+	return created, err
 }
 
 // ContainerSpec describes a container to create from an OS template.

@@ -56,7 +56,7 @@ func CheckImportSource(ctx context.Context, c *proxmox.Client, node, volid strin
 	if err != nil || !status.Running() {
 		return false, err
 	}
-	if _, marked := observed.Config().Marker(); marked && c.VMIDRange().Contains(owner) {
+	if _, marked := observed.Config().Marker(); marked && c.GuestRange().Contains(owner) {
 		return true, nil
 	}
 	return false, &ImportSourceError{

@@ -31,15 +31,6 @@ func (e *MissingVolumeError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *MissingVolumeError) Unwrap() error { return e.Err }
 
-// UnseenVolumeError reports that a resize has failed because the node keeps responding that the volume does not
-// exist.
-type UnseenVolumeError struct{ Err error }
-
-func (e *UnseenVolumeError) Error() string { return e.Err.Error() }
-
-// Unwrap returns Err.
-func (e *UnseenVolumeError) Unwrap() error { return e.Err }
-
 // Listing is what a storage's volume list shows about one volume. It is the zero value if the token cannot see the
 // list.
 type Listing struct {

@@ -156,11 +156,15 @@ func performUnlocked(
 			}
 			return err
 		})
-		var wait *mustWaitError
-		if !errors.As(err, &wait) {
-			return used, err
+		if err == nil {
+			return used, nil
 		}
-		if own, _, err = AwaitState(ctx, c, guest, nil, wait.steps); err != nil {
+		if wait, mustWait := errors.AsType[*mustWaitError](err); mustWait {
+			own, _, err = AwaitState(ctx, c, guest, nil, wait.steps)
+		} else {
+			own, err = nil, awaitLateVolume(ctx, c, guest, err)
+		}
+		if err != nil {
 			return used, err
 		}
 	}

@@ -50,10 +50,12 @@ type Client struct {
 	options Options
 	// managesTemplates is set if the guests that this client manages are templates.
 	managesTemplates bool
-	limits           *limiter.Limiter
-	wire             *wire.Client
-	quorum           *quorumCache
-	watches          *taskWatches
+	// guestRange is the range of the guests, in a client that manages templates.
+	guestRange VMIDRange
+	limits     *limiter.Limiter
+	wire       *wire.Client
+	quorum     *quorumCache
+	watches    *taskWatches
 	// unreachable is the error of a [Client.CheckLogin] that reached no node.
 	unreachable error
 }
@@ -80,7 +82,7 @@ func New(o Options) (*Client, error) {
 func (c *Client) Templates() *Client {
 	t := &Client{
 		Clock: c.Clock, View: c.View, Facts: c.Facts, options: c.options, limits: c.limits, wire: c.wire, quorum: c.quorum, watches: c.watches,
-		managesTemplates: true,
+		managesTemplates: true, guestRange: c.GuestRange(),
 	}
 	t.options.VMIDRange, t.options.ReservationPool = c.options.TemplateRange, ""
 	t.initServices()
@@ -180,6 +182,14 @@ const loginCheckTimeout = 15 * time.Second
 
 // VMIDRange returns the client's VMID range.
 func (c *Client) VMIDRange() VMIDRange { return c.options.VMIDRange }
+
+// GuestRange returns the range of the managed guests that are not templates, also in a client that manages templates.
+func (c *Client) GuestRange() VMIDRange {
+	if c.managesTemplates {
+		return c.guestRange
+	}
+	return c.options.VMIDRange
+}
 
 // Limits returns the concurrency limits.
 func (c *Client) Limits() limiter.Limits { return c.options.Limits }

@@ -18,6 +18,7 @@ import (
 // contentNames maps storage content types to their display names.
 var contentNames = map[string]string{
 	"images": "disk images", "iso": "ISO images", "rootdir": "container volumes", "vztmpl": "container templates", "import": "images for import",
+	"backup": "backups", "snippets": "snippets",
 }
 
 // CheckNode adds an error if a node does not exist or is offline. The provider's ignore_checks can turn the error about

@@ -9,8 +9,7 @@ import (
 )
 
 // linkedCloneAdvice returns advice for a template that PVE has not deleted because it has linked clones, with the names
-// of the clones. The plan cannot report this, because it does not know whether the run destroys the managed clones
-// first.
+// of the clones. A plan does not know what becomes of the clones that it does not include.
 func (d *Deletion) linkedCloneAdvice(ctx context.Context, err error) (advice []string) {
 	if !strings.Contains(err.Error(), "in use by linked clone") {
 		return nil
@@ -26,6 +25,6 @@ func (d *Deletion) linkedCloneAdvice(ctx context.Context, err error) (advice []s
 	if len(names) > 0 {
 		advice = []string{"The template has linked clones:\n" + losses.Bullets(names)}
 	}
-	return append(advice, "Destroy or replace all of its linked clones first. If they set the reinstall attribute, set lifecycle { create_before_destroy = true } "+
+	return append(advice, "Make its linked clones full copies by moving their disks to another storage, or destroy or replace them first. If they set the reinstall attribute, set lifecycle { create_before_destroy = true } "+
 		"on the template, or reinstall them in an apply that keeps the template. A disk that a reinstall keeps stays linked until it is moved to another storage.")
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -86,7 +85,7 @@ func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes ma
 	}
 	for _, slot := range slots {
 		size := settings.BytesOf(sizes[slot])
-		before, err := v.resize(ctx, slot, size)
+		before, err := lifecycle.Grow(ctx, v.Client, v.Guest, v.Permission.Take(), slot, size, progress(ctx))
 		if err == nil {
 			err = v.checkSize(ctx, before, slot, size)
 		}
@@ -96,27 +95,6 @@ func (v *Volumes) Grow(ctx context.Context, config *guestconfig.Config, sizes ma
 		v.Grown[slot] = size
 	}
 	return nil
-}
-
-// resizeAttempts is how often a resize is tried while the node does not see the volume. The pauses add up to ten
-// seconds.
-const resizeAttempts = 5
-
-// resize grows one volume, and returns the guest's configuration from before the resize. On NFS, a node may not see a
-// volume right after it was cloned or moved there, so that error is retried.
-func (v *Volumes) resize(ctx context.Context, slot string, size codec.Size) (*guestconfig.Config, error) {
-	for attempt := 1; ; attempt++ {
-		before, err := lifecycle.Grow(ctx, v.Client, v.Guest, v.Permission.Take(), slot, size, progress(ctx))
-		if !apierrors.IsVolumeNotFound(err) {
-			return before, err
-		}
-		if attempt == resizeAttempts {
-			return before, &lifecycle.UnseenVolumeError{Err: err}
-		}
-		if ended := v.Client.Clock.Sleep(ctx, time.Duration(attempt)*time.Second); ended != nil {
-			return before, fmt.Errorf("%w: %w", ended, &lifecycle.UnseenVolumeError{Err: err})
-		}
-	}
 }
 
 // explainIfMissing wraps the error of a resize or a move in a [lifecycle.MissingVolumeError] if the storage does not

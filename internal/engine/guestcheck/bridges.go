@@ -103,13 +103,25 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		if bridge.IsUsable() || isInUse(ctx, c, name, guestnet.NeedsBridge) {
 			continue
 		}
-		if listed {
+		switch {
+		case listed:
 			rejectInactiveBridge(ctx, c, f, name, wanted[name])
-		} else if canUseBridge(ctx, c, f, name) {
+		case isVNet(ctx, c, name):
+			clustercheck.ReportMissing(ctx, c.Client, forecast.Bridge, wanted[name], fmt.Sprintf("VNet %q is not applied on node %s", name, c.Node), applyVNet, &f.Diagnostics)
+		case canUseBridge(ctx, c, f, name):
 			clustercheck.ReportMissing(ctx, c.Client, forecast.Bridge, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
 				"The token can use these bridges on that node: "+strings.Join(all, ", ")+". Proxmox VE does not list a bridge from /etc/network/interfaces.d, although guests can use it.", &f.Diagnostics)
 		}
 	}
+}
+
+const applyVNet = "A VNet exists on a node once the SDN is applied, if the nodes of its zone include that node. " +
+	"Add a proxmox_sdn_apply and name it in the guest's depends_on, or use Apply under Datacenter > SDN."
+
+// isVNet reports whether the SDN's configuration has a VNet, applied or not, that the token can see.
+func isVNet(ctx context.Context, c *guestplan.Change, name string) bool {
+	vnets, _ := c.Client.View.List(ctx, proxmox.VNetsPath, nil, nil) // It only chooses the advice.
+	return slices.ContainsFunc(vnets, func(vnet proxmox.Object) bool { return vnet["vnet"] == name })
 }
 
 // rejectInactiveBridge rejects a bridge that is in the node's network configuration but not active, if the guest is
@@ -130,6 +142,7 @@ func Bridges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		checkBridges(ctx, c, f, bridges)
 		checkBridgesAtStart(ctx, c, f, bridges)
 		checkVLANs(ctx, c, f)
+		warnOfOldVLANDevices(ctx, c, f)
 	}
 }
 
@@ -159,8 +172,11 @@ func checkBridgesAtStart(ctx context.Context, c *guestplan.Change, f *guestplan.
 		case bridge.IsUsable(), isInUse(ctx, c, name, guestnet.NeedsBridge):
 		case listed:
 			rejectInactiveBridge(ctx, c, f, name, at)
-		// An earlier error may be a missing privilege, which would also hide the bridge from the list.
-		case c.Creates() && !f.HasError():
+		case !c.Creates(), f.HasError(): // An earlier error may be a missing privilege, which would also hide the bridge from the list.
+		case isVNet(ctx, c, name):
+			f.MayNotRun(forecast.Bridge.Finds(at, "A guest may not start: an inherited VNet is not applied",
+				fmt.Sprintf("%s of %s inherits the VNet %s, which node %s does not list. %s", slot, plannedName(c), name, c.Node, applyVNet)))
+		default:
 			f.MayNotRun(forecast.Bridge.Finds(at, "A guest may not start: an inherited bridge is missing",
 				fmt.Sprintf("%s of %s inherits the bridge %s, which node %s does not list. Set the bridge of network.%[1]s to one that the node has. "+
 					"If this apply creates %[3]s, name its resource in depends_on. "+

@@ -55,6 +55,33 @@ func checkVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	}
 }
 
+// warnOfOldVLANDevices warns of the restart of a guest whose bridge has become VLAN-aware while it was running.
+func warnOfOldVLANDevices(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if !c.UpdatesInPlace() || c.Moves() {
+		return
+	}
+	after := c.After()
+	if after.GoesDown == predict.No || after.Up == predict.No {
+		return
+	}
+	for _, slot := range after.Wanted.Keys(guestconfig.NetworkSlots) {
+		port := pluggedPort(c, after.Wanted.Get(slot))
+		if port.VLAN == "" || port != pluggedPort(c, c.Before().Current.Get(slot)) {
+			continue
+		}
+		card := guestnet.OldVLANDevice{Node: c.Node, Bridge: port.Bridge, VMID: c.State.VMID()}.Port(ctx, c.Client, c.Kind.Kind)
+		if card == "" {
+			continue
+		}
+		bridges, _ := c.Client.View.Bridges(ctx, c.Node)
+		if bridge, _ := bridges.Lookup(port.Bridge); bridge.VLANAware {
+			f.AddAttributeWarning(settings.At("network").AtMapKey(slot), "Guests lose their network when they restart on a changed bridge",
+				fmt.Sprintf("%s of %s has no network after the restart. Reboot node %s first. Or stop the guests in VLAN %s of %s, run `ip link delete %s.%[4]s` on the node, and start them again. "+
+					"%[5]s has become VLAN-aware while the guest was running, and that old VLAN device takes the traffic.", slot, plannedName(c), c.Node, port.VLAN, port.Bridge, card))
+		}
+	}
+}
+
 // KeptVLANs rejects a guest that keeps running with its VLAN on a bridge whose vlan_aware the same run turns off.
 func KeptVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.UpdatesInPlace() || c.Moves() {

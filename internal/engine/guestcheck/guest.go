@@ -51,12 +51,14 @@ func warnOfUncheckedTemplate(ctx context.Context, c *guestplan.Change, f *guestp
 	}
 }
 
-// NewGuest checks a new guest's VMID and pool, and that the token can create it.
+// NewGuest checks a new guest's VMID and pool, and that the token can create it. If it cannot, the later checks are
+// skipped, so the other privileges that the configuration needs are reported here.
 func NewGuest(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.Creates() {
 		return
 	}
 	if !CanCreate(ctx, c, f) {
+		checkRemainingPrivileges(ctx, c, f)
 		f.Halt()
 		return
 	}

@@ -10,11 +10,13 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
+	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -170,4 +172,20 @@ func checkPrivileges(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	for _, use := range slices.Concat(uses, settingUses(c), serviceUses(c), rollingUses(c)) {
 		Can(ctx, c, f, use)
 	}
+}
+
+// checkRemainingPrivileges checks the privileges for the settings and the bridges of a guest that the token cannot create.
+func checkRemainingPrivileges(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	// The first error has reported a token without any privilege, and privileges that cannot be read.
+	if granted, err := c.Client.View.Permissions(ctx); err != nil || granted.Empty() {
+		return
+	}
+	checkPrivileges(ctx, c, f, nil)
+	var ports []guestnet.Port
+	for _, slot := range c.After().Wanted.Keys(guestconfig.NetworkSlots) {
+		if port, isKnown := portOf(c.After().Guest, slot); isKnown {
+			ports = append(ports, port)
+		}
+	}
+	requirePrivileges(ctx, c, f, "connect the "+c.Kind.String()+" to its networks", nil, ports)
 }

@@ -195,7 +195,16 @@ func RejectShrinking(c *guestplan.Change, f *guestplan.Findings, at path.Path, s
 		f.AddAttributeWarning(at, "A new guest gets a larger volume than configured", detail+" The next plan fails until you do.")
 	case c.Device(slot) == "" || c.RunsReinstall: // Replacing the guest would not help: it would get the same source.
 		f.AddAttributeError(at, summary, detail)
-	default:
+	case isSystemSlot(c, slot), c.Kind.IsTemplate(c.State):
 		f.AddAttributeError(at, summary, detail+explain.TaintRemedy(c.Kind.String()))
+	default:
+		f.AddAttributeError(at, summary, detail+" For a smaller one, also add a new volume in a free slot, copy the data inside the guest, and then remove "+slot+"."+
+			explain.TaintRemedy(c.Kind.String()))
 	}
+}
+
+// isSystemSlot reports whether a slot has the guest's root volume or boot disk.
+func isSystemSlot(c *guestplan.Change, slot string) bool {
+	boot, _ := (&guestconfig.Config{Current: c.Before().Current.Texts()}).BootDisk()
+	return slot == "rootfs" || slot == boot
 }

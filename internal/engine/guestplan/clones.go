@@ -33,6 +33,7 @@ func (d *Draft) PlanLinked(forces bool) {
 func checkTemplateDestroy(ctx context.Context, r *guests.Resource, from tfsdk.State, diags *diag.Diagnostics) {
 	if state := settings.Load(ctx, from, diags); r.Kind.IsTemplate(state) {
 		checkLinkedClones(ctx, r, state.VMID(), diags)
+		rejectStayingClones(ctx, r, state.VMID(), diags)
 	}
 }
 

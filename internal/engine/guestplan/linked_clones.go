@@ -8,14 +8,17 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/inuse"
+	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// checkLinkedClones rejects the destroy of a template that has unmanaged linked clones, once per run. Managed clones
-// are left to the apply, because the run can replace them first.
+// checkLinkedClones rejects the destroy of a template that has unmanaged linked clones, once per run. The run can
+// replace the managed clones first.
 func checkLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags *diag.Diagnostics) {
 	if vmid == 0 || !r.Ready() {
 		return
@@ -38,9 +41,54 @@ func rejectLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags
 	}
 	if len(unmanaged) > 0 {
 		diags.AddError(fmt.Sprintf("Cannot destroy template %d: it has linked clones that this provider does not manage", vmid),
-			strings.Join(unmanaged, "\n")+"\n\nDestroy them, or make them full copies by moving their disks to another storage. "+
+			strings.Join(unmanaged, "\n")+"\n\nMake them full copies by moving their disks to another storage, or destroy them. "+
 				"To leave the template in place, remove it from the state instead.")
 	}
+}
+
+// rejectStayingClones rejects the removal of a template if the plan of a linked clone keeps a volume that depends on it.
+// The CLI plans them in either order, so the later plan fails. It is not for a replacement, because the first plan of a
+// clone does not show replace_triggered_by.
+func rejectStayingClones(ctx context.Context, r *guests.Resource, template int, diags *diag.Diagnostics) {
+	if template == 0 || !r.Ready() || r.Data.Command.Destroys || diags.HasError() {
+		return
+	}
+	clones, _ := guests.LinkedClonesOf(ctx, r.Kind, r.Data.Client, template, func(string) bool { return true }) // checkLinkedClones reports the error.
+	var names []string
+	for _, clone := range clones {
+		clone.Type = string(r.Kind.Kind)
+		names = append(names, clone.Describe())
+	}
+	report := func(ctx context.Context, diags *diag.Diagnostics) {
+		tfbase.OnceInPlans(ctx, r.Data.Client.Facts, fmt.Sprint("kept clones of ", template), func() {
+			diags.AddError(fmt.Sprintf("Cannot destroy template %d: this plan keeps a linked clone of it", template),
+				fmt.Sprintf("Proxmox VE does not destroy a template while these depend on it:\n%s\n\n"+
+					"Keep the template until you have made them full copies, by moving their disks to another storage. Or destroy them too.", losses.Bullets(names))+pastRefusal)
+		})
+	}
+	for _, clone := range clones {
+		if r.Data.Run().RecordObjection(clone.VMID, run.Objection{Tie: tieToTemplate(ctx, r, clone, template), Report: report}) {
+			report(ctx, diags)
+		}
+	}
+}
+
+// tieToTemplate returns the volumes of a linked clone that are based on a template. There are none if the clone cannot be read.
+func tieToTemplate(ctx context.Context, r *guests.Resource, clone proxmox.Resource, template int) run.Tie {
+	tie := run.Tie{IsOfNode: true} // A migration may move the volumes.
+	if clone.Node == "" {
+		return tie
+	}
+	config, err := r.Data.Client.View.GuestConfig(ctx, r.Kind.Kind, clone.Node, clone.VMID)
+	if err != nil {
+		return tie
+	}
+	for _, volid := range config.Volumes() {
+		if base, _, isLinked := strings.CutLast(volid, "/"); isLinked && strings.Contains(base, fmt.Sprintf("-%d-", template)) {
+			tie.References = append(tie.References, run.Reference{Device: inuse.Drive, Name: volid})
+		}
+	}
+	return tie
 }
 
 // Identify reads a guest's name, and whether the guest has this provider's ownership marker. The cluster's resource

@@ -74,7 +74,7 @@ var Replication = &settings.Group{
 		},
 		{
 			Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1},
-			Doc: "The bandwidth limit in MB/s. Unlimited by default.",
+			Doc: "The bandwidth limit in megabytes per second, not megabits. Unlimited by default.",
 		},
 		{
 			Name: "comment", Key: "comment", Place: settings.Whole{},

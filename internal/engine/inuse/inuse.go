@@ -132,10 +132,20 @@ func (u GuestUse) Find(ctx context.Context, c *objects.Change, summary, object, 
 	return u.users(ctx, c, object, false), objects.Effect{Summary: summary, Consequence: "These guests use " + object, Remedy: remedy}
 }
 
-// Warn adds a warning that lists the guests which use the object, except the guests that this run plans to destroy.
+// Warn adds a warning that lists the guests which use the object. It omits templates, which never run, and the guests
+// that this run has planned to destroy or to take off the object.
 func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, remedy string) {
-	guests, effect := u.Find(ctx, c, summary, object, remedy)
-	c.WarnOfUsers(guests, effect)
+	affected := u
+	affected.Matches = func(config *guestconfig.Config) bool {
+		return !config.Template() && !u.isPlannedToEnd(c, config) && u.isIn(config)
+	}
+	c.WarnOfUsers(affected.Find(ctx, c, summary, object, remedy))
+}
+
+// isPlannedToEnd reports whether an earlier plan of the run ends a guest's use of the object.
+func (u GuestUse) isPlannedToEnd(c *objects.Change, config *guestconfig.Config) bool {
+	outlook := c.Data().Run().Guest(config.VMID).Outlook
+	return u.Refers != nil && outlook != nil && outlook.Ends(u.BlockerOf(config).Tie)
 }
 
 // UnlessChanged is appended to the summary of a warning about dependents that the same apply may change so that they

@@ -97,7 +97,7 @@ func addLogin(attributes map[string]schema.Attribute) {
 			"After a change, the former user stays in the guest with its keys and password.",
 	}
 	attributes["ssh_keys"] = schema.ListAttribute{
-		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), login{seed.Login{Keys: []string{given}}}},
+		Optional: true, ElementType: types.StringType, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey(), login{seed.Login{Keys: []string{given}}}},
 		MarkdownDescription: "The user's public SSH keys, in addition to those in `user_data`. A string may contain several, one per line, with blank lines and comments between them. " +
 			"At the next boot, [added keys work and removed ones do not](../guides/seeds.md#revoke-a-key), and the user data does not run again.",
 	}

@@ -145,7 +145,7 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	}
 	v, _ := FindVolume(s.Config(), volid, "")
 	if v.Name == "" || !HoldsVolumes(s.Config()) {
-		return HeldVolume{}, fmt.Errorf("%s %w: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes. Import it as a proxmox_volume first", volid, ErrNotHeld, owner.VMID)
+		return HeldVolume{}, fmt.Errorf("%s %w: its owner, VM %d, is not one of the stopped helper VMs that the provider keeps for volumes", volid, ErrNotHeld, owner.VMID)
 	}
 	return v, nil
 }

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,6 +66,9 @@ func takeSnapshot(
 		}
 		return lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"snapshot", progress, func(own *proxmox.Owned) (codec.UPID, error) { return service.Snapshot(ctx, own, r) })
 	})
+	if apierrors.IsSnapshotUnsupported(err) {
+		err = cmp.Or(CheckNoHostPath(own.Config()), err)
+	}
 	if err != nil {
 		return proxmox.Snapshot{}, freeSavedMemory(ctx, c, guest, r, err)
 	}

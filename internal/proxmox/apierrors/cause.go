@@ -313,9 +313,6 @@ func IsUnauthorized(err error) bool { return HasStatus(err, http.StatusUnauthori
 // IsDigestMismatch reports whether someone else changed the configuration after it was read.
 func IsDigestMismatch(err error) bool { return matchesAny(reasons(err), textDigest) }
 
-// IsNotImplemented reports whether this PVE version does not have the call.
-func IsNotImplemented(err error) bool { return HasStatus(err, http.StatusNotImplemented) }
-
 // IsLostResponse reports whether the error is a [*LostResponseError].
 func IsLostResponse(err error) bool {
 	var e *LostResponseError

@@ -138,7 +138,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textPaused, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking, textReplicated,
 		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError, textNoSnapshots,
-		textNoCPUModel,
+		textNoCPUModel, textUnseenVolume,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !matchesAny(said, lazyregexp.New(alternative)) {

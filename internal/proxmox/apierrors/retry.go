@@ -80,7 +80,7 @@ func CanKeepPolling(err error) bool {
 		return true
 	}
 	var e *Error
-	return errors.As(err, &e) && e.Status >= http.StatusInternalServerError && !IsNotImplemented(err)
+	return errors.As(err, &e) && e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented
 }
 
 // CanRetryGuardedChange is [CanRetryChange] for a change with a digest, which is also retried if

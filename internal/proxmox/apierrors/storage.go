@@ -3,7 +3,6 @@ package apierrors
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
@@ -52,8 +51,11 @@ func IsReplicated(err error) bool { return matchesAny(reasons(err), textReplicat
 // IsShrinking reports whether a resize was rejected because the volume is larger than requested.
 func IsShrinking(err error) bool { return matchesAny(reasons(err), textShrinking) }
 
+// Only the storage layer puts the volume's ID in quotes.
+var textUnseenVolume = lazyregexp.New(`volume '?[^\s':]+:[^']+'? does not exist`)
+
 // IsVolumeNotFound reports whether a node has found no file or device for a volume.
-func IsVolumeNotFound(err error) bool { return strings.HasPrefix(NotFound(err), "volume '") }
+func IsVolumeNotFound(err error) bool { return matchesAny(reasons(err), textUnseenVolume) }
 
 var textBrokenRBDList = lazyregexp.New(`rbd: listing images failed: \(2\)`)
 

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // guestDevice is a network device of a guest, managed or not.
@@ -185,6 +186,10 @@ func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.N
 	var order []group
 	affected := map[group][]objects.User{}
 	for _, device := range devices {
+		if e.isPlannedToLeave(device) {
+			continue
+		}
+		e.noteOldVLANDevice(ctx, device, before, after)
 		effects := []guestEffect{
 			device.effectOnPath(before, after), device.effectOnFiltering(before, after), device.effectOnVLANDevice(before, after), device.effectOnMTU(before, after),
 			device.effectOnGateway(before, after),
@@ -208,6 +213,23 @@ func (e *networkEdit) warnOfGuests(ctx context.Context, before, after netmodel.N
 			e.diags.AddWarning(each.summary, fmt.Sprintf("These guests on %s of node %s %s: %s. %s\n\nIgnore those that this plan also changes accordingly.",
 				each.bridge, e.node, each.what, objects.JoinNames(guests), each.remedy))
 		}
+	}
+}
+
+// isPlannedToLeave reports whether an earlier plan of the run takes the guest of a device off its bridge.
+func (e *networkEdit) isPlannedToLeave(device guestDevice) bool {
+	outlook := e.data.Run().Guest(device.guest.VMID).Outlook
+	return outlook != nil && outlook.Ends(run.Tie{References: []run.Reference{{Device: inuse.Network, Name: device.bridge}}, IsOfNode: true})
+}
+
+// noteOldVLANDevice tells the later plans of a running guest that its bridge becomes VLAN-aware under it.
+func (e *networkEdit) noteOldVLANDevice(ctx context.Context, d guestDevice, before, after netmodel.Network) {
+	if d.effectOnVLANDevice(before, after).summary == "" || !after.IsVLANAware(d.bridge) {
+		return
+	}
+	if status, err := e.data.Client.Guests(d.guest.Kind).Status(ctx, e.node, d.guest.VMID); err == nil && status.IsUp() {
+		old := guestnet.OldVLANDevice{Node: e.node, Bridge: d.bridge, VMID: d.guest.VMID}
+		old.Note(e.data.Client, status, before.Ports(d.bridge)[0])
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 var _ tfbase.Importable = (*Resource)(nil)
@@ -94,8 +95,18 @@ func checkStorages(ctx context.Context, client *proxmox.Client, guest proxmox.Gu
 	case volume != "":
 		diags.AddAttributeError(path.Root("vmid"), summary, "After this apply it has "+volume+". "+explain.NoSnapshotsRemedy)
 	case !isChanged:
-		if able, err := client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, guest.VMID); err == nil && !able {
+		if able, err := client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, guest.VMID); err != nil || able {
+			return
+		}
+		config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
+		if err != nil {
+			return // The apply reports the cause.
+		}
+		switch hostPath := volumes.CheckNoHostPath(config); {
+		case hostPath == nil:
 			diags.AddAttributeError(path.Root("vmid"), summary, explain.NoSnapshotsRemedy)
+		case run.Of(client.Facts).Guest(guest.VMID).Update == nil: // An update may remove the path first.
+			explain.AddAttributeError(diags, path.Root("vmid"), "create a snapshot of "+guest.String(), hostPath)
 		}
 	}
 }

@@ -43,7 +43,7 @@ var replicationJob = objects.Kind{
 				"shows no diff while the guest is on this node or any of the guest's jobs has this target.",
 		},
 		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: rows.CalendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
-		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in MB/s. Defaults to no limit."},
+		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in megabytes per second, not megabits. Defaults to no limit."},
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
 		rows.Comment(settings.Comment),
 		{Name: "source", Key: "source", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{}, Doc: "The node that the guest is on."},

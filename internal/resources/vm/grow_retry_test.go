@@ -19,7 +19,7 @@ func TestResizeWaitsForAClonedVolumeToAppear(t *testing.T) {
 	labtest.EachVersion(t, func(t *testing.T, version string) {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			d, fault := newDevice(t, version), unseenVolume
-			fault.Times = 4
+			fault.Times = 10
 			labtest.InjectTask(t, d.lab.Lab, fault)
 			if said := d.run(t, protocol.Step{Config: grownOnNFS}).Applying; len(said) != 0 {
 				t.Error(said)
@@ -35,13 +35,14 @@ func TestResizeGivesUpOnAVolumeThatDoesNotAppear(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		d, fault := newDevice(t, labtest.Version()), unseenVolume
-		fault.Times = 5
-		labtest.InjectTask(t, d.lab.Lab, fault)
+		fault.Times = -1
+		injected := labtest.InjectTask(t, d.lab.Lab, fault)
 		failed := d.Run(t, protocol.Step{Config: grownOnNFS}).Applying.Errors()
 		failed.WantContains(t, "the node does not see the volume", "apply again")
 		if failed.Contains("depends_on") {
 			t.Errorf("the provider has created the volume itself: %s", failed)
 		}
+		d.lab.Faults().Remove(injected)
 		d.run(t, protocol.Step{Config: grownOnNFS})
 	})
 }

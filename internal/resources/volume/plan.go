@@ -367,7 +367,8 @@ func checkGrowth(ctx context.Context, client *proxmox.Client, v volumes.HeldVolu
 	}
 	if plan.size() < actual && !actual.Satisfies(plan.size()) {
 		diags.AddAttributeError(here, fmt.Sprintf("Cannot shrink %s", state),
-			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v.", actual, settings.InGiB(actual))+explain.TaintRemedy("volume"))
+			fmt.Sprintf("Its size is %s, and Proxmox VE cannot shrink a volume. Set size_gib to at least %v. "+
+				"For a smaller one, also add a new proxmox_volume, and copy the data inside the guest.", actual, settings.InGiB(actual))+explain.TaintRemedy("volume"))
 		return
 	}
 	_, err := volumes.ResizingUser(ctx, client, v)

@@ -40,9 +40,12 @@ var (
 	// Group avoids a leftover: a plan of resources/firewall replaces the resource that created this security
 	// group, so the new resource owns the group.
 	Group = Kind{Name: "group", TTL: 14 * day, InDataDir: true}
+	// VLANDevice warns of a restart: a bridge becomes VLAN-aware under this running guest. Its content has the guest's
+	// process ID and the bridge's port. Package engine/guestnet writes and reads it.
+	VLANDevice = Kind{Name: "vlan", TTL: 14 * day, InDataDir: true}
 	// Receipt keeps lifecycle/volumes from creating a second volume: the creation of this one never returned.
 	Receipt = Kind{Name: "receipt"}
 )
 
 // Kinds lists every kind of note.
-var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, Promised, VMID, Command, Group, Receipt}
+var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, Promised, VMID, Command, Group, VLANDevice, Receipt}

@@ -76,7 +76,7 @@ var causes = []cause{
 		})
 	}),
 	because(`VMID is already in use|^vmid \d+ is taken|not managed by this provider`, complaint.hasOtherGuests),
-	because(`in use by linked clone`, func(c complaint) bool {
+	because(`in use by linked clone|keeps a linked clone of it`, func(c complaint) bool {
 		return c.hasOtherGuests() || len(c.stayingClonesOf(c.said)) > 0 || c.hasUnorderedClone()
 	}),
 	because(`Cannot delete volume.*is in use`, func(c complaint) bool {

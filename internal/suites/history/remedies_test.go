@@ -172,7 +172,7 @@ var remedies = []struct {
 		r.guest, r.unmanaged[namesake] = r.now.guests[namesake], nil
 		r.inPVE("PUT", "/config", params{"delete": borrowedSlot})
 	}},
-	{regexp.MustCompile(`Destroy or replace all of its linked clones`), func(r refusal) {
+	{regexp.MustCompile(`Make its linked clones full copies|keeps a linked clone of it`), func(r refusal) {
 		for _, clone := range r.stayingClonesOf(r.said) {
 			r.address = clone
 			r.edit("reinstall", nil)

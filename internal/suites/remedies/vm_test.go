@@ -227,7 +227,7 @@ func TestVMAfterAnOperatorOrAFailure(t *testing.T) {
 			either(omit("disks.scsi1.size_gib")),
 		},
 		{
-			"Import it as a proxmox_volume first",
+			"import it as a proxmox_volume with the id adopt:local-zfs:vm-20050-disk-0",
 			do(inPVE(http.MethodPost, "/nodes/pve1/qemu", params{"vmid": 20050, "scsi0": "local-zfs:2"}), set("disks.scsi1.volume", "local-zfs:vm-20050-disk-0")),
 			either(beside(volume, imports("adopt:local-zfs:vm-20050-disk-0"))),
 		},

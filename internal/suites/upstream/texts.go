@@ -183,7 +183,7 @@ var watched = map[string][]text{
 	"pve-storage": {
 		{"textNotFound, textNoStorage", `"No such storage."`},
 		{"textNotFound, textNoStorage", `"storage '$storeid' does not exist\n"`},
-		{"textNotFound", `"volume '$storeid:$volname' does not exist\n"`},
+		{"textNotFound, textUnseenVolume", `"volume '$storeid:$volname' does not exist\n"`},
 		{"textNoStorage", `"storage '$storeid' is disabled\n"`},
 		{"textNoStorage", `"storage '$storeid' is not available on node '$node'\n"`},
 		{"textNoStorage", `"storage '$storeid' is not online\n"`},

@@ -21,12 +21,12 @@ func AddError(diags *diag.Diagnostics, action string, err error, more ...string)
 }
 
 // AddAttributeError is like [AddError] for an error caused by one attribute.
-func AddAttributeError(diags *diag.Diagnostics, at path.Path, action string, err error) {
+func AddAttributeError(diags *diag.Diagnostics, at path.Path, action string, err error, more ...string) {
 	if err == nil {
 		return
 	}
 	summary, detail := describe(action, err)
-	diags.AddAttributeError(at, summary, detail)
+	diags.AddAttributeError(at, summary, strings.Join(append([]string{detail}, more...), "\n\n"))
 }
 
 // AddWarning is like [AddError] for an error that does not stop the operation.

@@ -365,8 +365,9 @@ func missing(err error) (explanation, bool) {
 		}, true
 	case apierrors.IsNoBridge(err):
 		return explanation{
-			cause:  "the node has no such bridge",
-			remedy: "The proxmox_node data source lists a node's bridges. Bridges are configured per node, and a guest starts only on a node that has its bridge.",
+			cause: "the node has no such bridge",
+			remedy: "The proxmox_node data source lists a node's bridges. Bridges are configured per node, and a guest starts only on a node that has its bridge. " +
+				"A VNet exists only once the SDN is applied, so name proxmox_sdn_apply in the guest's depends_on.",
 		}, true
 	case apierrors.HAResourceInError(err) != "":
 		return explanation{
@@ -384,6 +385,11 @@ func missing(err error) (explanation, bool) {
 		return explanation{
 			cause:  "the storage is full",
 			remedy: "Free space on it, or choose another storage. Anything partly created is removed by Proxmox VE or shows in the next plan.",
+		}, true
+	case apierrors.IsRequestTooLarge(err):
+		return explanation{
+			cause:  "the request is too large",
+			remedy: "Proxmox VE accepts at most 512 KiB in one request. Shorten the longest setting, such as a list of SSH keys, and apply again.",
 		}, true
 	case apierrors.IsNotImplemented(err):
 		return explanation{

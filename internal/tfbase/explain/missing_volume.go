@@ -29,13 +29,13 @@ func missingVolume(err error) (explanation, bool) {
 	}, true
 }
 
-// unseenVolume explains a resize that has not found a volume which the guest's configuration names.
+// unseenVolume explains a change that has not found a volume which the guest's configuration names.
 func unseenVolume(err error) (explanation, bool) {
 	if _, ok := errors.AsType[*lifecycle.UnseenVolumeError](err); !ok {
 		return explanation{}, false
 	}
 	return explanation{
 		cause:  "the node does not see the volume",
-		remedy: "Check that the storage is mounted on the node, and apply again. On NFS, a new volume can take longer to appear than the ten seconds that the provider waits.",
+		remedy: "Check that the storage is mounted on the node, and apply again. On NFS, a new volume can take longer to appear than the minute that the provider waits.",
 	}, true
 }

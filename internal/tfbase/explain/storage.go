@@ -1,6 +1,11 @@
 package explain
 
-import "terraform-provider-proxmox/internal/proxmox/apierrors"
+import (
+	"errors"
+
+	"terraform-provider-proxmox/internal/lifecycle/volumes"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+)
 
 // storageFailure explains errors of a storage that is slow, dead or lacks its pool or a feature.
 func storageFailure(err error) (explanation, bool) {
@@ -19,6 +24,11 @@ func storageFailure(err error) (explanation, bool) {
 		}, true
 	case apierrors.IsBrokenRBDList(err):
 		return explanation{cause: "Ceph cannot list the storage's images", remedy: brokenRBDListRemedy}, true
+	case errors.As(err, new(*volumes.HostPathError)):
+		return explanation{
+			cause:  "it has a bind mount or a host device",
+			remedy: "Proxmox VE takes no snapshot of such a guest. Remove that mount point or disk first, or back up the guest instead.",
+		}, true
 	case apierrors.IsSnapshotUnsupported(err):
 		return explanation{cause: "its storage does not support snapshots", remedy: NoSnapshotsRemedy}, true
 	case apierrors.IsNoLogicalVolume(err):

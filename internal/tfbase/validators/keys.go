@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/textfile"
 )
@@ -18,6 +19,36 @@ func SSHKeys() validator.String {
 	return keyValidator{
 		want: "public SSH keys, one per line, such as \"ssh-ed25519 AAAA… me@example\"", check: textfile.SSHKeyProblems,
 		ifPrivate: "Use the public key: the file that ends in .pub, or the output of `ssh-keygen -y -f FILE`.",
+	}
+}
+
+// SomeSSHKey warns of a list whose elements contain no key, as when a key file is empty.
+func SomeSSHKey() validator.List { return someKeyValidator{} }
+
+type someKeyValidator struct{}
+
+func (someKeyValidator) Description(context.Context) string {
+	return "should contain a key unless it is empty"
+}
+
+func (v someKeyValidator) MarkdownDescription(ctx context.Context) string { return v.Description(ctx) }
+
+func (someKeyValidator) ValidateList(_ context.Context, req validator.ListRequest, resp *validator.ListResponse) {
+	files := req.ConfigValue.Elements()
+	for _, element := range files {
+		file, _ := element.(types.String)
+		if file.IsUnknown() {
+			return
+		}
+		for line := range strings.Lines(textfile.Decode(file.ValueString())) {
+			if key := textfile.Value(line); key != "" && !strings.HasPrefix(key, "#") {
+				return
+			}
+		}
+	}
+	if len(files) > 0 {
+		resp.Diagnostics.AddAttributeWarning(req.Path, "The SSH keys are empty, and allow no login",
+			fmt.Sprintf("%s has only blank lines and comments. Check the file or variable that it comes from. For no keys, use an empty list.", req.Path))
 	}
 }
 

@@ -64,7 +64,7 @@ var Table = &settings.Group{
 		},
 		{
 			Name: "ssh_keys", Source: settings.Local, Absent: types.ListNull(types.StringType),
-			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
+			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey()}},
 			Doc: "Public SSH keys for root inside the container. An entry may contain several keys, one per line, with blank lines and comments. " +
 				"They are set only when the container is created or reinstalled, and cannot be read back.",
 		},

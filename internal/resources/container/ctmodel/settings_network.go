@@ -67,7 +67,7 @@ var NetworkGroup = &settings.Group{
 		{
 			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{},
 			Live: settings.Immediate,
-			Doc:  "The rate limit in MB per second. Defaults to unlimited.",
+			Doc:  "The rate limit in megabytes per second, not megabits: `125` is 1 Gbit/s. Defaults to unlimited.",
 		},
 		{
 			Name: "mtu", Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 64, Most: 65535},

@@ -57,8 +57,19 @@ func checkAttach(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot 
 		remedy = "A new VM cannot attach a volume, also if it replaces another. Replace attach with size_gib or import_from, or remove the disk from the configuration."
 	case present != "":
 		remedy = "The volume is in " + present + ". Detach it first, in a separate apply: see " + guestcheck.SlotRecipe + "."
+	case codec.IsForeign(volume, c.State.VMID()):
+		remedy = reassignRemedy(c, codec.VolumeOwner(volume))
 	}
 	f.AddAttributeError(at.AtName("attach"), "Cannot attach "+volume+": it is not an unused volume of the VM", detail+" "+remedy)
+}
+
+// reassignRemedy is the way to give the VM a volume that the VM with the VMID owner has.
+func reassignRemedy(c *guestplan.Change, owner int) string {
+	if owner == c.State.VMID() {
+		return "It belongs to this VM, so use attach instead of volume."
+	}
+	return fmt.Sprintf("To take a disk from VM %d, detach it there, and give it to this VM in Proxmox VE with Disk Action > Reassign Owner, once this VM exists. "+
+		"Then set attach to the volume's new id.", owner)
 }
 
 // attached reports whether a disk already has the volume named in attach. The volume may have been

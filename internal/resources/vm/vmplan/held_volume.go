@@ -144,9 +144,14 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	v, err := volumes.LookUpVolume(ctx, c.Client, volid)
 	if err != nil {
 		lacksHolder := errors.Is(err, volumes.ErrNotHeld) || proxmox.HasOwnership(err, proxmox.Gone)
-		if !lacksHolder || !run.Managed.Has(c.Data.Facts, volid) { // Otherwise this run gives it a holder first.
-			explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err)
+		if lacksHolder && run.Managed.Has(c.Data.Facts, volid) { // This run gives it a holder first.
+			return
 		}
+		var remedies []string
+		if owner := codec.VolumeOwner(volid); errors.Is(err, volumes.ErrNotHeld) || (owner != 0 && !c.Client.VMIDRange().Contains(owner)) {
+			remedies = []string{reassignRemedy(c, owner), "If it is the only disk of a stopped VM that exists just to own it, import it as a proxmox_volume with the id adopt:" + volid + " instead."}
+		}
+		explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err, remedies...)
 		return
 	}
 	if !clustercheck.UseOfVolume(ctx, c.Client, volid).Check(ctx, c.Client, &f.Diagnostics) {

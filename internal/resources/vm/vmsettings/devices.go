@@ -74,7 +74,7 @@ var NetworkGroup = &settings.Group{
 		{
 			Name: "rate_mbps", Place: settings.Prop{Name: "rate"}, Form: settings.Number{},
 			Live: settings.Immediate,
-			Doc:  "The rate limit in MB/s.",
+			Doc:  "The rate limit in megabytes per second, not megabits: `125` is 1 Gbit/s.",
 		},
 		{
 			Name: "mtu", Place: settings.Prop{Name: "mtu"}, Form: settings.Integer{Least: 1, Most: 65520},
@@ -111,7 +111,7 @@ var CloudInitGroup = &settings.Group{
 		},
 		{
 			Name: "ssh_keys", Key: "sshkeys", Place: settings.Whole{},
-			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys())}},
+			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey()}},
 			Live: settings.AtCloudInit,
 			Doc: "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them. " +
 				"A key that you remove stays valid in the guest until you [revoke it](../guides/seeds.md#revoke-a-key).",

@@ -176,7 +176,7 @@ func isDisk(value string) bool {
 // limits, and a burst limit requires its base limit.
 var limitsGroup = &settings.Group{
 	Name: "limits",
-	Doc:  "Limits on the disk's bandwidth (MB/s) and IOPS, either combined or separate for reads and writes. `_max` is the burst limit, and `_max_seconds` the burst length.",
+	Doc:  "Limits on the disk's bandwidth (MB/s, which is megabytes) and IOPS, either combined or separate for reads and writes. `_max` is the burst limit, and `_max_seconds` the burst length.",
 	Settings: []settings.Setting{
 		bandwidthSetting("mbps", "mbps", "The combined read and write limit in MB/s."),
 		bandwidthSetting("mbps_max", "mbps_max", "The combined burst limit in MB/s; requires `mbps`."),
