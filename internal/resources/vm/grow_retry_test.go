@@ -36,7 +36,8 @@ func TestResizeGivesUpOnAVolumeThatDoesNotAppear(t *testing.T) {
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		d, fault := newDevice(t, labtest.Version()), unseenVolume
 		fault.Times = -1
-		injected := labtest.InjectTask(t, d.lab.Lab, fault)
+		injected, err := d.lab.Faults().AddTask(fault)
+		protocol.Must(t, err)
 		failed := d.Run(t, protocol.Step{Config: grownOnNFS}).Applying.Errors()
 		failed.WantContains(t, "the node does not see the volume", "apply again")
 		if failed.Contains("depends_on") {

@@ -79,6 +79,25 @@ func TestAccCheckPlan(t *testing.T) {
 	check("", "", change[0]).want(t, 0, "no downtime")
 }
 
+func TestAccCheckPlanReadsTheSavedPlan(t *testing.T) {
+	t.Parallel()
+	target := acctest.OnlyLab(t, "the guest uses the lab's template")
+	needJQ(t)
+	workspace := applied(t, target, `
+variable "power" { default = "running" }
+variable "down" { default = false }
+resource "proxmox_vm" "web" {
+  name     = "web"
+  template = 9000
+  power    = var.power
+  network  = { net0 = { link_down = var.down } }
+}
+`)
+	runScript(t, workspace, checkPlanScript, nil, "-var=power=stopped").want(t, 2, "NOT ALLOWED: downtime: proxmox_vm.web: plan to set power to stopped")
+	runScript(t, workspace, checkPlanScript, nil, "-var=down=true", "-out", "tfplan").want(t, 2, "NOT ALLOWED: downtime: proxmox_vm.web: plan to set link_down of net0")
+	acctest.MustRun(t, workspace, "apply", "tfplan")
+}
+
 func TestAccCheckPlanWithDisksBackupsAndStorages(t *testing.T) {
 	t.Parallel()
 	target := acctest.OnlyLab(t, "the guests use the lab's storages")
