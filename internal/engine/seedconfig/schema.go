@@ -126,7 +126,8 @@ func addText(attributes map[string]schema.Attribute, name string, check fileVali
 	addVersion(attributes, secret)
 }
 
-// addNetworkConfig adds the network configuration, which may be an object.
+// addNetworkConfig adds network_config to a schema, with its write-only twin and the twin's version. Both have a
+// dynamic type, because users write cloud-init's network configuration either as an HCL object or as YAML in a string.
 func addNetworkConfig(attributes map[string]schema.Attribute) {
 	const name = "network_config"
 	secret := name + "_wo"
