@@ -6,7 +6,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"log"
 	"os"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6/tf6server"
 
 	"terraform-provider-proxmox/internal/provider"
-	"terraform-provider-proxmox/internal/provider/statefile"
 )
 
 // version is set by the linker when a release is built.
@@ -23,20 +21,10 @@ var version = "dev"
 func main() {
 	debug := flag.Bool("debug", false, "run in debug mode: print how to attach, and wait")
 	showVersion := flag.Bool("version", false, "print the provider's address and version, and exit")
-	planFile := flag.String("remove-stale-marks", "",
-		"copy a state from stdin to stdout without the sensitive marks on *_wo attributes that this `plan.json` lacks (see REPAIRS.md)")
 	flag.Parse()
 
 	if *showVersion {
 		fmt.Fprintln(os.Stdout, provider.Address, version)
-		return
-	}
-
-	if *planFile != "" {
-		if err := removeStaleMarks(*planFile); err != nil {
-			fmt.Fprintln(os.Stderr, "Cannot remove the sensitive marks:", err)
-			os.Exit(1)
-		}
 		return
 	}
 
@@ -53,25 +41,4 @@ func main() {
 	if err := tf6server.Serve(provider.Address, serve, options...); err != nil {
 		log.Fatal(err)
 	}
-}
-
-// removeStaleMarks implements the one-time step of REPAIRS.md.
-func removeStaleMarks(planFile string) error {
-	plan, err := os.ReadFile(planFile) //nolint:gosec // The file that the user named.
-	if err != nil {
-		return err
-	}
-	state, err := io.ReadAll(os.Stdin)
-	if err != nil {
-		return err
-	}
-	state, removed, err := statefile.RemoveStaleMarks(state, plan)
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stdout.Write(state); err != nil {
-		return err
-	}
-	fmt.Fprintln(os.Stderr, "Sensitive marks removed:", removed)
-	return nil
 }

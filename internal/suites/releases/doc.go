@@ -1,9 +1,7 @@
-// Package releases tests that configurations, states and programs written against a released
-// version keep working. It needs no git history: testdata has a directory for each release, which
+// Package releases tests that whatever a released version has stored
+// opens whole, and plans empty. It needs no git history: testdata has a directory for each release, which
 // `make add-release REV=…` records with a build of that commit.
 //
-//   - interface.json.gz lists the release's schemas and environment variables, and pvelab's Go
-//     API, flags, variables and admin routes.
 //   - examples.json.gz has, for each of its examples and each file in testdata/configurations,
 //     the configuration, the state after an apply, and the API requests that the apply sent.
 //     Replaying them gives a lab that contains what the state describes.

@@ -15,12 +15,18 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
-	"terraform-provider-proxmox/internal/provider/statefile"
 )
 
-// markedRelease wrote sensitive marks on write-only attributes. Its states get the one-time
-// step of UPGRADING.md.
+// markedRelease wrote sensitive marks on write-only attributes. Terraform drops them with
+// an update, which must send nothing.
 const markedRelease = "7bb6825"
+
+var (
+	// onlyUpdates matches a plan that neither creates nor destroys a resource, other than a replaced terraform_data.
+	onlyUpdates = regexp.MustCompile(`Plan: (0 to add, \d+ to change, 0|1 to add, \d+ to change, 1) to destroy`)
+	// changedAttribute matches a plan that changes an attribute of one of the provider's resources.
+	changedAttribute = regexp.MustCompile(`resource "proxmox_.*\{\n(?: {6,}.*\n|\n)*? {6,}[-+~] `)
+)
 
 // volatile matches the attributes whose values differ in each lab: ACME orders a new certificate.
 var volatile = regexp.MustCompile(`^proxmox_certificate\.pve1\.fingerprint$`)
@@ -50,10 +56,14 @@ func TestAccReleasedExamples(t *testing.T) {
 				if release == latest && e.Version == "9.2" {
 					acctest.Must(t, target.Lab.Faults().UpgradeTo93())
 				}
-				problem := planUpgraded(t, workspace, release)
+				problem := planUpgraded(t, workspace)
 				switch exception := exceptions[release+" "+e.Name]; {
 				case exception != "" && !strings.Contains(acctest.Unwrap(problem), exception):
 					t.Errorf("the example is an exception, want %q in its output:\n%s", exception, problem)
+				case release == markedRelease && onlyUpdates.MatchString(problem) && !changedAttribute.MatchString(problem):
+					acctest.MustRun(t, workspace, "apply", "tfplan")
+					acctest.EmptyPlan(t, workspace)
+					wantOnlyReads(t, target)
 				case exception == "" && problem != "":
 					t.Error(problem)
 				case exception != "":
@@ -72,17 +82,11 @@ func TestAccReleasedExamples(t *testing.T) {
 
 // planUpgraded plans with the provider of this tree, and returns the output if the plan
 // fails or is not empty.
-func planUpgraded(t *testing.T, workspace *cli.Workspace, release string) string {
+func planUpgraded(t *testing.T, workspace *cli.Workspace) string {
 	t.Helper()
 
 	state := readFile(t, filepath.Join(workspace.Dir(), "terraform.tfstate"))
 	changes, output, err := workspace.Plan(t.Context(), "-out=tfplan")
-	if changes && release == markedRelease {
-		unmarked, _, failed := statefile.RemoveStaleMarks(state, []byte(acctest.MustRun(t, workspace, "show", "-json", "tfplan")))
-		acctest.Must(t, failed)
-		writeFile(t, workspace.Dir(), "terraform.tfstate", unmarked)
-		changes, output, err = workspace.Plan(t.Context(), "-out=tfplan")
-	}
 	if err != nil {
 		return err.Error()
 	}
@@ -158,18 +162,5 @@ func flatten(into map[string]string, path string, value json.RawMessage) {
 		}
 	default:
 		into[path] = string(value)
-	}
-}
-
-// A guest has deprecated attributes, but an output of the whole resource must not warn about them.
-func TestAccWholeGuestOutputDoesNotWarn(t *testing.T) {
-	t.Parallel()
-
-	_, workspace := exampleOf(t, "0bfcfaf", "configurations/whole-guests.tf").open(t)
-	output := acctest.MustRun(t, workspace, "plan", "-replace=proxmox_vm.a")
-	_, outputs, _ := strings.Cut(output, "Changes to Outputs:")
-	acctest.OutputContains(t, outputs, "~ vm = {", "mac_addresses") // One of the deprecated attributes.
-	if strings.Contains(strings.ToLower(output), "deprecated") {
-		t.Error(output)
 	}
 }

@@ -55,9 +55,3 @@ var removed = regexp.MustCompile(`\.cloud_init_effective\b`)
 
 // migrated matches the values that a refresh changes so that the plan shows a migration.
 var migrated = regexp.MustCompile(`^proxmox_volume\.\w+\.protected$`)
-
-// harmless lists the interface changes that cannot affect a working configuration.
-var harmless = []string{
-	// 7bb6825 rejects every value of it.
-	"resource proxmox_container.clone_from changed from string to number",
-}

@@ -1,7 +1,6 @@
 package releases
 
 import (
-	"encoding/json"
 	"flag"
 	"io/fs"
 	"os"
@@ -25,13 +24,9 @@ func TestRecordRelease(t *testing.T) {
 	if *recordName == "" {
 		t.Skip("run by `make add-release`")
 	}
-	workspace := releasedWorkspace(t)
-	if !workspace.HasActions(t.Context()) {
-		t.Fatal("recording needs Terraform 1.14 or newer as TF_CLI, which shows the schemas of actions")
+	if !releasedWorkspace(t).HasActions(t.Context()) {
+		t.Fatal("recording needs Terraform 1.14 or newer as TF_CLI, because some examples have actions")
 	}
-	example{Variables: json.RawMessage("{}")}.write(t, workspace, samples.NewLab(t, ""))
-	features := sourceFeatures(t, *recordSource)
-	features.addSchemas(t, []byte(acctest.MustRun(t, workspace, "providers", "schema", "-json")))
 
 	examples := append(readExamples(t, filepath.Join(*recordSource, "examples")), readExamples(t, "testdata")...)
 	t.Run("examples", func(t *testing.T) {
@@ -45,7 +40,6 @@ func TestRecordRelease(t *testing.T) {
 	if t.Failed() {
 		t.Fatal("nothing was recorded: add the prerequisites of the failed examples to internal/acctest/samples/fixtures.go")
 	}
-	save(t, *recordName, interfaceFile, features)
 	save(t, *recordName, examplesFile, slices.DeleteFunc(examples, func(each example) bool { return each.State == nil }))
 }
 

@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	interfaceFile = "interface.json.gz"
 	examplesFile  = "examples.json.gz"
 	scenariosFile = "scenarios.json.gz"
 )
@@ -47,7 +46,7 @@ type example struct {
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 	t.Helper()
 
-	files, err := filepath.Glob(filepath.Join("testdata", "*", interfaceFile))
+	files, err := filepath.Glob(filepath.Join("testdata", "*", examplesFile))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release is recorded in testdata: %v", err)
 	}
