@@ -6,15 +6,6 @@ import (
 	"strings"
 )
 
-// RemoveOpenVSwitch simulates a node without the openvswitch-switch package, as after a default
-// installation. The node then rejects the creation of Open vSwitch interfaces.
-func (f *Faults) RemoveOpenVSwitch(name string) error {
-	return f.withNode(name, func(_ *Lab, n *node) error {
-		n.lacksOVS = true
-		return nil
-	})
-}
-
 // joinSwitch adds a new Open vSwitch port to its bridge.
 func (i interfaces) joinSwitch(name string, p params) error {
 	if kind := p.str("type"); kind != "OVSIntPort" && kind != "OVSBond" {

@@ -84,21 +84,6 @@ func (f *Faults) NodeJoin(name string) error {
 	return nil
 }
 
-// MoveConfig moves a guest's configuration to another node, as an operator does with mv in /etc/pve
-// after losing a node. The guest is stopped on the new node. If it is still running on the old
-// node, nothing stops it there.
-func (f *Faults) MoveConfig(vmid int, node string) error {
-	l := f.lab
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	g := l.guests[vmid]
-	if g == nil || l.nodes[node] == nil {
-		return fmt.Errorf("no guest %d or no node %q", vmid, node)
-	}
-	g.node, g.run = node, nil
-	return nil
-}
-
 // at returns a node's view of the cluster. The caller must hold the lab's lock.
 func (l *Lab) at(node string) *Lab {
 	if c := l.cutOff[node]; c != nil {

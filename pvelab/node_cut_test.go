@@ -34,7 +34,7 @@ func TestPartitionedNodeServesStaleData(t *testing.T) {
 	l, c := cutLab(t)
 	cut := c.through(l, "pve3")
 	c.create("vmid=101")
-	if err := l.Faults().MoveConfig(100, "pve1"); err != nil {
+	if err := l.Faults().MoveGuestConfig(100, "pve1"); err != nil {
 		t.Fatal(err)
 	}
 	c.must("PUT", "/nodes/pve1/qemu/100/config", "name=moved")

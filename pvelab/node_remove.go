@@ -32,15 +32,16 @@ func (f *Faults) DeleteNodeDirectory(name string) error {
 	})
 }
 
-// MoveGuestConfig moves the configuration file of a stopped guest, or of one on an offline or removed
-// node, to the directory of another node, as an operator does to recover the guest. No volume is moved.
+// MoveGuestConfig moves the configuration file of a stopped guest, or of one on an offline, cut off or removed
+// node, to the directory of another node, as an operator does to recover the guest. No volume is moved, and
+// a guest that still runs on a node that is cut off keeps running there.
 func (f *Faults) MoveGuestConfig(vmid int, target string) error {
 	return f.withNode(target, func(l *Lab, n *node) error {
 		g := l.guests[vmid]
 		switch {
 		case g == nil:
 			return fmt.Errorf("no guest %d", vmid)
-		case l.nodes[g.node].online && g.run != nil:
+		case l.reaches(l.nodes[g.node]) && g.run != nil:
 			return fmt.Errorf("guest %d runs on node %q, which is online: migrate it", vmid, g.node)
 		case n.removed:
 			return fmt.Errorf("node %q was removed from the cluster", target)

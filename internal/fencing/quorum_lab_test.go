@@ -61,7 +61,7 @@ func TestNothingIsProvenWithoutQuorum(t *testing.T) {
 			if test.fiveMinutesLater {
 				awaitStatusExpiry(t, cut)
 			}
-			pvetest.NoError(t, b.Faults().MoveConfig(101, "pve1"))
+			pvetest.NoError(t, b.Faults().MoveGuestConfig(101, "pve1"))
 			b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
 			pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve1", 101, "status", "start"), nil))
 
@@ -109,14 +109,14 @@ func TestQuorumByNodeCountIsCrossChecked(t *testing.T) {
 	}
 
 	pvetest.NoError(t, b.Faults().StopCorosync("pve3"))
-	pvetest.NoError(t, b.Faults().MoveConfig(101, "pve1"))
+	pvetest.NoError(t, b.Faults().MoveGuestConfig(101, "pve1"))
 	pvetest.NoError(t, b.admin.Task(t.Context(), http.MethodPost, pvetest.VMPath("pve1", 101, "status", "start"), nil))
 	b.vm(t, "pve2", 20001, byhand.Params{"description": ours(20001)})
 	pvetest.NoError(t, stale.CheckQuorum(t.Context()))
 	if proof, err := Prove(t.Context(), stale, fence); err != nil || proof.State != Unknown || !strings.Contains(proof.Reasons[0], "node pve1 has the guest") {
 		t.Errorf("the fence: got %+v (%v), want unknown because pve1 has the guest", proof, err)
 	}
-	pvetest.NoError(t, b.Faults().MoveConfig(20002, "pve2"))
+	pvetest.NoError(t, b.Faults().MoveGuestConfig(20002, "pve2"))
 	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20002))
 	b.vm(t, "pve2", 20002, byhand.Params{"description": ours(20002)})
 	b.vm(t, "pve2", 20003, byhand.Params{"description": ours(20003)})
@@ -157,7 +157,7 @@ func TestUnmanagedGuestIsConfirmedWithQuorum(t *testing.T) {
 	b.vm(t, "pve3", 20001, nil)
 	client := b.through(t, "pve3").withFallback(t, "pve1")
 	pvetest.NoError(t, b.Faults().NodeCut("pve3"))
-	pvetest.NoError(t, b.Faults().MoveConfig(20001, "pve1"))
+	pvetest.NoError(t, b.Faults().MoveGuestConfig(20001, "pve1"))
 	pvetest.NoError(t, b.admin.Destroy(t.Context(), 20001))
 	b.vm(t, "pve1", 20001, byhand.Params{"description": ours(20001)})
 	if s, err := client.Gate.Observe(t.Context(), proxmox.Guest{VMID: 20001, UID: pvetest.UIDA, Node: "pve3"}); err != nil || s.Ownership() != proxmox.Ours {
@@ -173,7 +173,7 @@ func TestFenceOfMovedVMIsUnknown(t *testing.T) {
 	b := newFenceBench(t, "9.2")
 	b.vm(t, "pve3", 101, nil)
 	pvetest.NoError(t, b.Faults().NodeCut("pve3"))
-	pvetest.NoError(t, b.Faults().MoveConfig(101, "pve1"))
+	pvetest.NoError(t, b.Faults().MoveGuestConfig(101, "pve1"))
 	fence := Request{Action: Stop, Node: "pve3", VMID: 101, Foreign: true}
 	for _, gone := range []bool{false, true} {
 		if gone {

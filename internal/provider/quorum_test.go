@@ -68,7 +68,7 @@ func TestObjectsMissingOnStaleNodeStayInState(t *testing.T) {
 				t.Parallel()
 				lab := labWithVM(t)
 				protocol.Must(t, lose(lab.Faults(), "pve1"))
-				protocol.Must(t, lab.Faults().MoveConfig(9000, "pve2"))
+				protocol.Must(t, lab.Faults().MoveGuestConfig(9000, "pve2"))
 				lab.Through(t, "pve2")
 				if kind == "proxmox_snapshot" {
 					container := protocol.Object{
@@ -85,7 +85,7 @@ func TestObjectsMissingOnStaleNodeStayInState(t *testing.T) {
 					t.Fatal(said)
 				}
 				if kind == "proxmox_vm" {
-					protocol.Must(t, lab.Faults().MoveConfig(20001, "pve3"))
+					protocol.Must(t, lab.Faults().MoveGuestConfig(20001, "pve3"))
 				}
 
 				lab.Through(t, "pve1")

@@ -187,7 +187,7 @@ func TestGuestThatLeavesALocalVolumeIsNoUser(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(volumeLab){
 		"it is destroyed": func(l volumeLab) { l.do("DELETE", userPath) },
-		"it is moved":     func(l volumeLab) { pvetest.NoError(l.t, l.Faults().MoveConfig(20001, "pve2")) },
+		"it is moved":     func(l volumeLab) { pvetest.NoError(l.t, l.Faults().MoveGuestConfig(20001, "pve2")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

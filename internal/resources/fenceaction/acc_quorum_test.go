@@ -55,7 +55,7 @@ resource "proxmox_fence_action" "test" {
 	}
 	wantFence("fenced")
 	acctest.Must(t, faults.NodeCut("pve3"))
-	acctest.Must(t, faults.MoveConfig(unmanagedVMID, "pve1"))
+	acctest.Must(t, faults.MoveGuestConfig(unmanagedVMID, "pve1"))
 	acctest.Must(t, target.Hand.Power(ctx, unmanagedVMID, "start"))
 	acctest.Must(t, target.Hand.CreateVM(ctx, "pve1", 102, byhand.Params{}))
 	write(quorate, "", 2, "")

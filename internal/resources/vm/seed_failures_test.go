@@ -47,7 +47,7 @@ func TestSeedOfADeletedVMIsFoundOnItsFormerNode(t *testing.T) {
 	t.Parallel()
 	withDisturbedVM(t, func(t *testing.T, d *disturbedVM) {
 		mustRun(t, d.Resource, seedOfVersion("1", "local", "pve1"))
-		protocol.Must(t, d.lab.Faults().MoveConfig(20000, "pve2"))
+		protocol.Must(t, d.lab.Faults().MoveGuestConfig(20000, "pve2"))
 		d.refreshAnew(t).WantContains(t, "moved from pve1 to pve2")
 		d.operate(t, "DELETE /nodes/pve2/qemu/20000")
 		d.settle(t, nil).WantContains(t, "its seed still exists", ".iso on pve1")
