@@ -30,8 +30,6 @@ fi
 
 # A guest reports its addresses some time after its start, and any node may answer a request.
 changes=$(jq -rs --arg more "${IGNORE:-}" '
-	def withoutAddressLists: del(.network[]? | objects | .ipv4_addresses, .ipv6_addresses);
-
 	# A reboot ends pending changes, and the volumes that have left their slots are then unused. A new pending change is drift.
 	def withoutReboot:
 		if .before.reboot_required and .after.reboot_required then
@@ -45,7 +43,7 @@ changes=$(jq -rs --arg more "${IGNORE:-}" '
 	[("proxmox_vm.", "proxmox_container.") + ("addresses", "addresses_stale", "ipv4_address", "ipv6_address"),
 		"proxmox_connection.answering_node", ($more | splits("\\s+"))] as $ignored
 	| if length == 1 and .[0].format_version then .[0] else error("The output of show is not a plan.") end
-	| .resource_drift[]? | .type as $type | (.change | withoutReboot | (.before, .after) |= withoutAddressLists) as {$before, $after}
+	| .resource_drift[]? | .type as $type | (.change | withoutReboot) as {$before, $after}
 	| if $after == null then "\(.address): no longer exists"
 	else
 		[$before + $after | keys[] | select($before[.] != $after[.] and (["\($type).\(.)"] - $ignored != []))] as $names

@@ -56,26 +56,21 @@ func (s *settings) options(diags *diag.Diagnostics) proxmox.Options {
 
 // checkEmpty reports TLS trust settings and credentials that are set but empty, as happens in CI
 // when a secret is undefined. This is an error only if insecure would replace the missing trust
-// setting or no complete credential remains; otherwise it is a warning.
+// setting or no complete credential remains.
 func (s *settings) checkEmpty(insecure bool, diags *diag.Diagnostics) {
-	var ignored []string
-	check := func(group []*setting, refused bool, remedy string) {
+	reject := func(group []*setting, remedy string) {
 		for _, each := range group {
-			switch {
-			case each.empty == "":
-			case refused && !each.isSet():
+			if each.empty != "" && !each.isSet() {
 				each.fromEnv = each.empty == each.env
 				each.fail(diags, "is set but empty; "+remedy)
-			default:
-				ignored = append(ignored, each.empty)
 			}
 		}
 	}
-	check(s.trust(), insecure, "the setting insecure would apply instead and accept any certificate. Set a value and remove insecure from the provider's settings, or omit the empty setting")
-	check(s.credentials(), !s.hasCredential(), "set a value, or omit it")
-	if len(ignored) > 0 {
-		diags.AddWarning("Empty provider settings are deprecated",
-			"These settings are set but empty, and are ignored: "+strings.Join(ignored, ", ")+". Unset the environment variable, or use null for the attribute.")
+	if insecure {
+		reject(s.trust(), "the setting insecure would apply instead and accept any certificate. Set a value and remove insecure from the provider's settings, or omit the empty setting")
+	}
+	if !s.hasCredential() {
+		reject(s.credentials(), "set a value, or omit it")
 	}
 }
 

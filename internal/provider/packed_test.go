@@ -68,7 +68,7 @@ func TestPackedMatchesUnpacked(t *testing.T) {
 					t.Fatalf("%s, step %d, unpacked %t: the plan is not empty: %s", kind, step, i == 1, diagnostics)
 				}
 				state := maps.Clone(guest.State)
-				for _, random := range []string{"uid", "addresses", "mac_addresses", "devices"} {
+				for _, random := range []string{"uid", "addresses", "devices"} {
 					delete(state, random)
 				}
 				states[i] = append(states[i], state)

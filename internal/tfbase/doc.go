@@ -3,16 +3,16 @@
 //
 // # Changing how a state is stored
 //
-// A new optional attribute needs nothing, and a released one is only deprecated
-// (engine/guests/deprecated.go). Raise the schema's Version for any other change, and if an older provider
-// would do harm with the new state, because the CLI then stops that provider. `terraform show` fails on
-// an old state until its next apply, which belongs in CHANGELOG.md.
+// A new optional attribute needs nothing. A removed one needs only an upgrade step, because reading a state
+// drops it. Raise the schema's Version for any other change, and if an older provider would do harm with the
+// new state, because the CLI then stops that provider. After a removal or a new Version, `terraform show` fails
+// on an old state until its next apply, which belongs in CHANGELOG.md.
 //
-// VMs and containers have the version 1 (engine/guests/resource.go). It has the form of version 0, so
-// server/packed reads both with the current schema. A version with another form has to be left out there,
+// VMs and containers have the version 1 (engine/guests/resource.go). server/packed reads it and version 0
+// with the current schema. A version in which an attribute has another type has to be left out there,
 // and needs an UpgradeState from each earlier version, without API calls.
 //
-// UpgradeState cannot rewrite private state, so keep accepting the old form there. The comment of each
+// server/stored brings old values and old private state to today's form. The comment of each
 // [PrivateKey] describes what it contains, and who writes and reads it. What serves only one plan is a
 // [PlanField], which no state has. To list the keys, run:
 //

@@ -25,7 +25,7 @@ func (k Table) TestRows(t *testing.T) {
 	visit = func(g *settings.Group) {
 		for i := range g.Settings {
 			s := &g.Settings[i]
-			needsPlace := s.Source != settings.Local && s.Source != settings.Reported && s.Source != settings.Secret
+			needsPlace := s.Source != settings.Local && s.Source != settings.Secret
 			if needsPlace && s.Place == nil {
 				t.Errorf("%s.%s has no Place", g.Name, s.Name)
 			}

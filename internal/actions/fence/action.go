@@ -70,7 +70,6 @@ func (a *fenceAction) Schema(_ context.Context, _ action.SchemaRequest, resp *ac
 						Optional: true, MarkdownDescription: fenceconfig.Docs["replication"],
 						Attributes: map[string]schema.Attribute{"job": required(text("job")), "max_lag": text("max_lag", validators.Duration())},
 					},
-					"quorum": schema.BoolAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["quorum"], DeprecationMessage: fenceconfig.QuorumDeprecation},
 				},
 			},
 		},

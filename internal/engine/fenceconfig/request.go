@@ -37,8 +37,6 @@ type Request struct {
 
 type precondition struct {
 	Replication *replication `tfsdk:"replication"`
-	// Quorum has no effect, because a fence always requires quorum. It exists so that older configurations stay valid.
-	Quorum types.Bool `tfsdk:"quorum"`
 }
 
 type replication struct {
@@ -74,11 +72,7 @@ var Docs = map[string]string{
 	"replication":  "Requires that the last run of a storage replication job succeeded, and optionally that its replica is recent.",
 	"job":          "The ID of the replication job, such as `101-0`. If the job has failed since its last success, the condition is unmet, however recent the replica is.",
 	"max_lag":      "How old the replica may be, such as `5m`. Defaults to no limit.",
-	"quorum":       "Has no effect: a fence always requires a node with quorum.",
 }
-
-// QuorumDeprecation is the deprecation message of the quorum attribute.
-const QuorumDeprecation = "A fence always requires a node with quorum. Remove the quorum attribute from precondition: its value has no effect."
 
 // ActionNames returns the validator for the action attribute.
 func ActionNames() validator.String {

@@ -232,9 +232,6 @@ func (f *failedState) saveSettings(before, after map[string]string) {
 	planned := (&settings.Reader{Values: after, Purpose: settings.Settling}).Object(table, "", f.Plan.Object())
 	f.saveChanges(table, read(before, planned), read(after, planned))
 	f.forgetRemoved(table, read(before, f.State.Object()), read(after, f.State.Object()))
-	if !f.Kind.OnlyTemplates {
-		f.Kind.ReportDeprecated(f.saved, f.saved.Values["network"])
-	}
 }
 
 // saveChanges adds the configured settings that differ between the arguments before and after to the state, and records

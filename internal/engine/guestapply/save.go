@@ -61,7 +61,6 @@ func (a *Apply) Result(ctx context.Context, finished bool) settings.Document {
 	} else {
 		a.saveUnread(state)
 	}
-	a.Kind.ReportDeprecated(state, a.Plan.Values["network"])
 	if ready := guests.RollingFields(state)["ready"]; ready != nil && ready.IsUnknown() {
 		guests.SetRolling(state, "ready", types.BoolValue(!a.Turn.IsNotReady()))
 	}

@@ -17,33 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// The deprecated attributes duplicate the attribute addresses in the form that older configurations read. Only their
-// descriptions call them deprecated, because the schema's flag makes Terraform 1.15 warn about every output that
-// contains a whole guest.
-
-// planDeprecated marks the deprecated address attributes as unknown wherever the attribute addresses is unknown.
-func (d *Draft) planDeprecated() {
-	addresses := d.Plan.Addresses()
-	isOpen := func(slot, name string) bool {
-		return d.Plan.Values["addresses"].IsUnknown() || settings.IsUnknown(settings.Fields(addresses[slot])[name])
-	}
-	switch macs := guests.MacsIn(addresses); {
-	case d.Plan.Values["addresses"].IsUnknown():
-		d.Plan.SetUnknown(guestschema.MACAddressesName)
-	case macs.Equal(guests.MacsIn(d.State.Addresses())):
-	case settings.IsKnown(d.State.Values[guestschema.MACAddressesName]):
-		d.Plan.Values[guestschema.MACAddressesName] = macs
-	default:
-		d.Plan.SetUnknown(guestschema.MACAddressesName)
-	}
-	d.Kind.MapNetwork(d.Plan, d.Config.Values["network"], func(slot, family string, planned attr.Value) attr.Value {
-		if isOpen(slot, family) {
-			return types.ListUnknown(types.StringType)
-		}
-		return planned
-	})
-}
-
 // The state contains the configured settings. Within a configured device, it also has the values that only Proxmox VE
 // can report. With the provider's report_inherited_values, it contains every setting. The values that are not
 // configured are planned last, so that no other step of the plan mistakes them for a change.
@@ -61,7 +34,6 @@ func (d *Draft) planInherited() {
 		table := d.Kind.Table
 		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.RunsReinstall || d.Moves(), Replaced: d.replacesSettings}
 		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
-		d.planDeprecated()
 	}
 }
 

@@ -233,7 +233,6 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.kind.Report(state, config, cloudInit.SortedKeys(), false)
 	f.kind.SavePending(ctx, f.Private, config, f.Diags)
 	f.kind.ReportAddresses(state, config, cloudInit.Withhold(addresses), f.State.Values["addresses"], false)
-	f.kind.ReportDeprecated(state, nil)
 	return state
 }
 

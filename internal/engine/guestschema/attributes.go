@@ -37,16 +37,10 @@ func Recreates(noun string) string {
 	return "Changing this destroys and recreates the " + noun + "."
 }
 
-// Deprecated returns the prefix for the description of a deprecated attribute.
-func Deprecated(instead string) string { return "**Deprecated**: use " + instead + " instead. " }
-
 // ID returns the schema of the attribute id.
 func ID() schema.Attribute {
 	return computed.String("The VMID as a string. The CLI shows it in each diff and progress line.")
 }
-
-// MACAddressesName is the attribute that maps slots to MAC addresses.
-const MACAddressesName = "mac_addresses"
 
 // Attributes returns the shared attributes that the tables of VM and container settings do not declare: the guest's
 // location, HA and replication, and computed values.
@@ -98,9 +92,8 @@ func Attributes(w Texts) map[string]schema.Attribute {
 				"ipv6":                 computed.StringList("The device's IPv6 addresses, without prefix length, the configured one first."),
 			}},
 		},
-		MACAddressesName: computed.StringMap(Deprecated("`addresses[slot].mac`") + "The MAC address of each network device, by slot."),
-		"ipv4_address":   computed.String("The first IPv4 address in `addresses`, or null. After a change of a VM's cloud-init, it keeps the old address until the next boot."),
-		"ipv6_address":   computed.String("The first IPv6 address in `addresses`, or null."),
+		"ipv4_address": computed.String("The first IPv4 address in `addresses`, or null. After a change of a VM's cloud-init, it keeps the old address until the next boot."),
+		"ipv6_address": computed.String("The first IPv6 address in `addresses`, or null."),
 		"reboot_required": computed.StringSet("The PVE configuration keys with pending changes, which take effect at the guest's next start. " +
 			"For a VM these include changes of cloud-init, such as `ipconfig0`, and `seed`."),
 	})

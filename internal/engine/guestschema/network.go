@@ -79,12 +79,3 @@ func arrangeAddress(config, planned, _ map[string]attr.Value) {
 		}
 	}
 }
-
-// DeprecatedAddresses returns the deprecated attribute of a network device that lists the device's addresses of one
-// family, "ipv4" or "ipv6".
-func DeprecatedAddresses(family string) settings.Setting {
-	return settings.Setting{
-		Name: family + "_addresses", Source: settings.Reported, Form: settings.TextList{Spelling: settings.BlankList},
-		Doc: Deprecated("`addresses[slot]."+family+"`") + "The same addresses, sorted as text.",
-	}
-}

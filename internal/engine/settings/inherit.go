@@ -29,7 +29,7 @@ func (r Reporting) Object(g *Group, config, planned, prior attr.Value) attr.Valu
 	isNewlyUnset := func(name string) bool { return IsNull(fields[name]) && (had == nil || !IsNull(had[name])) }
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		isReported := r.Inherited || s.Filled || s.IsDerived()
+		isReported := r.Inherited || s.Filled
 		mayMove := s.Filled && s.Source == Structural && r.Relocated
 		mayBeReplaced := isReported && r.Replaced && s.Name != "mac_address"
 		switch {
@@ -93,7 +93,7 @@ func (g *Group) Inherit(object, all attr.Value, needsValue func(attr.Value) bool
 	fields, actual := Fields(object), Fields(all)
 	for i := range g.Settings {
 		switch s := &g.Settings[i]; {
-		case s.IsDerived() || !needsValue(fields[s.Name]):
+		case !needsValue(fields[s.Name]):
 		case s.Source == Local:
 			fields[s.Name] = s.None()
 		default:

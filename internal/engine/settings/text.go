@@ -39,7 +39,7 @@ const (
 	// Percent texts are percent-decoded by PVE when it receives them. PVE returns them decoded, so pass a response
 	// through [Stored.Encode] before it is parsed.
 	Percent
-	// Base64 texts are sent and returned in base64. A text that is already encoded is sent as it is.
+	// Base64 texts are sent and returned in base64.
 	Base64
 )
 

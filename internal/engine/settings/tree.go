@@ -95,7 +95,7 @@ func (g *Group) Attributes() map[string]schema.Attribute {
 
 // Effective returns a read-only copy of the group with only the settings that PVE stores.
 func (g *Group) Effective() *Group {
-	effective := g.Without(func(s *Setting) bool { return s.Source == Local || s.Source == Secret || s.IsDerived() })
+	effective := g.Without(func(s *Setting) bool { return s.Source == Local || s.Source == Secret })
 	effective.makeReadOnly()
 	return effective
 }

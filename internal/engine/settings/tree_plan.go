@@ -205,7 +205,7 @@ func (p Planner) unconfigured(s *Setting, at path.Path, state attr.Value) attr.V
 		return state
 	case returns:
 		return s.Form.Null()
-	case IsNull(state) && !s.IsDerived() && isReadAfterApply:
+	case IsNull(state) && isReadAfterApply:
 		return s.Form.Unknown()
 	case state == nil:
 		return s.Form.Null()
@@ -226,10 +226,6 @@ func (a Applied) Slots(at path.Path) []string {
 	slices.Sort(slots)
 	return slots
 }
-
-// IsDerived reports whether a setting duplicates another attribute instead of being read from the
-// guest's configuration.
-func (s *Setting) IsDerived() bool { return s.Source == Reported && s.Place == nil }
 
 // hasSecret reports whether the group has a write-only attribute at any depth. The schema does not mark such an
 // object as computed, because `terraform test` would invent a value for the secret.

@@ -146,9 +146,7 @@ func (r *Reader) setting(s *Setting, slotKey string, prior attr.Value) attr.Valu
 		return s.Form.Null()
 	case r.Purpose == Owning:
 		return r.own(s, slotKey, prior)
-	case s.IsDerived() && prior != nil:
-		return prior
-	case s.IsDerived(), IsNull(prior) && !isAlwaysRead:
+	case IsNull(prior) && !isAlwaysRead:
 		return s.Form.Null()
 	case r.Purpose == Settling && prior != nil && !prior.IsUnknown(), s.Source == Local && IsKnown(prior):
 		return prior

@@ -92,11 +92,5 @@ func FromBase64(value string) (text string, ok bool) {
 	return string(raw), true
 }
 
-// ToBase64 encodes text, unless it already is the base64 form of readable text.
-func ToBase64(text string) string {
-	decoded, is := FromBase64(text)
-	if is && !strings.ContainsFunc(decoded, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
-		return text
-	}
-	return base64.StdEncoding.EncodeToString([]byte(text))
-}
+// ToBase64 is the inverse of [FromBase64].
+func ToBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }

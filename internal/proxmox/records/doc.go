@@ -2,9 +2,9 @@
 // the marker and its words, lines in notes, tags, serial numbers, pools and names. A record survives
 // a kill and the loss of a state. The package calls nothing and decides nothing.
 //
-// Records are a stored format. What a release wrote must keep its meaning, and an earlier release
-// must still recognize the marker, so a new fact gets a line of its own. released_test.go has the
-// releases' strings.
+// Records are a stored format. What a release wrote must keep its meaning, so each record has one
+// reader, which accepts every released form and returns today's. Only today's form is written.
+// released_test.go has the releases' strings.
 //
 // # Adding a record
 //

@@ -42,7 +42,7 @@ type Marker struct {
 	// should not be started unless something else requires it.
 	Stopped bool
 	// Reinstalls counts a VM's finished reinstalls. [JoinDescription] writes it on a line of its own,
-	// so that earlier releases still recognize the marker, and [ReinstallsIn] reads it.
+	// and [ReinstallsIn] reads it.
 	Reinstalls int
 }
 

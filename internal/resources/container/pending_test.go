@@ -61,7 +61,7 @@ func TestReinstallPlansAddressesAsKnown(t *testing.T) {
 		t.Fatal(diagnostics)
 	}
 	refresh(t, lab, guest)
-	for _, name := range []string{"mac_addresses", "ipv4_address", "status"} {
+	for _, name := range []string{"ipv4_address", "status"} {
 		if !reflect.DeepEqual(plan.After[name], before[name]) || !reflect.DeepEqual(guest.State[name], before[name]) {
 			t.Errorf("%s was %v, is planned as %v, and is now %v", name, before[name], plan.After[name], guest.State[name])
 		}

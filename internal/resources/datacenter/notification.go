@@ -57,7 +57,7 @@ var webhookSettings = []settings.Setting{
 	{
 		Name: "body", Key: "body", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Base64, Fold: func(body string) string { return body }},
 		Doc: "The body as plain text, in which `{{ title }}`, `{{ message }}`, `{{ severity }}`, `{{ timestamp }}`, `{{ fields.NAME }}` and `{{ secrets.NAME }}` are replaced. " +
-			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes the body in base64 for Proxmox VE, unless it is encoded already.",
+			"In JSON use `{{ json message }}` or `{{ escape message }}`. The provider encodes the body in base64 for Proxmox VE.",
 	},
 	{
 		Name: "headers", Key: "header", Place: settings.Whole{}, Policy: settings.ResetOnceSetOrImported,

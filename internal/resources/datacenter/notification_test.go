@@ -46,9 +46,9 @@ func TestWebhookSendsBodyHeadersAndSecretsInBase64(t *testing.T) {
 	}
 }
 
-// TestWebhookOfEarlierRelease repairs a body stored as plain text. It keeps a body that the
-// configuration encodes itself, and headers that were added manually.
-func TestWebhookOfEarlierRelease(t *testing.T) {
+// TestWebhookBodyIsAlwaysEncoded encodes a body that looks like base64, and repairs one that is stored as plain
+// text. It keeps headers that were added manually.
+func TestWebhookBodyIsAlwaysEncoded(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	const body = `{"text":"{{ title }}"}`
@@ -56,7 +56,7 @@ func TestWebhookOfEarlierRelease(t *testing.T) {
 	objecttest.Settle(t, lab, target, webhook(o{"body": inBase64(body)}))
 	objecttest.Call{Method: http.MethodPut, Path: webhooks + "/chat", Params: byhand.Params{"header": "name=Accept,value=" + inBase64("*/*")}}.Send(t, lab)
 	objecttest.WantSettled(t, lab, target, webhook(o{"body": inBase64(body)}))
-	if stored := objecttest.StoredObject(t, lab, webhooks+"/chat")["body"]; stored != inBase64(body) {
+	if stored := objecttest.StoredObject(t, lab, webhooks+"/chat")["body"]; stored != inBase64(inBase64(body)) {
 		t.Errorf("a body in base64 is stored as %v", stored)
 	}
 

@@ -34,11 +34,10 @@ resource "proxmox_vm" "web" {
 }
 
 resource "proxmox_fence_action" "test" {
-  action       = "vm.stop"
-  vmid         = 101
-  node         = "pve3"
-  foreign      = true
-  precondition = { quorum = true }
+  action  = "vm.stop"
+  vmid    = 101
+  node    = "pve3"
+  foreign = true
 }
 %s`, vms, target.Template, more)))
 	}
@@ -50,9 +49,7 @@ resource "proxmox_fence_action" "test" {
 	}
 
 	write(quorate, "", 1, "")
-	if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); !strings.Contains(acctest.Unwrap(output), "A fence always requires a node with quorum") {
-		t.Errorf("no warning that quorum is deprecated:\n%s", output)
-	}
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	wantFence("fenced")
 	acctest.Must(t, faults.NodeCut("pve3"))
 	acctest.Must(t, faults.MoveGuestConfig(unmanagedVMID, "pve1"))

@@ -132,7 +132,6 @@ func addConditions(all map[string]schema.Attribute) {
 					"max_lag": schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["max_lag"], Validators: []validator.String{validators.Duration()}},
 				},
 			},
-			"quorum": schema.BoolAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["quorum"], DeprecationMessage: fenceconfig.QuorumDeprecation},
 		},
 	}
 }

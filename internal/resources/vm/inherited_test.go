@@ -16,7 +16,7 @@ func withStaticAddress(address string) block {
 	})
 }
 
-func TestDeprecatedAttributesAndFilledValues(t *testing.T) {
+func TestFilledValues(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	for _, address := range []string{"192.0.2.10", "192.0.2.11"} {
@@ -24,25 +24,25 @@ func TestDeprecatedAttributesAndFilledValues(t *testing.T) {
 			t.Fatal(diagnostics)
 		}
 		mac := d.State.At(t, "addresses", "net0")["mac"]
-		d.State.At(t, "network", "net0").Want(t, block{"mac_address": mac, "ipv4_addresses": []any{address}, "ipv6_addresses": []any{}, "model": nil})
-		d.State.Want(t, block{"mac_addresses": block{"net0": mac}, "memory": nil, "storage": nil})
+		d.State.At(t, "network", "net0").Want(t, block{"mac_address": mac, "model": nil})
+		d.State.Want(t, block{"memory": nil, "storage": nil})
 		d.State.At(t, "disks", "scsi0").Want(t, block{"storage": "shared-nfs", "format": nil})
 		d.WantEmpty(t, withStaticAddress(address))
 	}
 }
 
-func TestStateWithoutDeprecatedAttributesPlansEmpty(t *testing.T) {
+func TestStateWithRemovedAttributesPlansEmpty(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
 	d.apply(t, withStaticAddress("192.0.2.10"))
 	nic := d.State.At(t, "network", "net0")
-	nic["mac_address"], nic["ipv4_addresses"], nic["ipv6_addresses"] = nil, nil, nil
-	d.Forget(t, "mac_addresses")
+	nic["mac_address"], nic["ipv4_addresses"], nic["ipv6_addresses"] = nil, []any{"192.0.2.10"}, []any{}
+	d.State["mac_addresses"] = block{"net0": "BC:24:11:00:00:01"}
+	d.Forget(t)
 	if plan, diagnostics := d.Plan(t, withStaticAddress("192.0.2.10")); plan == nil || !plan.Empty() {
 		t.Errorf("without a refresh the plan is not empty: %s", diagnostics)
 	}
 	d.WantEmpty(t, withStaticAddress("192.0.2.10"))
-	d.State.At(t, "network", "net0").Want(t, block{"ipv4_addresses": []any{"192.0.2.10"}})
 }
 
 // reportingInherited returns a VM of a provider with report_inherited_values.
@@ -63,7 +63,7 @@ func TestReportInheritedValues(t *testing.T) {
 	d := reportingInherited(t)
 	d.State.Want(t, block{"pool": "terraform", "storage": "shared-nfs", "on_boot": false, "reboot": "never", "cloud_init": nil, "reinstall": nil})
 	d.State.At(t, "memory").Want(t, block{"mib": 2048.0})
-	d.State.At(t, "network", "net0").Want(t, block{"bridge": "vmbr0", "ipv4_addresses": []any{}})
+	d.State.At(t, "network", "net0").Want(t, block{"bridge": "vmbr0"})
 	d.WantEmpty(t, config(nil))
 
 	more := config(block{"memory": block{"mib": 1024}, "disks": block{"scsi1": block{"size_gib": 1}}, "network": block{"net1": block{"bridge": "vmbr0"}}, "tpm": block{"version": "v2.0"}})

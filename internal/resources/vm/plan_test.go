@@ -141,7 +141,6 @@ func TestDraftChanges(t *testing.T) {
 			want: o{
 				"network": o{"net0": o{"mac_address": "BC:24:11:00:00:02"}}, "devices": devicesBut("net0"),
 				"addresses": o{"net0": o{"mac": "?", "interface": "?", "ipv4": "?", "ipv6": "?"}}, "addresses_stale": "?", "ipv4_address": "?", "ipv6_address": "?",
-				"mac_addresses": "?",
 			},
 		},
 		"a local setting changes nothing else": {config: o{"name": "web", "on_wait_timeout": "fail"}, want: o{"on_wait_timeout": "fail"}},

@@ -52,9 +52,9 @@ func TestOtherDevicesStayKnown(t *testing.T) {
 
 	disks := block{"scsi0": block{"size_gib": 30}}
 	added := d.run(t, protocol.Step{Config: config(block{"network": block{"net0": nic, "net1": nic}, "disks": disks})})
-	want := []string{"addresses.net1", "devices.net1", "devices.scsi0", "mac_addresses.net1"}
+	want := []string{"addresses.net1", "devices.net1", "devices.scsi0"}
 	var got []string
-	for _, name := range []string{"addresses", "devices", "mac_addresses"} {
+	for _, name := range []string{"addresses", "devices"} {
 		before, after := added.Before.At(t, name), added.After.At(t, name)
 		for _, slot := range []string{"net0", "net1", "scsi0", unused} {
 			if fmt.Sprint(before[slot]) != fmt.Sprint(after[slot]) {
@@ -65,7 +65,7 @@ func TestOtherDevicesStayKnown(t *testing.T) {
 	if strings.Join(got, " ") != strings.Join(want, " ") {
 		t.Errorf("the plan changes %v, want %v", got, want)
 	}
-	d.wantPredicted(t, config(block{"network": block{"net0": nic}, "disks": disks}), "addresses", "devices", "mac_addresses")
+	d.wantPredicted(t, config(block{"network": block{"net0": nic}, "disks": disks}), "addresses", "devices")
 }
 
 func TestDevicesStayKnownWhenASeedReplacesCloudInit(t *testing.T) {

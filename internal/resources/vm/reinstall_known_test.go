@@ -27,7 +27,7 @@ func TestReinstallPlansWhatStaysAsKnown(t *testing.T) {
 			if plan == nil {
 				t.Fatal(diagnostics)
 			}
-			for _, name := range []string{"mac_addresses", "provisioned", "marked", "reboot_required"} {
+			for _, name := range []string{"provisioned", "marked", "reboot_required"} {
 				if !reflect.DeepEqual(plan.After[name], d.State[name]) {
 					t.Errorf("%s is planned as %v, want %v", name, plan.After[name], d.State[name])
 				}

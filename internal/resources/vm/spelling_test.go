@@ -74,7 +74,6 @@ func oddSamples() spelling.Samples {
 		"memory.mib":                         1024.0,
 		"cpu.level":                          30.0,
 		"migration.speed_mbps":               10.0,
-		"network.ipv4_addresses":             []string{"", ""},
 		"memory.balloon_mib":                 256.0,
 		"numa_nodes.memory_mib":              256.0,
 		"cloud_init.interfaces.ipv4.address": "10.0.0.5/24", "cloud_init.interfaces.ipv4.gateway": "10.0.0.1",

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -143,18 +142,7 @@ func (s Store) Take(kind Kind, fact string) (taken bool) {
 
 // files returns the trusted places at which a note may be.
 func (s Store) files(kind Kind, fact string) []string {
-	files := s.places(kind, fact)
-	if kind == Command || kind == Receipt { // These outlast an upgrade, and earlier releases named no state.
-		files = append(files, Store{TempDir: s.TempDir, DataDir: s.DataDir}.places(kind, fact)...)
-	}
-	files = slices.DeleteFunc(files, func(file string) bool { return checkDirectory(filepath.Dir(file)) != nil })
-	if kind == Receipt { // Earlier releases wrote it into the temporary directory itself.
-		file := filepath.Join(s.tempDir(), prefix+"-volume-"+url.PathEscape(fact))
-		if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() && isPrivate(info) {
-			files = append(files, file)
-		}
-	}
-	return files
+	return slices.DeleteFunc(s.places(kind, fact), func(file string) bool { return checkDirectory(filepath.Dir(file)) != nil })
 }
 
 // checkDirectory returns an error if another user could add or remove notes in a directory.

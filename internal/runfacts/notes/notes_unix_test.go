@@ -71,7 +71,6 @@ func TestNotesOfReleasesAreHonored(t *testing.T) {
 		directory + "/vmid" + hash:    VMID, inData + "/vmid" + hash: VMID,
 		directory + "/command" + hash: Command, inData + "/command" + hash: Command,
 		directory + "/group" + hash: Group, inData + "/group" + hash: Group,
-		s.TempDir + "/terraform-provider-proxmox-volume-fact": Receipt,
 	} {
 		must(t, os.MkdirAll(filepath.Dir(file), 0o700))
 		must(t, os.WriteFile(file, nil, 0o600))

@@ -85,16 +85,3 @@ func TestANoteTravelsWithTheDataDirectory(t *testing.T) {
 		t.Error("the note is not found under another path")
 	}
 }
-
-func TestNotesWithoutAStateAllowNoDeletion(t *testing.T) {
-	enter(t, "environment", "default")
-	earlier := Store{TempDir: t.TempDir()}
-	for kind, want := range map[Kind]bool{Command: true, Receipt: true, Recreated: false, Group: false} {
-		if err := earlier.Add(kind, "fact"); err != nil {
-			t.Fatal(err)
-		}
-		if got := storeIn(earlier.TempDir).Has(kind, "fact"); got != want {
-			t.Errorf("%s: found is %t, want %t", kind.Name, got, want)
-		}
-	}
-}

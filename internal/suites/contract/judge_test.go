@@ -182,7 +182,7 @@ func (r *round) judgeNextPlan() []string {
 }
 
 // reportedByGuests matches the attributes that examples/ci/drift-report.sh ignores.
-var reportedByGuests = regexp.MustCompile(`^(addresses|addresses_stale|ipv[46]_address|network\.\w+\.ipv[46]_addresses)\b`)
+var reportedByGuests = regexp.MustCompile(`^(addresses|addresses_stale|ipv[46]_address)\b`)
 
 // judgeNextRefresh finds what a refresh-only plan would report as drift, although nobody has changed anything.
 func (r *round) judgeNextRefresh() []string {

@@ -16,7 +16,7 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 		return
 	}
 	hasUnknown := r.plan.hasUnknown(s.address)
-	for _, name := range []string{"devices", "addresses", "mac_addresses"} {
+	for _, name := range []string{"devices", "addresses"} {
 		isUnknown := s.After[name] == protocol.Unknown
 		mayBeUnknown := hasUnknown || name == "devices" && isUnknown && r.accepts(excuseForUnknownDevices(s))
 		for _, slot := range keys(members(s.Before, name)) {

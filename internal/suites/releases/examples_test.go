@@ -42,9 +42,6 @@ func TestAccReleasedExamples(t *testing.T) {
 			if e.Name == haltedFleet { // Its apply is unfinished.
 				continue
 			}
-			if removed.MatchString(e.Configuration) { // It needs an upgrade step.
-				continue
-			}
 			t.Run(e.Name, func(t *testing.T) {
 				t.Parallel()
 				if testing.Short() && release != latest && !strings.HasPrefix(e.Name, "configurations/") {

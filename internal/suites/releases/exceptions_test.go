@@ -18,6 +18,8 @@ var exceptions = map[string]string{
 	"68653206 configurations/whole-guests.tf": "+ setup = null",
 	"fee506d5 configurations/whole-guests.tf": "+ replace = null",
 	"de96b4b3 configurations/whole-guests.tf": "+ replace = null",
+	// Its output no longer has cloud_init_effective.
+	"7bb6825 configurations/deprecated-attributes.tf": "- cloud_init = {",
 	// The outputs show the version of the upgraded lab.
 	"de96b4b3 data-sources/proxmox_node/data-source.tf": `"9.3.1" You can apply this plan to save these new output values`,
 	"de96b4b3 resources/proxmox_connection/resource.tf": "without changing any real infrastructure",
@@ -51,7 +53,7 @@ var exceptions = map[string]string{
 }
 
 // removed matches the values of attributes that the schema no longer has.
-var removed = regexp.MustCompile(`\.cloud_init_effective\b`)
+var removed = regexp.MustCompile(`\.(cloud_init_effective|mac_addresses|network\.\w+\.ipv[46]_addresses|precondition\.quorum)\b`)
 
 // migrated matches the values that a refresh changes so that the plan shows a migration.
 var migrated = regexp.MustCompile(`^proxmox_volume\.\w+\.protected$`)

@@ -31,6 +31,20 @@ func readdressed(text string) string {
 	return recordedSource.ReplaceAllString(text, "${1}"+acctest.Source)
 }
 
+// upgradeSteps are the edits that a recorded configuration needs for the attributes that were removed since.
+var upgradeSteps = map[*regexp.Regexp]string{
+	regexp.MustCompile(`\.network(\["\w+"\]\.ipv[46])_addresses`): ".addresses$1",
+	regexp.MustCompile(`([\w.]+)\.mac_addresses`):                 "tomap({ for slot, device in ${1}.addresses : slot => device.mac })",
+	regexp.MustCompile(`.*\.cloud_init_effective\n`):              "",
+}
+
+func withUpgradeSteps(configuration string) string {
+	for old, successor := range upgradeSteps {
+		configuration = old.ReplaceAllString(configuration, successor)
+	}
+	return configuration
+}
+
 // write copies an example into a workspace, with the provider's current address.
 func (e example) write(t *testing.T, workspace *cli.Workspace, target *acctest.Target) {
 	t.Helper()
@@ -59,6 +73,7 @@ func (e example) openInOtherCluster(t *testing.T) (*acctest.Target, *cli.Workspa
 	if len(samples.Blocks(t, e.Name, e.Configuration, "action")) != 0 {
 		acctest.NeedActions(t, workspace)
 	}
+	e.Configuration = withUpgradeSteps(e.Configuration)
 	e.write(t, workspace, target)
 	if e.IsPrepared {
 		samples.FixtureOf(t, e.Name).Prepare(t, target, workspace)

@@ -31,7 +31,7 @@ func savesTheDevices(u *user) *protocol.Saved {
 // showsWhatStays also wants the plan to list each device that the guest has afterwards.
 func showsWhatStays(u *user) {
 	saved := savesTheDevices(u)
-	for _, name := range []string{"devices", "addresses", "mac_addresses"} {
+	for _, name := range []string{"devices", "addresses"} {
 		planned, _ := saved.After[name].(object)
 		actual, _ := u.managed.State[name].(object)
 		for key := range actual {

@@ -35,7 +35,6 @@ var NetworkGroup = &settings.Group{
 			Live: settings.Immediate,
 			Doc:  "The interface name inside the container. Defaults to `eth0` for `net0`, and so on.",
 		},
-		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
 		{
 			Name: "mac_address", Place: settings.Prop{Name: "hwaddr"}, Policy: settings.Keep,
 			Form: settings.Text{Fold: strings.ToUpper, Validators: []validator.String{validators.MAC()}},

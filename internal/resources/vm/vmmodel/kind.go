@@ -29,7 +29,7 @@ var Kind = &guests.Kind{
 // TemplateTable contains the VM settings that clones inherit, and the sources of the template's
 // disks.
 var TemplateTable = configuredOnly(vmsettings.Table.Without(func(s *settings.Setting) bool {
-	if s.IsDerived() || slices.Contains([]string{"host_device", vmsettings.HeldName, vmsettings.LUNName, vmsettings.CertificatesName}, s.Name) {
+	if slices.Contains([]string{"host_device", vmsettings.HeldName, vmsettings.LUNName, vmsettings.CertificatesName}, s.Name) {
 		return true
 	}
 	kept := []string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}

@@ -91,7 +91,6 @@ var NetworkGroup = &settings.Group{
 			Live: settings.AtRestartUnlisted,
 			Doc:  "Whether to offload UDP tunnel segmentation to the node; `virtio` only. If omitted, the machine version decides.",
 		},
-		guestschema.DeprecatedAddresses("ipv4"), guestschema.DeprecatedAddresses("ipv6"),
 	},
 }
 
