@@ -10,6 +10,7 @@
 //   - messages makes diagnostics safe to print, and validates an action again once its values are
 //     known.
 //   - decoys reports dangerous keys that the CLI would silently drop.
+//   - stored brings an old state and its private state to today's form.
 //   - replan connects a plan with its apply.
 //   - clusters rejects a state that belongs to another cluster.
 //   - claims keeps one resource from destroying what another manages, as after a rename without a moved

@@ -15,10 +15,11 @@ import (
 	"terraform-provider-proxmox/internal/server/rawvalue"
 	"terraform-provider-proxmox/internal/server/repeats"
 	"terraform-provider-proxmox/internal/server/replan"
+	"terraform-provider-proxmox/internal/server/stored"
 )
 
-// Serve returns the protocol server of a provider. A request passes repeats, messages, decoys, replan,
-// clusters, claims, moves, nullargs, packed and contexts before it reaches the framework.
+// Serve returns the protocol server of a provider. A request passes repeats, messages, decoys, stored,
+// replan, clusters, claims, moves, nullargs, packed and contexts before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
 	return repeats.Wrap(ctx, messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p))))
 }
@@ -29,5 +30,5 @@ func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Serve
 }
 
 func serveResources(ctx context.Context, p provider.Provider) rawvalue.Server {
-	return replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p))))))
+	return stored.Wrap(replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p)))))))
 }

@@ -90,7 +90,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 		job.Plan.Save(ctx, &resp.State.Raw, diags)
 		return nil
 	}
-	prior := guests.BookkeepingIn(ctx, job.State, req.Private, diags)
+	prior := settings.BookkeepingIn(job.State)
 	job.Applied, job.WasConfigured, job.action = prior.Applied, prior.WasConfigured, "update "+r.Kind.Describe(job.State)
 
 	a := New(&Shared{Job: job, Guest: r.Kind.GuestOf(ctx, job.State, req.Private, diags), Unprovisioned: !job.State.Provisioned()})

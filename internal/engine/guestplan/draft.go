@@ -80,7 +80,7 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	if r.Ready() {
 		d.Client, d.Data = r.Data.Client.Planned(), r.Data
 	}
-	d.Bookkeeping = guests.BookkeepingIn(ctx, d.State, private, d.Diags)
+	d.Bookkeeping = settings.BookkeepingIn(d.State)
 	d.Adopting = guests.PrivateAdopting.Get(ctx, private, d.Diags)
 	d.Imported = guests.PrivateImported.Get(ctx, private, d.Diags)
 	d.ownership = guests.PrivateOwnership.Get(ctx, private, d.Diags)

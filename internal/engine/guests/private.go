@@ -54,23 +54,7 @@ const (
 	// removed setting to its value here. An import and each apply write this key. No other refresh does, because the
 	// CLI would report that as drift. Without this key, the plan reads the guest's [Source].
 	PrivateInheritance tfbase.PrivateKey[*settings.Inheritance] = "inherited"
-	// privateApplied and privateDisks are where old states kept the applied settings and the known volumes.
-	// Nothing writes them, and [BookkeepingIn] reads them.
-	privateApplied tfbase.PrivateKey[[]string] = "applied"
-	privateDisks   tfbase.PrivateKey[[]string] = "disks"
 )
-
-// BookkeepingIn is like [settings.BookkeepingIn], but falls back to private state if the attribute is null.
-func BookkeepingIn(ctx context.Context, state settings.Document, from tfbase.PrivateReader, diags *diag.Diagnostics) settings.Bookkeeping {
-	b := settings.BookkeepingIn(state)
-	if settings.IsNull(state.Values[settings.AppliedName]) {
-		for _, at := range privateApplied.Get(ctx, from, diags) {
-			b.Applied[at], b.WasConfigured = true, true
-		}
-		b.Known.Slots = privateDisks.Get(ctx, from, diags)
-	}
-	return b
-}
 
 // KnowsVolumes reports whether a state already lists the volumes that the guest got at its creation. Until it does,
 // [CreationSlots] identifies them.

@@ -14,7 +14,7 @@ import (
 // whenever it changes, so the words are abbreviated. A word's pattern is the word with [] in place of its slot, and
 // each known pattern has a short code. The codes are grouped by slot: `name memory.mib disks["scsi0"]
 // disks["scsi0"].size_gib` is stored as "2:al,scsi0=pq", after a label. A word without a known pattern is stored in
-// full, as in earlier releases.
+// full.
 
 // appliedPatterns lists the attribute paths that have a short code, one per line, with [] for the slot. Users' states
 // store codes that are derived from the line numbers, so the file must never change. A new setting needs no entry.
@@ -23,14 +23,12 @@ import (
 var appliedPatterns string
 
 const (
-	// label is the text at the start of the attribute "applied", which explains the attribute to somebody who reads a
-	// diff. It does no harm in earlier releases, which read its words as paths that match no setting.
-	label = "configured settings, encoded; safe to ignore: "
-	// formerLabel is the label in states that earlier releases have written.
-	formerLabel = "bookkeeping, safe to ignore: "
-	codesMark   = "2:"
-	slotMark    = "[]"
-	codeLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	// AppliedLabel is the text at the start of the attribute "applied", which explains the attribute to somebody who
+	// reads a diff.
+	AppliedLabel = "configured settings, encoded; safe to ignore: "
+	codesMark    = "2:"
+	slotMark     = "[]"
+	codeLetters  = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 )
 
 var (
@@ -97,12 +95,12 @@ func abbreviate(words []string) string {
 	if len(plain) == 0 {
 		return ""
 	}
-	return label + strings.Join(plain, " ")
+	return AppliedLabel + strings.Join(plain, " ")
 }
 
 // expand decodes a text from [abbreviate] into its list of words.
 func expand(text string) (words []string) {
-	for word := range strings.FieldsSeq(strings.TrimPrefix(strings.TrimPrefix(text, label), formerLabel)) {
+	for word := range strings.FieldsSeq(strings.TrimPrefix(text, AppliedLabel)) {
 		groups, isAbbreviated := strings.CutPrefix(word, codesMark)
 		if !isAbbreviated {
 			words = append(words, word)

@@ -28,10 +28,10 @@ func TestAppliedIsAbbreviated(t *testing.T) {
 		"volume:local-lvm:vm-100-disk-1": "volume:local-lvm:vm-100-disk-1",
 	} {
 		got := abbreviate(strings.Fields(words))
-		if got != label+stored && (stored != "" || got != "") {
+		if got != AppliedLabel+stored && (stored != "" || got != "") {
 			t.Errorf("%s is stored as %q, want %q", words, got, stored)
 		}
-		for _, text := range []string{got, "bookkeeping, safe to ignore: " + stored, stored, words} { // As earlier releases stored it.
+		for _, text := range []string{got, stored, words} { // The label and the codes are optional.
 			if got := strings.Join(expand(text), " "); got != words {
 				t.Errorf("%q is read as %s, want %s", text, got, words)
 			}
@@ -47,7 +47,7 @@ func TestEveryAppliedPatternIsReadBack(t *testing.T) {
 	}
 	words = slices.Compact(slices.Sorted(slices.Values(words)))
 	stored := abbreviate(words)
-	if got := slices.Sorted(slices.Values(expand(stored))); !slices.Equal(got, words) || strings.Contains(strings.TrimPrefix(stored, label), " ") {
+	if got := slices.Sorted(slices.Values(expand(stored))); !slices.Equal(got, words) || strings.Contains(strings.TrimPrefix(stored, AppliedLabel), " ") {
 		t.Errorf("%q is read as %q", stored, got)
 	}
 }

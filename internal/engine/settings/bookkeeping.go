@@ -13,9 +13,8 @@ import (
 )
 
 // AppliedName is the name of the attribute that stores a guest's [Bookkeeping]. The data is not in private state,
-// because Terraform keeps the state but drops private state if the provider is killed during an update. Nor can the
-// value of the attribute be a constant: a plan forces an update by marking it unknown, and earlier releases read from
-// it which volumes a destroy may delete.
+// because Terraform keeps the state but drops private state if the provider is killed during an update. A plan also
+// forces an update by marking the attribute unknown.
 const AppliedName = "applied"
 
 // The attribute "applied" is a list of words. A word that starts with none of these prefixes is an attribute path.
@@ -28,13 +27,9 @@ const (
 	// volume's ID, which has digestLength characters, and then by the fingerprint's value.
 	fingerprintMark = volumeMark + "copy-"
 	digestLength    = 12
-	// sizeMark is followed by the size of a volume that could not be deleted. Earlier releases wrote such words. They
-	// are ignored, because a size does not identify a volume.
-	sizeMark = volumeMark + "left-"
 	// sentMark and sentEnd enclose the attribute paths that were written to a new guest whose creation has not
-	// finished. They hide those paths from earlier releases, which would take any path as a sign that the guest is
-	// fully configured. Those releases, like [expand], skip the enclosed text, because it looks like a slot that has no
-	// settings.
+	// finished. They are set apart, because any other path is a sign that the guest is fully configured. [expand] skips
+	// the enclosed text, which looks like a slot that has no settings.
 	sentMark, sentEnd = codesMark + "sent:", "="
 )
 
@@ -65,13 +60,13 @@ func BookkeepingIn(state Document) Bookkeeping {
 			b.AdoptedUID = word[len(adoptsMark):]
 		case !isVolume:
 			b.Applied[word] = true
-		// Only a volume ID contains a colon. This case comes first, because a storage's name may start with "copy-" or
-		// "left-", like the prefixes in the next cases.
+		// Only a volume ID contains a colon. This case comes first, because a storage's name may start with "copy-",
+		// like the prefix in the next case.
 		case strings.Contains(volume, ":"):
 			b.Known.Leftovers = append(b.Known.Leftovers, volume)
 		case isFingerprint && len(digests) >= digestLength:
 			b.Known.Fingerprints = append(b.Known.Fingerprints, proxmox.VolumeFingerprint{IDDigest: digests[:digestLength], Value: digests[digestLength:]})
-		case !strings.HasPrefix(word, sizeMark):
+		default:
 			b.Known.Slots = append(b.Known.Slots, volume)
 		}
 	}
@@ -89,7 +84,7 @@ func BookkeepingIn(state Document) Bookkeeping {
 func (b Bookkeeping) Value() attr.Value {
 	words, sent := slices.Sorted(maps.Keys(b.Applied)), ""
 	if b.IsAsCopied() && len(words) > 0 {
-		words, sent = nil, sentMark+url.QueryEscape(strings.TrimPrefix(abbreviate(words), label))+sentEnd
+		words, sent = nil, sentMark+url.QueryEscape(strings.TrimPrefix(abbreviate(words), AppliedLabel))+sentEnd
 	}
 	if b.AdoptedUID != "" {
 		words = append(words, adoptsMark+b.AdoptedUID)

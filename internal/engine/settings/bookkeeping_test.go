@@ -19,15 +19,13 @@ func TestReleasedBookkeepingIsWrittenAsItWasRead(t *testing.T) {
 	t.Parallel()
 	leftovers := []string{"copy-of-the-storage:vm-100-disk-1", "left-over:vm-100-disk-2"}
 	digest := records.Fingerprint(leftovers[0])
-	stored := label + "2:a,copy-" + digest + "0123456789ab=o,scsi0=po adopts:abc later.setting volume:" + leftovers[0] + " volume:" + leftovers[1]
+	stored := AppliedLabel + "2:a,copy-" + digest + "0123456789ab=o,scsi0=po adopts:abc later.setting volume:" + leftovers[0] + " volume:" + leftovers[1]
 	want := Bookkeeping{
 		Applied: Applied{"name": true, `disks["scsi0"]`: true, "later.setting": true}, AdoptedUID: "abc", WasConfigured: true,
 		Known: proxmox.KnownVolumes{Slots: []string{"scsi0"}, Leftovers: leftovers, Fingerprints: []proxmox.VolumeFingerprint{{IDDigest: digest, Value: "0123456789ab"}}},
 	}
-	for _, text := range []string{stored, stored + " volume:left-" + digest + "-1024-pve1"} {
-		if got := bookkeepingOf(text, true); !reflect.DeepEqual(got, want) || TextOf(got.Value()) != stored {
-			t.Errorf("%q is read as %+v, and written as %s", text, got, got.Value())
-		}
+	if got := bookkeepingOf(stored, true); !reflect.DeepEqual(got, want) || TextOf(got.Value()) != stored {
+		t.Errorf("%q is read as %+v, and written as %s", stored, got, got.Value())
 	}
 }
 
@@ -40,11 +38,10 @@ func TestOnlyAnUnfinishedGuestIsAsCopied(t *testing.T) {
 	}
 }
 
-// Earlier releases read only what expand returns. With a path, they would not drop a new guest's inherited devices.
-func TestSentPathsAreHiddenFromEarlierReleases(t *testing.T) {
+func TestSentPathsAreNoSignOfAConfiguredGuest(t *testing.T) {
 	t.Parallel()
 	const sent = "2:sent:2%3Aa%2Cscsi0%3Dp+later.setting="
-	for stored, slots := range map[string][]string{sent: nil, label + "2:scsi0=o " + sent: {"scsi0"}} {
+	for stored, slots := range map[string][]string{sent: nil, AppliedLabel + "2:scsi0=o " + sent: {"scsi0"}} {
 		want := Bookkeeping{Applied: Applied{"name": true, `disks["scsi0"]`: true, "later.setting": true}, Known: proxmox.KnownVolumes{Slots: slots}}
 		if got := bookkeepingOf(stored, false); !reflect.DeepEqual(got, want) || TextOf(want.Value()) != stored || len(expand(stored)) != len(slots) {
 			t.Errorf("%q has the words %q, is read as %+v, and written as %s", stored, expand(stored), got, want.Value())

@@ -54,7 +54,7 @@ type Units map[string]bool
 
 // MarshalText implements [encoding.TextMarshaler].
 func (u Units) MarshalText() ([]byte, error) {
-	return []byte(strings.TrimPrefix(abbreviate(slices.Sorted(maps.Keys(u))), label)), nil
+	return []byte(strings.TrimPrefix(abbreviate(slices.Sorted(maps.Keys(u))), AppliedLabel)), nil
 }
 
 // UnmarshalText implements [encoding.TextUnmarshaler].

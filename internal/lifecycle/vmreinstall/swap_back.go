@@ -94,7 +94,7 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, finge
 		swap.takeBackAdded(config, &update, staying)
 		swap.takeBackRestored(config, &update)
 		back := Swap{Source: swap.From, Old: swap.Old, Copies: swap.Copies, Phase: records.SwapSwapped, Returned: true, Stopped: stopped}
-		back.Fingerprints, back.ByName = swap.Fingerprints, swap.ByName
+		back.Fingerprints = swap.Fingerprints
 		back.AddFingerprints(fingerprints)
 		returned = back.Source
 		var err error

@@ -31,8 +31,8 @@ func Unproven(ctx context.Context, c *proxmox.Client, config *guestconfig.Config
 // Differing returns the unused old disks whose fingerprint or size differs from the VM's swap record.
 func Differing(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (volids []string, _ error) {
 	swap, _ := SwapOf(config)
-	detached := swap.Detached(config)
-	if swap.ByName || len(detached) == 0 {
+	detached := slices.DeleteFunc(swap.Detached(config), func(volid string) bool { return swap.Fingerprints[volid] == records.NameOnly })
+	if len(detached) == 0 {
 		return nil, nil
 	}
 	reader := lifecycle.NewFingerprinter(ctx, c, config)
@@ -66,7 +66,7 @@ func matches(ctx context.Context, reader *lifecycle.Fingerprinter, volid, record
 func (s Swap) WithoutFingerprint(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(s.Detached(config), func(volid string) bool {
 		_, lacks := records.ParseSizeOnly(s.Fingerprints[volid])
-		return s.ByName || !lacks
+		return !lacks
 	})
 }
 

@@ -25,7 +25,7 @@ type Swap struct {
 }
 
 // SwapOf reads the swap record from a VM's ownership marker. It drops the recorded volume names that no longer refer
-// to an old disk.
+// to an old disk, and finds the phase of a record that has none.
 func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 	swap.finished = records.ReinstallsIn(config.Description())
 	marker, _ := config.Marker()
@@ -33,10 +33,17 @@ func SwapOf(config *guestconfig.Config) (swap Swap, inProgress bool) {
 		return swap, false
 	}
 	swap.Stopped = marker.Stopped
+	lacksPhase := swap.Phase == ""
+	if lacksPhase {
+		swap.Phase, swap.Swaps = records.SwapStaging, swap.unfinished(config)
+	}
 	for _, volid := range slices.Clone(swap.Old) {
 		if !swap.isStillOld(config, volid) {
 			swap.forget(config, volid)
 		}
+	}
+	if lacksPhase && swap.hasNewDisksInPlace(config) {
+		swap.Phase = records.SwapSwapped
 	}
 	return swap, true
 }
@@ -52,8 +59,7 @@ func (s Swap) isStillOld(config *guestconfig.Config, volid string) bool {
 	case unused:
 		return true
 	}
-	awaitsSwap := s.Phase == records.SwapStaging || s.Phase == ""
-	return awaitsSwap && isAttached(config, volid)
+	return s.Phase == records.SwapStaging && isAttached(config, volid)
 }
 
 // forget drops an old volume from the swap record. If it is one of the original disks and has been swapped out, the
@@ -142,9 +148,12 @@ func (s Swap) Update(guest proxmox.Guest, config *guestconfig.Config) (proxmox.C
 
 // Swapped reports whether the VM's new disks are in their final slots.
 func (s Swap) Swapped(config *guestconfig.Config) bool {
+	return s.Phase != records.SwapStaging && s.hasNewDisksInPlace(config)
+}
+
+func (s Swap) hasNewDisksInPlace(config *guestconfig.Config) bool {
 	hasOldDisk := slices.ContainsFunc(s.Old, func(volid string) bool { return isAttached(config, volid) })
-	isPastStaging := s.Source != "" && s.Phase != records.SwapStaging
-	return isPastStaging && !hasOldDisk && !HasStaged(config)
+	return s.Source != "" && !hasOldDisk && !HasStaged(config)
 }
 
 // Detached returns the old volumes that are unused, which [FinishSwap] would delete now.
@@ -163,7 +172,7 @@ func Count(config *guestconfig.Config) int {
 func (s Swap) unfinished(config *guestconfig.Config) int {
 	for slot, original := range s.Originals {
 		if codec.VolumeIn(config.Get(slot)) != original {
-			return max(s.Swaps, 1) // Earlier releases did not count swaps.
+			return max(s.Swaps, 1) // A record without a phase has no count.
 		}
 	}
 	return 0

@@ -3,6 +3,7 @@ package vmreinstall
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -60,7 +61,7 @@ func TestStagingCreatesOnlyTheMissingDisks(t *testing.T) {
 		"its originals are not known":       {record: "c-swapped-0:" + oldRoot, drives: swapped, replaced: root, creates: []string{"sata5"}, writes: "b-staging-0-again-from-c:" + oldRoot + ",scsi0=" + newRoot + ",stranded=" + oldRoot},
 		"an operator has replaced its disk": {record: "c-swapped-1-from-a:scsi0=" + oldRoot + swapIn, drives: bySlot{"scsi0": otherDisk, "unused0": oldRoot}, replaced: root, creates: []string{"sata5"}, writes: "b-staging-1-again-from-a:scsi0=" + oldRoot + "," + otherDisk + swapIn + ",stranded=" + otherDisk},
 	} {
-		fresh := Swap{Source: "b", From: "a", Copies: test.copies, ByName: true}
+		fresh := Swap{Source: "b", From: "a", Copies: test.copies}
 		if test.hasNoOrigin {
 			fresh.From = ""
 		}
@@ -75,7 +76,7 @@ func TestStagingCreatesOnlyTheMissingDisks(t *testing.T) {
 		if got := slices.Sorted(maps.Keys(update.Set)); !slices.Equal(got, test.creates) {
 			t.Errorf("%s: got disks in %v, want %v", name, got, test.creates)
 		}
-		if got := strings.TrimPrefix(marker.Progress, "reinstall:"); got != test.writes {
+		if got := fingerprintsEntry.ReplaceAllString(strings.TrimPrefix(marker.Progress, "reinstall:"), ""); got != test.writes {
 			t.Errorf("%s: got the record\n%s\nwant\n%s", name, got, test.writes)
 		}
 	}
@@ -137,3 +138,5 @@ func TestSwapReplacesOnlyRecordedDisks(t *testing.T) {
 		}
 	}
 }
+
+var fingerprintsEntry = regexp.MustCompile(`,?fingerprints=[^,]*`)

@@ -73,7 +73,6 @@ func TestReleasedMarkers(t *testing.T) {
 	creating := func(progress string, stopped bool) Marker {
 		return Marker{UID: uid, VMID: 20001, Creating: true, Progress: progress, Stopped: stopped}
 	}
-	swap := Swap{ByName: true, Source: source, Again: true, Old: []string{lvmDisk}}
 	checkBothWays(t, parse, format, map[string]notes{
 		marked:                           {"", Marker{UID: uid, VMID: 20001}},
 		"web\n\n" + marked + " creating": {"web", creating("", false)},
@@ -82,7 +81,7 @@ func TestReleasedMarkers(t *testing.T) {
 		marked + " creating leftovers:" + uid:              {"", creating(Leftovers(uid), false)},
 		"web\n\nterraform-proxmox-reinstalls=2\n" + marked: {"web", Marker{UID: uid, VMID: 20001, Reinstalls: 2}},
 
-		marked + " creating reinstall:0123456789abcdef-again:" + lvmDisk + " stopped": {"", creating(swap.Encode(), true)},
+		marked + " creating reinstall:0123456789abcdef-again:" + lvmDisk + " stopped": {"", creating("reinstall:0123456789abcdef-again:"+lvmDisk, true)},
 	})
 }
 
@@ -112,23 +111,27 @@ func TestReleasedSwaps(t *testing.T) {
 
 	old := []string{lvmDisk, fileDisk}
 	parse := accepted(func(text string) (Swap, bool) { return ParseSwap(text, isSCSI) })
-	checkBothWays(t, parse, Swap.Encode, map[string]Swap{
-		"reinstall::": {ByName: true},
-		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk:       {ByName: true, Source: source, Old: old},
-		"reinstall:0123456789abcdef-again:" + lvmDisk + "," + fileDisk: {ByName: true, Source: source, Old: old, Again: true},
+	byName := map[string]string{lvmDisk: NameOnly, fileDisk: NameOnly}
+	for text, want := range map[string]Swap{
+		"reinstall::": {},
+		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk:       {Fingerprints: byName, Source: source, Old: old},
+		"reinstall:0123456789abcdef-again:" + lvmDisk + "," + fileDisk: {Fingerprints: byName, Source: source, Old: old, Again: true},
 		"reinstall:0123456789abcdef-again-copies-from-fedcba9876543210:scsi0=" + lvmDisk + "," + fileDisk: {
-			ByName: true, Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
+			Fingerprints: byName, Source: source, Old: old, Again: true, Copies: true, From: "fedcba9876543210", Originals: map[string]string{"scsi0": lvmDisk},
 		},
-
+		"reinstall:0123456789abcdef-staging-0:":       {Source: source, Phase: SwapStaging},
+		"reinstall:0123456789abcdef-swapped-2-again:": {Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},
+		"reinstall:0123456789abcdef-kept-1:":          {Source: source, Phase: SwapKept, Swaps: 1},
+	} {
+		if got := parse(text); !reflect.DeepEqual(got, want) || !reflect.DeepEqual(parse(got.Encode()), want) {
+			t.Errorf("%q, which lists no fingerprints, is parsed as %#v and written as %q, want %#v", text, got, got.Encode(), want)
+		}
+	}
+	checkBothWays(t, parse, Swap.Encode, map[string]Swap{
 		// A restore in place.
 		"reinstall:restore0123456789abcdef-swapped-1:fingerprints=,was.efidisk0=,was.net0=virtio%3DBC%3A24%2Ctag%3D1+": {
 			Source: "restore" + source, Phase: SwapSwapped, Swaps: 1, Was: map[string]string{"efidisk0": "", "net0": "virtio=BC:24,tag=1 "},
 		},
-
-		// Written since 2d28bcfb.
-		"reinstall:0123456789abcdef-staging-0:":       {ByName: true, Source: source, Phase: SwapStaging},
-		"reinstall:0123456789abcdef-swapped-2-again:": {ByName: true, Source: source, Phase: SwapSwapped, Swaps: 2, Again: true},
-		"reinstall:0123456789abcdef-kept-1:":          {ByName: true, Source: source, Phase: SwapKept, Swaps: 1},
 
 		"reinstall::fingerprints=": {},
 		"reinstall:0123456789abcdef:" + lvmDisk + "," + fileDisk + ",fingerprints=------------+ba7816bf8f01": {

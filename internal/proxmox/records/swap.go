@@ -18,17 +18,13 @@ import (
 //
 //	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...][,added.<slot>=<volume>,...]
 //	[,new.<slot>=<volume>,...][,stranded=<volume>,...][,former=<source>,...][,returned][,was.<key>=<escaped value>,...]
-//
-// An earlier release reads each entry from the fingerprints on as a volume that the VM does not have, and passes over it.
 type Swap struct {
 	// Source identifies what the new disks are created from.
 	Source string
 	// Old are the volumes to delete at the end, if they are unused by then.
 	Old []string
-	// Fingerprints has the [Fingerprint] that each old volume had when it was detached, or else its [SizeOnly], if any.
+	// Fingerprints has the [Fingerprint] that each old volume had when it was detached, or else its [SizeOnly] or [NameOnly], if any.
 	Fingerprints map[string]string
-	// ByName is set in the record of an earlier release, which has no fingerprints.
-	ByName bool
 	// Again is set if this follows an unfinished reinstall that had already swapped its disks in.
 	Again bool
 	// Originals are the disks from before the reinstall, by slot, and From identifies what they
@@ -37,7 +33,7 @@ type Swap struct {
 	From      string
 	// Added are the disks that the reinstall has put into empty slots, by slot.
 	Added map[string]string
-	// New are the disks that the reinstall has put in the place of others, by slot. Earlier releases did not record them.
+	// New are the disks that the reinstall has put in the place of others, by slot. A record may lack them.
 	New map[string]string
 	// Stranded are old volumes that no revert brings back, and that none may delete either: the originals
 	// of a way back that is lost, and an operator's disks. Former has the From of each such way back.
@@ -48,7 +44,7 @@ type Swap struct {
 	Was map[string]string
 	// Copies is set if a temporary clone of the template, or the temporary VM of a restore, may exist.
 	Copies bool
-	// Phase is empty in the record of an earlier release.
+	// Phase is empty if the record has none. vmreinstall.SwapOf then finds it from the VM's disks.
 	Phase SwapPhase
 	// Swaps counts the swaps since the originals.
 	Swaps int
@@ -96,10 +92,10 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 		swap.Source, swap.Phase = parts[1], SwapPhase(parts[2])
 		swap.Swaps, _ = strconv.Atoi(parts[3])
 	}
-	swap.ByName = true
+	listsFingerprints := false
 	for _, volid := range codec.SplitAny(old, ",") {
 		if list, found := strings.CutPrefix(volid, fingerprintsKey); found {
-			swap.ByName = false
+			listsFingerprints = true
 			for i, fingerprint := range strings.Split(list, "+") {
 				if i < len(swap.Old) && fingerprint != noFingerprint {
 					swap.AddFingerprints(map[string]string{swap.Old[i]: fingerprint})
@@ -127,6 +123,11 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 			swap.Old = append(swap.Old, value)
 		default:
 			swap.Old = append(swap.Old, volid)
+		}
+	}
+	if !listsFingerprints {
+		for _, volid := range swap.Old {
+			swap.AddFingerprints(map[string]string{volid: NameOnly})
 		}
 	}
 	return swap, true
@@ -175,6 +176,10 @@ func (s *Swap) AddFingerprints(fingerprints map[string]string) {
 // Fingerprint returns the stored form of what identifies a volume.
 func Fingerprint(facts string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(facts))) }
 
+// NameOnly has the place of the fingerprint of a volume that its name alone identifies. A record without a list of
+// fingerprints has only such volumes.
+const NameOnly = "name"
+
 // SizeOnly returns what is recorded in the place of a fingerprint that could not be taken. It equals no fingerprint.
 func SizeOnly(size codec.Size) string { return sizePrefix + strconv.FormatInt(int64(size), 10) }
 
@@ -209,13 +214,11 @@ func (s Swap) Encode() string {
 			old[i] = slot + "=" + volid
 		}
 	}
-	if !s.ByName {
-		fingerprints := make([]string, len(s.Old))
-		for i, volid := range s.Old {
-			fingerprints[i] = cmp.Or(s.Fingerprints[volid], noFingerprint)
-		}
-		old = append(old, fingerprintsKey+strings.Join(fingerprints, "+"))
+	fingerprints := make([]string, len(s.Old))
+	for i, volid := range s.Old {
+		fingerprints[i] = cmp.Or(s.Fingerprints[volid], noFingerprint)
 	}
+	old = append(old, fingerprintsKey+strings.Join(fingerprints, "+"))
 	for _, slot := range slices.Sorted(maps.Keys(s.Added)) {
 		old = append(old, addedPrefix+slot+"="+s.Added[slot])
 	}

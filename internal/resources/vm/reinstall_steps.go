@@ -135,7 +135,7 @@ func (a *vmApply) bootWithNewDisks(ctx context.Context, swap vmreinstall.Swap) e
 func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
 	a.reinstall.keepOldDisks()
 	switch {
-	case a.Decided.RestoresOldDisks, swap.From == "": // The record of an earlier release does not name the old disks' slots.
+	case a.Decided.RestoresOldDisks, swap.From == "": // Without From, the record does not name the old disks' slots.
 		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause

@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -15,8 +16,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/provider"
 )
 
@@ -97,6 +102,32 @@ func TestStateWithoutApplied(t *testing.T) {
 	d.LosePrivate()
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
 		t.Fatalf("the destroy plan failed, so the update did not record the disks in applied: %s", diagnostics)
+	}
+}
+
+// TestStateWithoutAppliedNeedsNoRefresh plans and applies such a state as -refresh=false does.
+func TestStateWithoutAppliedNeedsNoRefresh(t *testing.T) {
+	t.Parallel()
+	d := newDevice(t, "9.2")
+	d.apply(t, config(block{"description": "old"}))
+	recorded := settings.BookkeepingIn(settings.Document{Values: map[string]attr.Value{"applied": types.StringValue(d.State["applied"].(string))}})
+	d.Forget(t, "applied")
+	d.SetPrivate(t, "applied", slices.Sorted(maps.Keys(recorded.Applied)))
+	d.SetPrivate(t, "disks", recorded.Known.Slots)
+	if plan, diagnostics := d.Plan(t, config(block{"description": "old"})); plan == nil || !plan.Empty() {
+		t.Fatalf("the plan is not empty: %s", diagnostics)
+	}
+	for _, next := range []block{config(block{"description": "new"}), nil} {
+		plan, diagnostics := d.Plan(t, next)
+		if plan == nil {
+			t.Fatal(diagnostics)
+		}
+		if failed := plan.Apply(t).Errors(); len(failed) != 0 {
+			t.Fatal(failed)
+		}
+	}
+	if d.State != nil {
+		t.Error("the VM was not destroyed")
 	}
 }
 

@@ -11,9 +11,7 @@ package replan
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -76,14 +74,10 @@ func resourceOf(req *tfprotov6.PlanResourceChangeRequest) handover.Resource {
 	return handover.ResourceOf(req.TypeName, configuration, identity)
 }
 
-// ReadResource counts a refresh, and removes what the plans of an earlier release have left in the state.
+// ReadResource counts a refresh.
 func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRequest) (*tfprotov6.ReadResourceResponse, error) {
 	s.refreshes.Add(1)
-	resp, err := s.Server.ReadResource(ctx, req)
-	if err == nil {
-		resp.Private = withoutPlan(resp.Private)
-	}
-	return resp, err
+	return s.Server.ReadResource(ctx, req)
 }
 
 // ImportResourceState discounts the read that follows an import even with -refresh=false.
@@ -128,14 +122,6 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 	return resp, err
 }
 
-// planKeys are [tfbase.PrivatePlan], and the keys that its fields have in released states. No other key may have such a name.
-var planKeys = []string{
-	string(tfbase.PrivatePlan), "attaches", "backup", "decision", "deletion_allowed", "destroyed", "has_system", "held", "hidden_loss",
-	"missing", "no_holder", "planned", "removed", "resumed", "successor", "untainted", "users", "uses_checked",
-}
-
 func withoutPlan(private []byte) []byte {
-	return handover.EditPrivate(private, func(keys handover.PrivateKeys) {
-		maps.DeleteFunc(keys, func(key string, _ []byte) bool { return slices.Contains(planKeys, key) })
-	})
+	return handover.EditPrivate(private, func(keys handover.PrivateKeys) { delete(keys, string(tfbase.PrivatePlan)) })
 }

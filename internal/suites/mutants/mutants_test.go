@@ -197,7 +197,7 @@ var mutants = []mutant{
 		{"lifecycle/fingerprint.go", `seen.Fingerprint = records.Fingerprint(fmt.Sprintf(`, "if PLANTED { used = 0 }; OLD"},
 	}, otherwise: test{"suites/history", "TestOldDiskIsDeletedOrBootedOnlyWithItsFingerprint"}},
 	{name: "old-disk-needs-no-fingerprint", edits: []edit{
-		{"lifecycle/vmreinstall/swap_proof.go", "if swap.ByName", "OLD || len(swap.Detached(config)) > 0 && PLANTED"},
+		{"lifecycle/vmreinstall/swap_proof.go", "if len(detached) == 0", "OLD || PLANTED"},
 	}, otherwise: test{"suites/history", "TestRestoredRecordOfAReinstallDeletesNoDataDisk"}},
 	{name: "apply-checks-no-fingerprint-of-an-old-disk", edits: []edit{
 		{"resources/vm/reinstall_old_disks.go", "swap.Forget(config, differing...)", "if len(differing) > 0 && PLANTED { return nil }; OLD"},

@@ -2,6 +2,7 @@ package releases
 
 import (
 	"archive/zip"
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/cli"
+	"terraform-provider-proxmox/internal/engine/settings"
 )
 
 // markedRelease wrote sensitive marks on write-only attributes. Terraform drops them with
@@ -107,6 +109,7 @@ func checkValuesKept(t *testing.T, workspace *cli.Workspace, state []byte) {
 	refreshed, err := fs.ReadFile(plan, "tfstate")
 	acctest.Must(t, err)
 
+	state = bytes.ReplaceAll(state, []byte("bookkeeping, safe to ignore: "), []byte(settings.AppliedLabel))
 	recorded, afterRead, afterRefresh := valuesOf(t, state), valuesOf(t, read), valuesOf(t, refreshed)
 	for _, path := range slices.Sorted(maps.Keys(recorded)) {
 		switch {

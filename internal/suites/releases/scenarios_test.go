@@ -47,6 +47,8 @@ var scenarios = map[string]scenario{
 	"full range":               {file: "full-range.tf", holds: "vmid=20002", onlyIn: beforeReplacementChecks, begin: create, finish: replaceFullRange},
 	"ordinary cluster":         {file: "ordinary-cluster.tf", holds: "Cascadelake-Server", onlyIn: beforeReplacementChecks, begin: create, finish: replaceOnDefaultLab},
 
+	"bare resources": {file: "bare.tf", holds: "mount_points.mp0.path=", onlyIn: "de96b4b3", begin: create, finish: editBareResources},
+
 	"node network": {file: "node-network.tf", holds: "interfaces.vmbr5.30.vlan.id=30", begin: createNetwork, finish: editNetwork},
 	"CephFS":       {file: "ceph-fs.tf", holds: "metadata_pool_id=", begin: create, finish: destroyCephFS},
 

@@ -16,15 +16,15 @@ import (
 func TestPrivateKeysAreDistinct(t *testing.T) {
 	t.Parallel()
 
-	declaredIn, replan := map[string][]string{}, string(checkout.Read(t, "internal/server/replan/server.go"))
+	declaredIn, stored := map[string][]string{}, string(checkout.Read(t, "internal/server/stored/private.go"))
 	for _, file := range pluginFiles(t) {
 		for _, spec := range privateKeysOf(parseGo(t, file)) {
 			key, isLiteral := stringLiteral(spec.Values[0])
 			if !isLiteral || len(spec.Names) > 1 {
 				t.Errorf("%s: declare %s on its own, with a string literal", file, spec.Names[0])
 			}
-			if nameOf(spec.Type.(*ast.IndexExpr).X) == "PrivateKey" && strings.Contains(replan, strconv.Quote(key)) {
-				t.Errorf("%s: package replan removes the key %q from every state: choose another name", file, key)
+			if nameOf(spec.Type.(*ast.IndexExpr).X) == "PrivateKey" && strings.Contains(stored, strconv.Quote(key)) {
+				t.Errorf("%s: package stored removes the key %q from every state: choose another name", file, key)
 			}
 			for _, other := range declaredIn[key] {
 				if sharePrivateState(file, other) {
