@@ -26,32 +26,29 @@ func TestEmptySettingsAreIgnoredIfOthersAreComplete(t *testing.T) {
 	pin := strings.Repeat("ab", 32)
 	token := map[string]string{"PROXMOX_TOKEN_ID": tokenID, "PROXMOX_TOKEN_SECRET": secret}
 	for name, test := range map[string]struct {
-		block   protocol.Object
-		env     []map[string]string
-		ignored string
+		block protocol.Object
+		env   []map[string]string
 	}{
 		"variables of undefined secrets": {
-			env:     []map[string]string{token, {"PROXMOX_TLS_FINGERPRINT": pin, "PROXMOX_CA_FILE": "", "PROXMOX_TOKEN": `""`}},
-			ignored: "PROXMOX_CA_FILE, PROXMOX_TOKEN.",
+			env: []map[string]string{token, {"PROXMOX_TLS_FINGERPRINT": pin, "PROXMOX_CA_FILE": "", "PROXMOX_TOKEN": `""`}},
 		},
 		"attributes with empty defaults": {
-			block: protocol.Object{"token": tokenID + "=" + secret, "username": "", "password": ""}, ignored: "username, password.",
+			block: protocol.Object{"token": tokenID + "=" + secret, "username": "", "password": ""},
 		},
 		"the environment fills in": {
 			block: protocol.Object{"token_secret": "", "tls_fingerprint": " ", "insecure": false},
-			env:   []map[string]string{token, {"PROXMOX_TLS_FINGERPRINT": pin, "PROXMOX_INSECURE": "true"}}, ignored: "tls_fingerprint, token_secret.",
+			env:   []map[string]string{token, {"PROXMOX_TLS_FINGERPRINT": pin, "PROXMOX_INSECURE": "true"}},
 		},
-		"the system's roots": {block: protocol.Object{"ca_file": ""}, env: []map[string]string{token}, ignored: "ca_file."},
+		"the system's roots": {block: protocol.Object{"ca_file": ""}, env: []map[string]string{token}},
 		"a user in place of the token": {
-			env: []map[string]string{{"PROXMOX_TOKEN": "", "PROXMOX_USERNAME": "ops@pve", "PROXMOX_PASSWORD": secret}}, ignored: "PROXMOX_TOKEN.",
+			env: []map[string]string{{"PROXMOX_TOKEN": "", "PROXMOX_USERNAME": "ops@pve", "PROXMOX_PASSWORD": secret}},
 		},
 	} {
 		env := map[string]string{"PROXMOX_ENDPOINT": closedEndpoint(t)}
 		for _, each := range test.env {
 			maps.Copy(env, each)
 		}
-		said := configure(t, test.block, env)
-		if len(said.Errors()) != 0 || len(said) != 1 || !said.Contains("ignored: "+test.ignored) {
+		if said := configure(t, test.block, env); len(said) != 0 {
 			t.Errorf("%s: %s", name, said)
 		}
 	}

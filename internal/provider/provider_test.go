@@ -140,15 +140,6 @@ func TestConfigure(t *testing.T) {
 	}
 }
 
-func TestEmptySettingsThatAreNotNeededAreSilent(t *testing.T) {
-	t.Parallel()
-
-	block := protocol.Object{"endpoint": "https://pve1.example.com", "token_id": tokenID, "token_secret": secret, "password": ""}
-	if diagnostics := configure(t, block, map[string]string{"PROXMOX_TOKEN": "", "PROXMOX_CA_PEM": ""}); len(diagnostics) != 0 {
-		t.Error(diagnostics)
-	}
-}
-
 func TestConfigureWarnsOfInsecure(t *testing.T) {
 	t.Parallel()
 

@@ -55,7 +55,7 @@ func TestObjectsMissingOnStaleNodeStayInState(t *testing.T) {
 	t.Parallel()
 
 	for kind, config := range map[string]protocol.Object{
-		"proxmox_vm":       {"name": "web", "template": 9000, "node": "pve2", "storage": "shared-nfs"},
+		"proxmox_vm":       {"name": "web", "template": 9000, "node": "pve2", "storage": "shared-nfs", "power": "stopped"},
 		"proxmox_pool":     {"name": "web"},
 		"proxmox_snapshot": {"vmid": 20001, "name": "before"},
 		"proxmox_firewall": {"scope": protocol.Object{"security_group": "web"}, "foreign": true},

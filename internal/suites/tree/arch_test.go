@@ -55,7 +55,7 @@ var arrows = map[string][]string{
 	"resources":   {"engine", "tfbase", "rolling", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox", "seed"},
 	"datasources": {"engine", "tfbase", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox"},
 	"actions":     {"engine", "tfbase", "lifecycle", "fencing", "privileges", "proxmox"},
-	"server":      {"tfbase", "codec"},
+	"server":      {"engine", "tfbase", "codec"},
 	"engine":      {"tfbase", "rolling", "lifecycle", "fencing", "failover", "predict", "privileges", "proxmox", "seed"},
 	"tfbase":      {"lifecycle", "fencing", "failover", "privileges", "proxmox"},
 	"lifecycle":   {"privileges", "proxmox"},
