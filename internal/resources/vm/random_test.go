@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -382,6 +383,10 @@ func Differences(t *testing.T, config, before o, real, template map[string]strin
 	vmsettings.Table.EachIn(path.Empty(), prior, vmmodel.Kind.AllSettings(template), found, func(s *settings.Setting, at path.Path, inherited, got attr.Value) {
 		if inherited == nil {
 			inherited = s.None()
+			if slot := vmmodel.Kind.SlotAt(at); s.Name == "iothread" { // The provider has added the disk.
+				hasOwnController := strings.HasPrefix(slot, "scsi") && real["scsihw"] == "virtio-scsi-single"
+				inherited, _ = s.Form.Parse(strconv.FormatBool(hasOwnController || strings.HasPrefix(slot, "virtio")))
+			}
 		}
 		if drives, _ := config["cdrom"].(o); s.Name == "boot_order" { // PVE appends the drives of a new clone too.
 			inherited, _ = s.Form.Parse(strings.Join(append(settings.ItemsOf(inherited), slices.Sorted(maps.Keys(drives))...), ";"))

@@ -17,9 +17,9 @@ func rawDiskOn(storageType string) action {
 	return do(set("reboot", "auto", "disks.scsi1", object{"size_gib": 1, "format": "raw"}), diskOn(storageType))
 }
 
-// hasDiskOptions checks all options of the data disk but its size, and that nothing is pending.
+// hasDiskOptions checks all options of the data disk but its size and its I/O thread, and that nothing is pending.
 func hasDiskOptions(options string) action {
-	return do(stores("scsi1", "[^,]+,"+options+"size=1G"), waitsFor())
+	return do(stores("scsi1", "[^,]+,"+options+"iothread=1,size=1G"), waitsFor())
 }
 
 func TestSpellingOutAStoragesDefaultChangesNothing(t *testing.T) {

@@ -80,7 +80,7 @@ func TestARevertAfterTheRecordIsLost(t *testing.T) {
 		want  string
 	}{"VM": {vm, stopped, "2048"}, "template": {template, do(), ""}, "container": {container, clonedContainer, "2048"}} {
 		t.Run(name, func(t *testing.T) {
-			reverted := do(omit("memory"), ends, stores("memory", test.want+"|512"))
+			reverted := do(omit("memory"), ends, stores("memory", "2048")) // A guest without a source is created with that.
 			if test.want != "" {
 				reverted = do(omit("memory"), planSays(looksUp), ends, stores("memory", test.want))
 			}

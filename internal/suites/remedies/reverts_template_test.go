@@ -117,7 +117,7 @@ func TestADeletedLineIsUndoneAfterARecovery(t *testing.T) {
 		"later line": {do(recovered, deletedTemplate(9010), asRoot), reverts(set("cpu.cores", 4, "args", "-no-reboot"), announces())},
 		"image": {
 			do(omit("template"), set("disks.scsi0", object{"import_from": cloudImage, "storage": "local-zfs"}, "memory.mib", 8192), recoveredFromBackup),
-			do(omit("memory"), announces(), apply, stores("memory", "")),
+			do(omit("memory"), announces(), apply, stores("memory", "2048")),
 		},
 	})
 	variables := do(lines, set("environment", list{"A=3", "C=4"}), recoveredFromBackup)
