@@ -272,8 +272,8 @@ func (c *call) aclEntries(path string) ([]aclEntry, error) {
 			}
 		}
 		for _, id := range p.list("tokens") {
-			last := strings.LastIndex(id, "!") // A user ID may also contain "!".
-			if _, _, err := c.lab.tokenOf(id[:last], id[last+1:]); err != nil {
+			user, name, _ := strings.CutLast(id, "!") // A user ID may also contain "!".
+			if _, _, err := c.lab.tokenOf(user, name); err != nil {
 				return nil, err
 			}
 			out = append(out, aclEntry{path: path, kind: "token", id: id, role: roleID, propagate: propagate})

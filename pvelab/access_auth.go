@@ -125,11 +125,10 @@ func (l *Lab) authenticateToken(value string) (principal, error) {
 	if value == "" {
 		return principal{}, errNoTicket
 	}
-	at := strings.LastIndexByte(value, '=')
-	if at < 0 {
+	id, secret, hasSecret := strings.CutLast(value, "=")
+	if !hasSecret {
 		return principal{}, errAuthFailed
 	}
-	id, secret := value[:at], value[at+1:]
 	user, name, ok := splitTokenID(id)
 	if !ok || l.access.checkUser(user, l.clock.Now()) != nil {
 		return principal{}, errAuthFailed

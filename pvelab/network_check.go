@@ -116,7 +116,7 @@ func (i interfaces) checkBridge(name string, f iface) error {
 		switch {
 		case p == nil && strings.Contains(port, "."):
 			// A VLAN without a stanza has the MTU of its parent.
-			parent, _, _ := splitVLANName(port)
+			parent, _, _ := strings.CutLast(port, ".")
 			implied := interfaces{byName: map[string]iface{name: f, port: {"type": "vlan", "mtu": i.byName[parent].text("mtu")}}}
 			if err := implied.checkMTU(port, name); err != nil {
 				return err
@@ -135,7 +135,7 @@ func (i interfaces) checkBridge(name string, f iface) error {
 }
 
 func (i interfaces) checkVLAN(name string, f iface) error {
-	parent, _, isDotted := splitVLANName(name)
+	parent, _, isDotted := strings.CutLast(name, ".")
 	if !isDotted {
 		parent = f.text("vlan-raw-device")
 	}
@@ -160,14 +160,6 @@ func (i interfaces) checkMTU(parent, child string) error {
 		return nil
 	}
 	return fail("interface '%s' - mtu %s is lower than '%s' - mtu %s", parent, below, child, size)
-}
-
-// splitVLANName returns the parts of a name such as bond0.10.
-func splitVLANName(name string) (parent, tag string, isDotted bool) {
-	if at := strings.LastIndex(name, "."); at >= 0 {
-		return name[:at], name[at+1:], true
-	}
-	return name, "", false
 }
 
 // normalize normalizes the interfaces to what PVE reads back after writing them: in its order, with
@@ -242,7 +234,7 @@ func (f iface) normalize(name string) {
 	case "bond":
 		f.normalizeBond(name, usual)
 	case "vlan":
-		if raw, id, ok := splitVLANName(name); ok {
+		if raw, id, ok := strings.CutLast(name, "."); ok {
 			f["vlan-raw-device"], f["vlan-id"] = raw, id
 		} else if m := vlanNameRE.FindStringSubmatch(name); m != nil {
 			f["vlan-id"] = m[1]

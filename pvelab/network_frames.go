@@ -125,12 +125,12 @@ func (n *node) tagsInUse() []string {
 	for name, f := range n.network.byName {
 		tags = append(tags, f.text("vlan-id"), f.text("ovs_tag"))
 		for _, port := range append(f.list("bridge_ports"), name) {
-			_, tag, _ := splitVLANName(port)
+			_, tag, _ := strings.CutLast(port, ".")
 			tags = append(tags, tag)
 		}
 	}
 	for device := range n.sdnDevices.ports {
-		_, tag, _ := splitVLANName(device)
+		_, tag, _ := strings.CutLast(device, ".")
 		tags = append(tags, tag)
 	}
 	slices.Sort(tags)
@@ -232,7 +232,7 @@ func (l *Lab) SwitchVLAN(vmid int, slot string) (vlan int, isConnected bool) {
 		at.bridge = cmp.Or(n.sdnDevices.uplinks[at.bridge], at.bridge)
 		tags := append(n.tagsInUse(), at.tag)
 		for device := range n.guestVLANs {
-			_, tag, _ := splitVLANName(device)
+			_, tag, _ := strings.CutLast(device, ".")
 			tags = append(tags, tag)
 		}
 		if bridge := n.network.byName[at.bridge]; bridge["type"] == "bridge" && bridge["bridge_vlan_aware"] == nil {

@@ -2,11 +2,10 @@ package pvelab
 
 import (
 	"cmp"
-	"crypto/rand"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"uuid"
 
 	"terraform-provider-proxmox/pvelab/internal/formats"
 )
@@ -46,12 +45,6 @@ func splitList(s string) []string { return formats.SplitList(s) }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-func newUUID() string {
-	b := make([]byte, 16)
-	rand.Read(b)
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func newUUID() string { return uuid.NewV4().String() }
 
 func indexed(name string, n int) string { return name + strconv.Itoa(n) }

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
+	"github.com/mattn/go-shellwords"
 	"github.com/shirou/gopsutil/v4/process"
 
-	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/runfacts/notes"
 	"terraform-provider-proxmox/internal/server"
 	"terraform-provider-proxmox/internal/server/rawvalue"
@@ -87,17 +87,15 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 	return found
 }
 
-// shellWord matches one argument in TF_CLI_ARGS.
-var shellWord = lazyregexp.New(`(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|\S)+`)
-
 // splitArguments returns the CLI's subcommand, and its options with those from the environment. The last one of a name counts.
 func splitArguments(args []string, getenv func(string) string) (command string, flags []string) {
 	at := slices.IndexFunc(args, func(arg string) bool { return !strings.HasPrefix(arg, "-") })
 	if at < 0 {
 		return "", nil
 	}
-	for _, word := range shellWord.FindAllString(getenv("TF_CLI_ARGS_"+args[at])+" "+getenv("TF_CLI_ARGS"), -1) {
-		flags = append(flags, strings.NewReplacer(`"`, "", "'", "").Replace(word))
+	for _, variable := range []string{"TF_CLI_ARGS_" + args[at], "TF_CLI_ARGS"} {
+		words, _ := shellwords.Parse(getenv(variable)) // The CLI uses the same library, and does not start if it fails.
+		flags = append(flags, words...)
 	}
 	return args[at], append(flags, args[at+1:]...)
 }

@@ -53,9 +53,9 @@ func TestAnotherProgramIsNoCommand(t *testing.T) {
 
 func TestStateFileIsFoundInTheArguments(t *testing.T) {
 	t.Parallel()
-	getenv := func(name string) string { return map[string]string{"TF_CLI_ARGS_apply": `-state="my state"`}[name] }
+	getenv := func(name string) string { return map[string]string{"TF_CLI_ARGS_apply": `-state="Ann's state"`}[name] }
 	for line, want := range map[string]string{
-		"plan -state=a": "a", "-chdir=x plan --state b -out=p": "b", "plan -state-out=a": "", "plan -state": "", "apply p": "my state", "apply -state=c p": "c", "": "",
+		"plan -state=a": "a", "-chdir=x plan --state b -out=p": "b", "plan -state-out=a": "", "plan -state": "", "apply p": "Ann's state", "apply -state=c p": "c", "": "",
 	} {
 		if got := stateFileIn(strings.Fields(line), getenv); got != want {
 			t.Errorf("%q: got %q, want %q", line, got, want)

@@ -94,8 +94,8 @@ func (n Network) masterOf(name string) string {
 // as bond0.10 works as a bridge's port even without its own entry in the interfaces file.
 func (n Network) parentOf(name string) (parent string, vlan int) {
 	parent, id := n[name]["vlan-raw-device"], n[name]["vlan-id"]
-	if at := strings.LastIndex(name, "."); at >= 0 && !n.hasPorts(name) {
-		parent, id = name[:at], name[at+1:]
+	if device, tag, isDotted := strings.CutLast(name, "."); isDotted && !n.hasPorts(name) {
+		parent, id = device, tag
 	}
 	if n.isInternalPort(name) {
 		parent, id = n[name]["ovs_bridge"], n[name]["ovs_tag"]

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
 // PVE writes most configuration files without encoding them, and returns each byte of a file
@@ -28,11 +30,8 @@ func ToBytes(text string) string {
 
 // Latin1Chars converts each byte to the character of the same value.
 func Latin1Chars(text string) string {
-	chars := make([]rune, len(text))
-	for i := range len(text) {
-		chars[i] = rune(text[i])
-	}
-	return string(chars)
+	chars, _ := charmap.ISO8859_1.NewDecoder().String(text) // Every byte is a character.
+	return chars
 }
 
 // FromBytes is the inverse of [ToBytes]. A value that is not UTF-8 is returned unchanged. So is one
@@ -48,14 +47,8 @@ func FromBytes(value string) string {
 // Latin1Bytes converts each character to the byte of the same value. ok is false for text outside
 // Latin-1.
 func Latin1Bytes(text string) (bytes string, ok bool) {
-	raw := make([]byte, 0, len(text))
-	for _, r := range text {
-		if r > unicode.MaxLatin1 {
-			return "", false
-		}
-		raw = append(raw, byte(r)) //nolint:gosec // Checked above.
-	}
-	return string(raw), true
+	bytes, err := charmap.ISO8859_1.NewEncoder().String(text)
+	return bytes, err == nil
 }
 
 // asUTF8 interprets characters as bytes. ok is true if they are valid UTF-8 and not plain ASCII.

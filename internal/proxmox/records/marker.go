@@ -1,13 +1,13 @@
 package records
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"iter"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"uuid"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
@@ -73,13 +73,7 @@ func (m Marker) Succeeding(description string) Marker {
 }
 
 // NewUID returns a random UID for a new guest.
-func NewUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // Never fails: crypto/rand crashes the program instead.
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func NewUID() string { return uuid.NewV4().String() }
 
 func (m Marker) String() string {
 	line := markerKey + m.UID + "/" + strconv.Itoa(m.VMID)

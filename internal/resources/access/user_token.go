@@ -127,8 +127,8 @@ func checkUnseparated(ctx context.Context, c *objects.Change) {
 		return
 	}
 	use := tfbase.Use{Capability: "user_token.unseparated", Action: "manage a token without privilege separation"}
-	if at := strings.LastIndex(owner, "@"); at >= 0 {
-		use.Scope = privileges.Scope{"realm": {owner[at+1:]}}
+	if _, realm, ok := strings.CutLast(owner, "@"); ok {
+		use.Scope = privileges.Scope{"realm": {realm}}
 	}
 	use.Check(ctx, c.Client, c.Diags)
 }

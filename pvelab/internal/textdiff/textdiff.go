@@ -1,4 +1,5 @@
-// Package textdiff writes unified diffs.
+// Package textdiff writes unified diffs. The provider parses them, so an added stanza must begin where `diff -u`
+// begins it. go-udiff begins it inside the previous stanza if both end in the same lines.
 package textdiff
 
 import (
