@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
-	"encoding/pem"
 	"fmt"
 	"maps"
 	"net/http/httptest"
@@ -30,7 +28,7 @@ func TestEmptySettingsAreIgnoredIfOthersAreComplete(t *testing.T) {
 		env   []map[string]string
 	}{
 		"variables of undefined secrets": {
-			env: []map[string]string{token, {"PROXMOX_TLS_FINGERPRINT": pin, "PROXMOX_CA_FILE": "", "PROXMOX_TOKEN": `""`}},
+			env: []map[string]string{token, {"PROXMOX_TLS_FINGERPRINT": pin, "PROXMOX_CA_FILE": "", "PROXMOX_TOKEN": " "}},
 		},
 		"attributes with empty defaults": {
 			block: protocol.Object{"token": tokenID + "=" + secret, "username": "", "password": ""},
@@ -62,8 +60,7 @@ func closedEndpoint(t *testing.T) string {
 	return "https://" + server.Listener.Addr().String()
 }
 
-// TestCredentialsInAnyEncodingAreAccepted logs in to a lab with credentials in each supported encoding and
-// quoting.
+// TestCredentialsInAnyEncodingAreAccepted logs in to a lab with credentials in each supported encoding.
 func TestCredentialsInAnyEncodingAreAccepted(t *testing.T) {
 	t.Parallel()
 
@@ -80,19 +77,16 @@ func TestCredentialsInAnyEncodingAreAccepted(t *testing.T) {
 		return file("\xff\xfe" + strings.Join(strings.Split(ascii+"\r\n", ""), "\x00") + "\x00")
 	}
 	pin := strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(leafOf(t, lab))), " ", ":")
-	authority, _ := pem.Decode(lab.CAPEM())
 	token := id + "=" + key
 	for name, env := range map[string]map[string]string{
-		"BOM":                {"TOKEN_ID": id, "TOKEN_SECRET_FILE": bom(key), "CA_FILE": bom(ca)},
-		"UTF-16":             {"TOKEN_ID": id, "TOKEN_SECRET_FILE": utf16(key), "CA_FILE": utf16(ca)},
-		"password with BOM":  {"USERNAME": "root@pam", "PASSWORD_FILE": bom(password), "CA_PEM": textfile.BOM + ca},
-		"password in UTF-16": {"USERNAME": "root@pam", "PASSWORD_FILE": utf16(password), "CA_FILE": file(string(authority.Bytes))},
-		"quotes":             {"ENDPOINT": `"` + lab.URL() + `"`, "TOKEN_ID": "'" + id + "'", "TOKEN_SECRET": `"` + key + `"`, "CA_PEM": fmt.Sprintf("%q", ca)},
-		"password in quotes": {"USERNAME": `"root@pam"`, "PASSWORD": `"` + password + `"`, "CA_PEM": ca},
-		"password in blanks": {"USERNAME": "root@pam", "PASSWORD_FILE": file(" " + password + "\t\n"), "CA_PEM": base64.StdEncoding.EncodeToString(lab.CAPEM())},
-		"fingerprint list":   {"TOKEN": token, "TLS_FINGERPRINT": strings.Repeat("ab", 32) + ",\r\n\r\n" + pin + ","},
-		"prefixes":           {"TOKEN": "PVEAPIToken=" + token, "TLS_FINGERPRINT": "sha256 Fingerprint=" + pin},
-		"two fingerprints":   {"TOKEN": token, "TLS_FINGERPRINT": "SHA256 Fingerprint=" + strings.Repeat("ab", 32) + "\r\nSHA256 Fingerprint=" + pin},
+		"BOM":                  {"TOKEN_ID": id, "TOKEN_SECRET_FILE": bom(key), "CA_FILE": bom(ca)},
+		"UTF-16":               {"TOKEN_ID": id, "TOKEN_SECRET_FILE": utf16(key), "CA_FILE": utf16(ca)},
+		"password with BOM":    {"USERNAME": "root@pam", "PASSWORD_FILE": bom(password), "CA_PEM": textfile.BOM + ca},
+		"password in UTF-16":   {"USERNAME": "root@pam", "PASSWORD_FILE": utf16(password), "CA_FILE": file(ca)},
+		"password from file()": {"USERNAME": "root@pam", "PASSWORD": textfile.BOM + password + "\r\n", "CA_PEM": ca},
+		"fingerprint list":     {"TOKEN": token, "TLS_FINGERPRINT": strings.Repeat("ab", 32) + ",\r\n\r\n" + pin + ","},
+		"prefixes":             {"TOKEN": "PVEAPIToken=" + token, "TLS_FINGERPRINT": "sha256 Fingerprint=" + pin},
+		"two fingerprints":     {"TOKEN": token, "TLS_FINGERPRINT": "SHA256 Fingerprint=" + strings.Repeat("ab", 32) + "\r\nSHA256 Fingerprint=" + pin},
 	} {
 		full := environment{"PROXMOX_ENDPOINT": lab.URL()}
 		for variable, value := range env {

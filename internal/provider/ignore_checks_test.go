@@ -16,7 +16,7 @@ func TestIgnoreChecks(t *testing.T) {
 	}{
 		"unset":                {nil, "", fails},
 		"in the block":         {protocol.Object{"ignore_checks": []any{"settings", nil}}, "none", warns},
-		"in the environment":   {nil, "\"bridge, settings,\"\r\n", warns},
+		"in the environment":   {nil, "bridge, settings,\r\n", warns},
 		"an empty set":         {protocol.Object{"ignore_checks": []any{}}, "settings", fails},
 		"an unknown value":     {protocol.Object{"ignore_checks": protocol.Unknown}, "", fails},
 		"there is no all":      {protocol.Object{"ignore_checks": []any{"all"}}, "", known},

@@ -121,17 +121,17 @@ func TestInvalidProxySettingsAreRejectedAndNotEchoed(t *testing.T) {
 	certificate, key := clientCertificate(t, 1)
 	_, otherKey := clientCertificate(t, 2)
 	for want, more := range map[string]protocol.Object{
-		"carries the API token":             {"headers": protocol.Object{"authorization": headerSecret}},
-		"sets itself":                       {"headers": protocol.Object{"Content-Length": "1"}},
-		"a line break":                      {"headers": protocol.Object{"X-A": headerSecret + "\nX-B: c"}},
-		"invalid HTTP header name":          {"headers": protocol.Object{"X-A: " + headerSecret: ""}},
-		"does not include its private key":  {"client_certificate_pem": certificate},
-		"no client certificate":             {"client_key_pem": key},
-		"does not match":                    {"client_certificate_pem": certificate, "client_key_pem": otherKey},
-		"passphrase":                        {"client_certificate_pem": certificate, "client_key_pem": pemOf("ENCRYPTED PRIVATE KEY", []byte("a"))},
-		"must be a file path":               {"client_certificate_pem": certificate, "client_key_file": key},
-		"client_certificate_file: is empty": {"client_certificate_file": os.DevNull},
-		"is a PKCS #12 file":                {"client_certificate_pem": "MIIJQQIBAzCCCQcGCSqGSIb3DQEHAaCC"},
+		"carries the API token":            {"headers": protocol.Object{"authorization": headerSecret}},
+		"sets itself":                      {"headers": protocol.Object{"Content-Length": "1"}},
+		"a line break":                     {"headers": protocol.Object{"X-A": headerSecret + "\nX-B: c"}},
+		"invalid HTTP header name":         {"headers": protocol.Object{"X-A: " + headerSecret: ""}},
+		"does not include its private key": {"client_certificate_pem": certificate},
+		"no client certificate":            {"client_key_pem": key},
+		"does not match":                   {"client_certificate_pem": certificate, "client_key_pem": otherKey},
+		"passphrase":                       {"client_certificate_pem": certificate, "client_key_pem": pemOf("ENCRYPTED PRIVATE KEY", []byte("a"))},
+		"must be a file path":              {"client_certificate_pem": certificate, "client_key_file": key},
+		os.DevNull + " is empty":           {"client_certificate_file": os.DevNull},
+		"it must be PEM":                   {"client_certificate_pem": "MIIJQQIBAzCCCQcGCSqGSIb3DQEHAaCC"},
 		"ca_file: cannot read the file: the setting must be": {"ca_file": certificate + key},
 		"must differ in host or port":                        {"endpoint": closedEndpoint(t) + "/a", "fallback_endpoints": []any{"https://127.0.0.1/b", "https://127.0.0.1:443/c"}},
 	} {

@@ -202,7 +202,7 @@ func fill(env lookup, group ...*setting) {
 	}
 }
 
-// clean removes the byte order mark, whitespace and quotes around the value.
+// clean removes the byte order mark and the whitespace around the value.
 func (s *setting) clean() {
 	if bare := textfile.Value(s.value); !s.verbatim || bare == "" {
 		s.value = bare

@@ -246,7 +246,7 @@ func whyIgnored(content string) *InputError {
 		return cause(1+strings.Count(lateHeader.FindString(text), "\n"), "the header is not the first line", "Remove the --- or the comments before it")
 	case strings.HasPrefix(trimmed, "```"):
 		return cause(1, "it is in a Markdown code fence", "Remove the lines with ```")
-	case typeOf(textfile.Value(text)) != "":
+	case typeOf(textfile.Bare(text)) != "":
 		return cause(1, "there is a quote or an invisible character before the header", "Remove it")
 	case isEncoded(trimmed):
 		return cause(0, "it is still in base64", "Use user_data_base64 for base64 data, such as the default output of cloudinit_config, "+

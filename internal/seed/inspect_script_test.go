@@ -106,7 +106,7 @@ var keyLists = map[string]string{
 	`["\ufeff` + secondKey + `"]`:                     "line 2: an SSH key has a byte order mark",
 	`[[` + secondKey + `]]`:                           "line 2: an entry of ssh_authorized_keys is a list",
 	"\n- " + secondKey + " b: laptop":                 `line 3: an SSH key with ": "`,
-	"\n- " + secondKey[:50] + "\n  " + secondKey[50:]: "line 3: an entry of the SSH keys has a key with spaces",
+	"\n- " + secondKey[:50] + "\n  " + secondKey[50:]: "line 3: an entry of the SSH keys has no valid key",
 }
 
 func TestInspectSSHKeys(t *testing.T) {

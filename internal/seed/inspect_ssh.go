@@ -50,7 +50,7 @@ func (in *inspection) publicKey(key *yaml.Node, split bool) {
 	case len(lines) == 0:
 	case len(problems) > 0:
 		in.warn(key.Line, "an entry of the SSH keys "+problems[0].Text, "")
-	case strings.TrimSpace(lines[0]) != textfile.Value(lines[0]):
+	case strings.TrimSpace(lines[0]) != textfile.Bare(lines[0]):
 		in.warn(key.Line, "an SSH key has a byte order mark (BOM), an invisible character or quotes around it, so it is dropped", "Remove them")
 	case split || len(lines) == 1:
 	case strings.HasPrefix(strings.TrimSpace(lines[0]), "#"):

@@ -9,12 +9,9 @@ import (
 	"encoding/pem"
 	"math/big"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"terraform-provider-proxmox/internal/acctest/child"
 	"terraform-provider-proxmox/internal/textfile"
 )
 
@@ -37,69 +34,6 @@ func issued(t *testing.T, subject, issuer string) string {
 		t.Fatal(err)
 	}
 	return block("CERTIFICATE", der, nil)
-}
-
-func TestPEMInOtherEncodings(t *testing.T) {
-	t.Parallel()
-	certificate, key := pair(t)
-	for name, form := range map[string]func(string) string{
-		"base64":             encoded,
-		"DER":                derOf,
-		"without its armor":  func(text string) string { return encoded(derOf(text))[:8] + "\r\n  " + encoded(derOf(text))[8:] },
-		"typographic dashes": strings.NewReplacer("-----", "—–").Replace,
-		"no-break spaces":    strings.NewReplacer(" ", "\u00a0", "\n", "\u200b\n").Replace,
-		"escaped twice":      strings.NewReplacer("\n", `\\n`, "/", `\/`).Replace,
-	} {
-		if got, err := textfile.Certificates(form(certificate)); got != certificate || textfile.HasDamagedCertificate(form(certificate)) {
-			t.Errorf("certificate, %s: %v", name, err)
-		}
-		if got, err := textfile.PrivateKey(form(key)); got != key || !textfile.HasPrivateKey(form(key)) {
-			t.Errorf("key, %s: %v", name, err)
-		}
-	}
-}
-
-func TestFilesThatOpenSSLWrites(t *testing.T) {
-	t.Parallel()
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip("openssl is not installed")
-	}
-	root, middle, leaf := issued(t, "root", "root"), issued(t, "middle", "root"), issued(t, "leaf", "middle")
-	_, key := pair(t)
-	openssl := func(input, arguments string) string {
-		cmd := child.Command(t, "openssl", strings.Fields(arguments)...)
-		cmd.Dir = t.TempDir()
-		if err := os.WriteFile(filepath.Join(cmd.Dir, "in"), []byte(input), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		output, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("openssl %s: %v", arguments, err)
-		}
-		return string(output)
-	}
-	bundle := openssl(root+middle+leaf, "crl2pkcs7 -nocrl -certfile in")
-	trusted, rejected := openssl(root, "x509 -in in -addtrust serverAuth -setalias a"), openssl(middle, "x509 -in in -addreject serverAuth")
-	for name, test := range map[string][2]string{
-		"PKCS #7":                {bundle, leaf + middle + root},
-		"PKCS #7 in DER":         {derOf(bundle), leaf + middle + root},
-		"PKCS #7 as CERTIFICATE": {strings.ReplaceAll(bundle, " PKCS7-", " CERTIFICATE-"), leaf + middle + root},
-		"trusted and distrusted": {rejected + trusted, root},
-	} {
-		if got, err := textfile.Certificates(test[0]); got != test[1] || textfile.HasDamagedCertificate(test[0]) {
-			t.Errorf("%s: %v\n%s", name, err, got)
-		}
-	}
-	p12 := openssl(key+leaf, "pkcs12 -export -in in -passout pass:a")
-	for _, content := range []string{p12, encoded(p12)} {
-		_, noCertificate := textfile.Certificates(content)
-		_, noKey := textfile.PrivateKey(content)
-		for _, err := range []error{noCertificate, noKey} {
-			if err == nil || !strings.Contains(err.Error(), "openssl pkcs12") {
-				t.Errorf("PKCS #12: %v", err)
-			}
-		}
-	}
 }
 
 func TestFaultsOfAChainAreFound(t *testing.T) {

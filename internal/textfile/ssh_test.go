@@ -1,9 +1,7 @@
 package textfile_test
 
 import (
-	"encoding/base64"
 	"fmt"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -34,37 +32,22 @@ func TestSoundSSHKeysHaveNoProblem(t *testing.T) {
 func TestSSHKeyProblemsNameTheCause(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
-		sshKey + sshKey:                        "1 lost: has several keys without a line break",
-		bare + " " + bare:                      "1 lost: has several keys without a line break",
-		"\n" + sshKey + `\n` + sshKey:          `2 lost: has several keys with the two characters \n`,
-		sshKey + ", " + sshKey:                 "1 lost: has several keys with a comma",
-		sshKey + "\r" + sshKey:                 "1 lost: has several keys with only a carriage return",
-		`["` + sshKey + `", "` + sshKey + `"]`: "1 invalid: has several keys with a comma",
-		"# Ann" + sshKey:                       "1 lost: is a comment that runs into a key",
-		"- " + sshKey:                          "1 lost: has text before the key",
-		"host.example.com " + bare:             "1 lost: has text before the key",
-		"no-pty, restrict " + sshKey:           "1 lost: has text before the key",
-		"from=“10.0.0.1” " + sshKey:            "1 lost: has typographic quotes",
-		"ssh-ed25519\u00a0" + blob:             "1 lost: has a no-break space",
-		bare + "\u00a0ann":                     "1 lost: has a no-break space",
+		sshKey + sshKey:               "1 lost: has several keys",
+		"\n" + sshKey + `\n` + sshKey: "2 lost: has several keys",
+		sshKey + "\r" + sshKey:        "1 lost: has several keys",
+		"# Ann" + sshKey:              "1 lost: is a comment that runs into a key",
+		"- " + sshKey:                 "1 lost: has text before the key",
+		"no-pty, restrict " + sshKey:  "1 lost: has text before the key",
+		"from=“10.0.0.1” " + sshKey:   "1 lost: has text before the key",
+		"ssh-ed25519\u00a0" + blob:    "1 lost: has text before the key that is not a list of sshd's options, or an unusual space",
+		"ssh-dss AAAAB3NzaC1kc3M=":    "1 lost: has a DSA key",
 
-		bare + bare:                  "1 invalid: has several keys without a line break",
-		bare + "," + bare:            "1 invalid: has several keys with a comma",
-		bare + `\n`:                  `1 invalid: has the two characters \n`,
-		`["` + sshKey + `"]`:         "1 invalid: has quotes, brackets or a comma",
-		bare[:50] + "\n" + bare[50:]: "1 invalid: has a key that is wrapped",
-		"ssh-ed25519\n" + blob:       "1 invalid: has a key that is wrapped",
-		bare[:50] + " " + bare[50:]:  "1 invalid: has a key with spaces",
+		bare + bare:                  "1 invalid: has several keys",
+		`["` + sshKey + `"]`:         "1 invalid: has no valid key",
+		bare[:50] + "\n" + bare[50:]: "1 invalid: has no valid key",
 		sshKey + "\n" + bare[:50]:    "2 invalid: has no valid key",
-		blob:                         "1 invalid: lacks the key's type",
-		"ssh–ed25519 " + blob:        "1 invalid: has a character that is not ASCII",
-		url.PathEscape(sshKey):       "1 invalid: is URL-encoded",
-		"~/.ssh/id_ed25519.pub":      "1 invalid: is the name of a file",
-		"https://example.com/a.keys": "1 invalid: is a URL",
-		"256 SHA256:abc ann":         "1 invalid: is the fingerprint",
-
-		"---- BEGIN SSH2 PUBLIC KEY ----\n" + blob:        "1 invalid: begins a key in the SSH2 format",
-		base64.StdEncoding.EncodeToString([]byte(sshKey)): "1 invalid: is encoded in base64",
+		"~/.ssh/id_ed25519.pub":      "1 invalid: has no valid key",
+		encoded(sshKey):              "1 invalid: has no valid key",
 	} {
 		got := ""
 		for _, each := range textfile.SSHKeyProblems(content) {

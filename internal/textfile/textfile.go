@@ -1,18 +1,17 @@
-// Package textfile reads secrets, certificates and keys as people save and paste them: with a byte
-// order mark, in UTF-16, in quotes, or with a prefix that a tool printed. Its errors never echo
-// their input.
+// Package textfile reads secrets, certificates and keys as editors save them: with a byte order mark,
+// CRLF or a final newline. It repairs nothing else, and its errors never echo their input.
 package textfile
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
 )
@@ -20,99 +19,42 @@ import (
 // BOM is the byte order mark in UTF-8.
 const BOM = "\ufeff"
 
-// Decode returns content as UTF-8 without byte order marks, including those that
-// concatenated files leave at the start of a line.
+// Decode returns content in UTF-8, without its byte order mark. Content without a mark is unchanged.
+// A string from a configuration needs it too, because file() keeps the mark.
 func Decode(content string) string {
-	if order := utf16Order(content); order != nil {
-		// A shell that appends a line feed leaves half a code unit.
-		raw, units := []byte(content), make([]uint16, len(content)/2)
-		for i := range units {
-			units[i] = order.Uint16(raw[2*i:])
-		}
-		content = string(utf16.Decode(units))
-	}
-	return strings.ReplaceAll(strings.TrimLeft(content, BOM), "\n"+BOM, "\n")
-}
-
-// IsUTF16 reports whether content is text in UTF-16, as Windows PowerShell writes it.
-func IsUTF16(content string) bool { return utf16Order(content) != nil }
-
-// utf16Order detects UTF-16 by its byte order mark or by two leading ASCII characters, and returns
-// nil for other encodings.
-func utf16Order(content string) binary.ByteOrder {
-	switch {
-	case strings.HasPrefix(content, "\xff\xfe"):
-		return binary.LittleEndian
-	case strings.HasPrefix(content, "\xfe\xff"):
-		return binary.BigEndian
-	case len(content) < 4:
-		return nil
-	case isASCIIUnit(content[0], content[1]) && isASCIIUnit(content[2], content[3]):
-		return binary.LittleEndian
-	case isASCIIUnit(content[1], content[0]) && isASCIIUnit(content[3], content[2]):
-		return binary.BigEndian
-	}
-	return nil
-}
-
-// isASCIIUnit reports whether the two bytes of a UTF-16 code unit encode a character of ASCII text.
-func isASCIIUnit(low, high byte) bool { return high == 0 && isASCIIText(low) }
-
-func isASCIIText(b byte) bool {
-	isPrintable := b >= ' ' && b <= '~'
-	isWhitespace := b == '\t' || b == '\r' || b == '\n'
-	return isPrintable || isWhitespace
-}
-
-var quotes = [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}}
-
-// Unquote removes one pair of surrounding quotes, which `docker --env-file` and cmd.exe
-// pass on as part of a value.
-func Unquote(text string) string {
-	for _, pair := range quotes {
-		inner, opens := strings.CutPrefix(text, pair[0])
-		inner, closes := strings.CutSuffix(inner, pair[1])
-		if opens && closes {
-			return inner
-		}
-	}
+	text, _, _ := transform.String(unicode.BOMOverride(transform.Nop), content) // Invalid UTF-16 becomes U+FFFD.
 	return text
 }
 
-// Value reads a value whose surrounding whitespace and quotes are insignificant, such as an API
-// token's secret.
-func Value(content string) string { return trim(Unquote(trim(Decode(content)))) }
-
-// trim removes surrounding whitespace, including zero-width spaces copied from web pages and the
-// Ctrl-Z with which DOS tools end a file.
-func trim(text string) string {
-	return strings.Trim(text, " \t\r\n\v\f\u00a0\u200b\x1a"+BOM)
+// IsUTF16 reports whether content begins with a byte order mark of UTF-16, as Windows PowerShell writes it.
+func IsUTF16(content string) bool {
+	return strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff")
 }
 
-// Password reads a password file, removing only the line ending.
+// Value reads a value whose surrounding whitespace is insignificant, such as an API token's secret.
+func Value(content string) string { return strings.TrimSpace(Decode(content)) }
+
+var quoted = lazyregexp.New(`(?s)^["'“‘](.*)["'”’]$`)
+
+// Bare returns an SSH key or a checksum without the whitespace, invisible characters and quotes around it.
+// States and the digests of seeds depend on the result, so it must not change. Read other values with [Value].
+func Bare(text string) string {
+	const blank = " \t\r\n\v\f\u00a0\u200b\x1a" + BOM
+	return strings.Trim(quoted.ReplaceAllString(strings.Trim(text, blank), "$1"), blank)
+}
+
+// Password reads a password, removing only the byte order mark and the final line ending.
 func Password(content string) string { return strings.TrimRight(Decode(content), "\r\n") }
-
-// PasswordReadings returns what a password may mean: itself, since it may contain quotes and
-// spaces, and then itself without those around it.
-func PasswordReadings(password string) []string {
-	readings := []string{password}
-	for _, bare := range []string{Unquote(Password(password)), Value(password)} {
-		if bare != "" && !slices.Contains(readings, bare) {
-			readings = append(readings, bare)
-		}
-	}
-	return readings
-}
 
 // PasswordHint returns a sentence about what is suspect in a rejected password, or "".
 func PasswordHint(password string) string {
-	switch bare := Value(password); {
-	case strings.ContainsAny(bare, "\r\n"):
-		return "The password has several lines, but its file or variable must contain nothing else."
-	case !utf8.ValidString(bare):
+	switch {
+	case !utf8.ValidString(password), strings.ContainsRune(password, 0):
 		return "The password is not in UTF-8: save its file in that encoding."
-	case strings.ContainsAny(bare, "\u00a0\u200b“”‘’–"+BOM):
-		return "The password contains a no-break space, an invisible character or a typographic quote or dash, which copying may have added."
+	case strings.ContainsAny(password, "\r\n"):
+		return "The password has several lines, but its file or variable must contain nothing else."
+	case Bare(password) != password:
+		return "The password has quotes, spaces or invisible characters around it, which were sent as part of it."
 	}
 	return ""
 }
@@ -149,9 +91,10 @@ func Read(path string) (string, error) {
 	if err == nil {
 		return string(content), nil
 	}
-	_, notCertificate := Certificates(path)
-	isKeyOrCertificate := notCertificate == nil || HasPrivateKey(path) || IsPKCS12(path)
-	if isKeyOrCertificate || uuid.MatchString(path) || strings.Contains(path, "\n") {
+	const longestPath = 512
+	isPEM := strings.Contains(path, "\n") || strings.Contains(path, "-----BEGIN")
+	isSecret := HasPrivateKey(path) || uuid.MatchString(path)
+	if isPEM || isSecret || len(path) > longestPath {
 		return "", errors.New("the setting must be a file path, not the file's content")
 	}
 	return "", err

@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/binary"
 	"encoding/pem"
 	"math/big"
@@ -29,7 +28,6 @@ func encodings(text string) map[string]string {
 	return map[string]string{
 		"clean": text, "CRLF": windows, "BOM": textfile.BOM + windows,
 		"UTF-16LE": inUTF16(binary.LittleEndian, textfile.BOM+windows), "UTF-16BE": inUTF16(binary.BigEndian, textfile.BOM+windows),
-		"UTF-16LE without BOM": inUTF16(binary.LittleEndian, windows), "UTF-16BE without BOM": inUTF16(binary.BigEndian, windows),
 	}
 }
 
@@ -40,17 +38,15 @@ func TestValuesAsSavedAndPasted(t *testing.T) {
 		want  string
 		forms []string
 	}{
-		{textfile.Value, "6f1c", []string{"6f1c", `"6f1c"`, " '6f1c' ", "“6f1c”", "6f1c\u200b\u00a0"}},
-		{textfile.Value, `"6f1c`, []string{`"6f1c`}},
+		{textfile.Value, "6f1c", []string{"6f1c", " 6f1c\t\u00a0"}},
+		{textfile.Value, `"6f1c"`, []string{`"6f1c"`}},
+		{func(text string) string { return textfile.Bare(textfile.Decode(text)) }, `a "b"`, []string{`a "b"`, `"a "b""`, ` “a "b"” `, `a "b"` + "\u200b\x1a"}},
 		{textfile.Password, ` "pä𝄞ß" `, []string{` "pä𝄞ß" `}},
-		{textfile.Token, "a@pve!b=c", []string{"a@pve!b=c", "PVEAPIToken=a@pve!b=c", `'Authorization: PVEAPIToken=a@pve!b=c'`}},
-		{textfile.Fingerprint, "AB:CD", []string{"AB:CD", "sha256 Fingerprint=AB:CD", `"SHA256 Fingerprint=AB:CD"`, "SHA256:AB:CD", "Fingerprint (sha256): AB:CD"}},
+		{textfile.Token, "a@pve!b=c", []string{"a@pve!b=c", "PVEAPIToken=a@pve!b=c", "Authorization: PVEAPIToken=a@pve!b=c"}},
+		{textfile.Fingerprint, "AB:CD", []string{"AB:CD", "sha256 Fingerprint=AB:CD", "SHA256 Fingerprint=AB:CD", "SHA256:AB:CD", "Fingerprint (sha256): AB:CD"}},
 	} {
 		for _, form := range test.forms {
 			for encoding, content := range encodings(form) {
-				if form[0] > '~' && strings.Contains(encoding, "without BOM") {
-					continue // Without a byte order mark, UTF-16 is detected only by ASCII characters.
-				}
 				if got := test.read(content); got != test.want {
 					t.Errorf("%q in %s is read as %q", form, encoding, got)
 				}
@@ -83,21 +79,17 @@ func TestPEMAsSavedAndPasted(t *testing.T) {
 	certificate, key := pair(t)
 	both := "Bag Attributes\n" + certificate + textfile.BOM + certificate + key
 	for name, form := range map[string]string{
-		"bundle": both, "quoted": `"` + both + `"`, "indented": strings.ReplaceAll(both, "\n", "\n    "),
-		"one line": strings.ReplaceAll(both, "\n", " "), "escaped": strings.ReplaceAll(both, "\n", `\n`),
+		"bundle": both, "indented": strings.ReplaceAll(both, "\n", "\n    "),
+		"concatenated without final newlines": strings.TrimSpace(certificate) + textfile.BOM + strings.TrimSpace(certificate) + key,
 	} {
 		for encoding, content := range encodings(form) {
-			if got, err := textfile.Certificates(content); got != certificate+certificate {
+			if got, err := textfile.Certificates(content); got != certificate+certificate || textfile.HasDamagedCertificate(content) {
 				t.Errorf("certificates, %s in %s: %v", name, encoding, err)
 			}
 			if got, err := textfile.PrivateKey(content); got != key || !textfile.HasPrivateKey(content) {
 				t.Errorf("key, %s in %s: %v", name, encoding, err)
 			}
 		}
-	}
-	der, _ := pem.Decode([]byte(certificate))
-	if got, err := textfile.Certificates(string(der.Bytes)); got != certificate {
-		t.Errorf("DER: %v", err)
 	}
 }
 
@@ -112,15 +104,16 @@ func TestPEMErrorsNameTheCause(t *testing.T) {
 	}{
 		{textfile.Certificates, key, "is a private key"},
 		{textfile.Certificates, certificate[:100], "cut off"},
-		{textfile.Certificates, block("CERTIFICATE REQUEST", body, nil), "signing request"},
-		{textfile.Certificates, "ca.pem", "no certificate, but the name of a file"},
+		{textfile.Certificates, strings.ReplaceAll(certificate, "\n", `\n`), "keep its line breaks"},
+		{textfile.Certificates, block("CERTIFICATE REQUEST", body, nil), "must be PEM"},
+		{textfile.Certificates, derOf(certificate), "must be PEM"},
+		{textfile.Certificates, encoded(certificate), "must be PEM"},
 		{textfile.Certificates, " \n", "is empty"},
-		{textfile.Certificates, "<!DOCTYPE html>", "but HTML"},
-		{textfile.PrivateKey, block("PUBLIC KEY", body, nil), "is a public key"},
+		{textfile.PrivateKey, encoded(key), "must be PEM"},
 		{textfile.PrivateKey, block("ENCRYPTED PRIVATE KEY", body, nil), "passphrase"},
 		{textfile.PrivateKey, block("RSA PRIVATE KEY", body, legacy), "passphrase"},
 		{textfile.PrivateKey, block("OPENSSH PRIVATE KEY", body, nil), "SSH key"},
-		{textfile.PrivateKey, key[:50], "cut off"},
+		{textfile.PrivateKey, key[:50], "to its END line"},
 		{textfile.PrivateKey, certificate, "no private key"},
 	} {
 		if _, err := test.read(test.content); err == nil || !strings.Contains(err.Error(), test.want) {
@@ -133,12 +126,15 @@ func TestHasPrivateKey(t *testing.T) {
 	t.Parallel()
 	certificate, key := pair(t)
 	for content, want := range map[string]bool{
-		base64.StdEncoding.EncodeToString([]byte(key)): true,
-		"PuTTY-User-Key-File-3: ssh-ed25519":           true,
-		"---- BEGIN SSH2 ENCRYPTED PRIVATE KEY ----":   true,
-		"b3BlbnNzaC1rZXktdjEAAAAABG5vbmU":              true,
-		"ssh-ed25519 AAAA my private key":              false,
-		certificate:                                    false,
+		encoded(key):                                 true,
+		encoded(derOf(key)):                          true,
+		derOf(key):                                   true,
+		strings.ReplaceAll(key, "\n", `\n`):          true,
+		"PuTTY-User-Key-File-3: ssh-ed25519":         true,
+		"---- BEGIN SSH2 ENCRYPTED PRIVATE KEY ----": true,
+		"b3BlbnNzaC1rZXktdjEAAAAABG5vbmU":            true,
+		"ssh-ed25519 AAAA my private key":            false,
+		certificate:                                  false,
 	} {
 		if textfile.HasPrivateKey(content) != want {
 			t.Errorf("%.40q: want %t", content, want)

@@ -66,7 +66,7 @@ var KeyList = ListSpelling{
 		var lines []string
 		for _, file := range keys {
 			for line := range strings.SplitSeq(textfile.Decode(file), "\n") {
-				lines = append(lines, textfile.Value(line))
+				lines = append(lines, textfile.Bare(line))
 			}
 		}
 		return strings.ReplaceAll(url.QueryEscape(strings.Join(lines, "\n")), "+", "%20")

@@ -30,7 +30,7 @@ var (
 func (o *Connection) headers(p *Problems) http.Header {
 	headers := http.Header{}
 	for _, given := range slices.Sorted(maps.Keys(o.Headers)) {
-		name, value := http.CanonicalHeaderKey(given), strings.TrimSpace(textfile.Decode(o.Headers[given]))
+		name, value := http.CanonicalHeaderKey(given), textfile.Value(o.Headers[given])
 		switch {
 		case !headerName.MatchString(name):
 			p.Add("Headers", "contains an invalid HTTP header name; names must not contain colons or spaces")
@@ -88,19 +88,20 @@ func (o *Connection) presentCertificate(config *tls.Config, p *Problems) {
 	if !hasCertificate || isKeyUnusable {
 		return
 	}
+	keyFile := o.ClientKeyFile
 	certificate, err := textfile.Certificates(content)
 	switch {
 	case err != nil:
-		p.Add(certificateField, err.Error())
+		p.Add(certificateField, about(o.ClientCertificateFile, err))
 		return
 	case keyField == "" && !textfile.HasPrivateKey(content):
 		p.Add("ClientKeyFile", "is missing: the client certificate does not include its private key")
 		return
 	case keyField == "":
-		key, keyField = content, certificateField
+		key, keyField, keyFile = content, certificateField, o.ClientCertificateFile
 	}
 	if key, err = textfile.PrivateKey(key); err != nil {
-		p.Add(keyField, err.Error())
+		p.Add(keyField, about(keyFile, err))
 		return
 	}
 	pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))

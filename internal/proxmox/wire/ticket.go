@@ -61,7 +61,7 @@ type Ticket struct {
 // newPasswordAuth validates the username and password, and adds problems to p.
 func newPasswordAuth(c *Client, p *Problems) *passwordAuth {
 	o := c.options
-	s := &passwordAuth{c: c, user: o.Username, password: textfile.Decode(o.Password), file: o.PasswordFile, turn: make(chan struct{}, 1)}
+	s := &passwordAuth{c: c, user: o.Username, password: textfile.Password(o.Password), file: o.PasswordFile, turn: make(chan struct{}, 1)}
 	switch {
 	case !strings.Contains(o.Username, "@"):
 		p.Add("Username", "has no realm: use the form user@realm, for example terraform@pve or root@pam")
@@ -174,14 +174,10 @@ func (s *passwordAuth) requestTicket(ctx context.Context, host string, chain htt
 	return s.c.tryPassword(ctx, host, chain, s.user, password)
 }
 
-// tryPassword tries each reading of a password, until PVE accepts one.
-func (c *Client) tryPassword(ctx context.Context, host string, chain http.RoundTripper, user, password string) (ticket Ticket, err error) {
-	for _, reading := range textfile.PasswordReadings(password) {
-		if ticket, err = c.newTicket(ctx, host, chain, user, reading); !apierrors.IsUnauthorized(err) {
-			return ticket, err
-		}
-	}
-	if refusal, ok := errors.AsType[*apierrors.LoginError](err); ok {
+// tryPassword logs in once, because each failure counts toward a lockout, and explains a rejection.
+func (c *Client) tryPassword(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {
+	ticket, err := c.newTicket(ctx, host, chain, user, password)
+	if refusal, ok := errors.AsType[*apierrors.LoginError](err); ok && apierrors.IsUnauthorized(err) {
 		refusal.Hint, refusal.ByTicket = textfile.PasswordHint(password), ticketPattern.MatchString(password)
 	}
 	return ticket, err
@@ -199,7 +195,7 @@ func (c *Client) Login(ctx context.Context, user, password string) (Ticket, erro
 			return own.requestTicket(ctx, c.host, c.http, password)
 		}
 	}
-	return c.tryPassword(ctx, c.host, c.http, user, textfile.Decode(password))
+	return c.tryPassword(ctx, c.host, c.http, user, textfile.Password(password))
 }
 
 func (c *Client) newTicket(ctx context.Context, host string, chain http.RoundTripper, user, password string) (Ticket, error) {

@@ -39,9 +39,9 @@ func (o *Connection) tlsConfig(p *Problems) *tls.Config {
 			p.Add("CAFile", fmt.Sprintf("cannot read the file: %v", err))
 			break
 		}
-		config.RootCAs = pool("CAFile", pem, p)
+		config.RootCAs = pool("CAFile", o.CAFile, pem, p)
 	case len(o.CAPEM) > 0:
-		config.RootCAs = pool("CAPEM", string(o.CAPEM), p)
+		config.RootCAs = pool("CAPEM", "", string(o.CAPEM), p)
 	case o.Fingerprint != "":
 		want, err := parseFingerprints(o.Fingerprint)
 		if err != nil {
@@ -65,16 +65,19 @@ func (o *Connection) trustKinds() int {
 	return kinds
 }
 
-func pool(field, pem string, p *Problems) *x509.CertPool {
-	roots := x509.NewCertPool()
+func pool(field, file, pem string, p *Problems) *x509.CertPool {
 	certificates, err := textfile.Certificates(pem)
-	switch {
-	case err != nil:
-		p.Add(field, err.Error())
-	case !roots.AppendCertsFromPEM([]byte(certificates)):
-		p.Add(field, "contains a truncated or corrupt certificate")
+	if err != nil {
+		p.Add(field, about(file, err))
 	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(certificates))
 	return roots
+}
+
+// about returns a problem of some content, with the name of its file if it has one.
+func about(file string, problem error) string {
+	return strings.TrimSpace(file + " " + problem.Error())
 }
 
 // pin accepts only the given certificates, regardless of issuer and names. PVE's own certificates
@@ -128,7 +131,7 @@ func parseFingerprint(s string) ([sha256.Size]byte, error) {
 	if strings.Contains(s, "-----BEGIN") {
 		return sum, errors.New("is a certificate or a key, not a fingerprint; `openssl x509 -noout -fingerprint -sha256` prints that of a certificate")
 	}
-	raw, err := hex.DecodeString(strings.NewReplacer(":", "", " ", "", "\u00a0", "").Replace(textfile.Fingerprint(s)))
+	raw, err := hex.DecodeString(strings.NewReplacer(":", "", " ", "").Replace(textfile.Fingerprint(s)))
 	if err != nil || len(raw) != sha256.Size {
 		return sum, errors.New("must be a SHA-256 fingerprint: 32 bytes in hex, with or without colons; separate multiple fingerprints with commas")
 	}

@@ -46,10 +46,10 @@ func newTokenAuth(o Connection, p *Problems) *tokenAuth {
 // checkSecret rejects a value that is invalid in a header, or contains more than the secret.
 func checkSecret(secret string) error {
 	switch {
-	case strings.ContainsAny(secret, "!=@ \r\n"):
-		return errors.New("must contain only the secret, without the token ID, spaces or additional lines")
+	case strings.ContainsAny(secret, "!=@ \r\n\"'"):
+		return errors.New("must contain only the secret, without the token ID, quotes, spaces or additional lines")
 	case strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
-		return errors.New("contains a character that is not printable ASCII, such as a typographic dash; copy the secret again as plain text")
+		return errors.New("contains a character that is not printable ASCII, such as a typographic dash; copy the secret again as plain text, and save it as UTF-8")
 	}
 	return nil
 }
@@ -97,5 +97,8 @@ func readSecret(file string) (string, error) {
 	if secret == "" {
 		return "", fmt.Errorf("the token's secret file %s is empty", file)
 	}
-	return secret, checkSecret(secret)
+	if err := checkSecret(secret); err != nil {
+		return "", fmt.Errorf("%s %w", file, err)
+	}
+	return secret, nil
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -156,11 +155,6 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 	chain, err := textfile.Certificates(settings.TextOf(uploaded["certificate"]))
 	if err != nil {
 		c.Diags.AddAttributeError(at, "Invalid certificate", "uploaded.certificate "+err.Error()+".")
-		return
-	}
-	block, _ := pem.Decode([]byte(chain))
-	if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-		c.Diags.AddAttributeError(at, "Invalid certificate", "The first PEM block cannot be parsed: "+err.Error()+".")
 		return
 	}
 	if textfile.HasDamagedCertificate(settings.TextOf(uploaded["certificate"])) {

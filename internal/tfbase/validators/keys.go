@@ -57,7 +57,7 @@ func NoPrivateKey(remedy string) validator.String {
 	return keyValidator{want: "free of private keys", check: func(string) []textfile.KeyProblem { return nil }, ifPrivate: remedy}
 }
 
-// PrivateKey rejects PEM in which [textfile.PrivateKey] finds no usable key. Other text is
+// PrivateKey rejects a file in which [textfile.PrivateKey] finds no usable key. Other short text is
 // accepted, so that placeholders work in tests with a mock provider.
 func PrivateKey() validator.String { return privateKeyValidator{} }
 
@@ -72,12 +72,13 @@ func (v privateKeyValidator) MarkdownDescription(ctx context.Context) string {
 }
 
 func (privateKeyValidator) ValidateString(_ context.Context, req validator.StringRequest, resp *validator.StringResponse) {
+	const longestPlaceholder = 200
 	content := req.ConfigValue.ValueString()
 	_, err := textfile.PrivateKey(content)
 	if err == nil {
 		return
 	}
-	if textfile.HasPrivateKey(content) || textfile.IsPKCS12(content) || strings.Contains(content, "-----BEGIN ") {
+	if textfile.HasPrivateKey(content) || len(content) > longestPlaceholder || strings.Contains(content, "-----BEGIN ") {
 		// Not an attribute error, because the CLI would print the attribute's source lines.
 		resp.Diagnostics.AddError("Invalid private key", fmt.Sprintf("%s %v.", req.Path, err))
 	}

@@ -56,7 +56,7 @@ func TestValidators(t *testing.T) {
 			validators.SSHKeys(),
 			[]string{
 				publicKey, "", "\n", publicKey + " me@x\n\n# the other one\n" + `command="echo hello" ` + publicKey + "\n",
-				"ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBN1+dG4ZUyDFcs1zNCHXJnS5a7CFi9Ti2X5uQ3XfWMi7MEvqnXJcE6D4mbEuGXzpxNCeHpOzcCfpkIuyKGjPDy0= x",
+				"ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBJIm16iBio1irSUCyuO9RYQOmuCyJa680tLMfm3kFjsK6z00L82y56f4g+5G1lCEIGRmKbV2Tp+6LxwUzdMTqhY= x",
 			},
 			[]string{"me@x", publicKey[:40], "ssh-rsa" + strings.TrimPrefix(publicKey, "ssh-ed25519"), publicKey + "\n-----BEGIN OPENSSH PRIVATE KEY-----"},
 		},

@@ -80,7 +80,7 @@ func algorithmName(spelled string) string {
 // ParseChecksum reads a checksum as vendors publish it and tools print it. From a list it takes the
 // strongest one for the named file. The error completes a sentence whose subject is the text.
 func ParseChecksum(text, file string) (Checksum, error) {
-	text = textfile.Value(spaces.Replace(textfile.Decode(text)))
+	text = textfile.Bare(spaces.Replace(textfile.Decode(text)))
 	lines := listedIn(text)
 	switch {
 	case len(lines) == 0:
@@ -124,7 +124,7 @@ func listedIn(text string) []listed {
 	var lines []listed
 	var unsupported string // A supported algorithm is known by its length.
 	for line := range strings.Lines(text) {
-		line = textfile.Value(line)
+		line = textfile.Bare(line)
 		if match := heading.FindStringSubmatch(line); match != nil && !plainLine.MatchString(line) {
 			unsupported = match[1]
 			if !unsupportedName.MatchString(unsupported) {
