@@ -170,7 +170,7 @@ func TestLiveMigrationNamesTheFormatOfLocalDisks(t *testing.T) {
 			{Edits: []edit{set(vm, "disks.scsi1.size_gib", 2), set(vm, "disks.scsi1.backup", false)}, Want: succeeded},
 			{Edits: []edit{set(vm, "disks.scsi1.storage", "local-zfs"), set(vm, "disks.scsi1.format", "raw")}, Want: succeeded},
 		}})
-		wantInDiary(t, r, ",format="+format+",size=1G", true)
+		wantInDiary(t, r, ",format="+format+",iothread=1,size=1G", true)
 	}
 }
 

@@ -161,7 +161,7 @@ func TestLeftoverThatStaysLeavesNoUnknownValue(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-dir", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"size_gib":2}`},
+			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"raw","size_gib":2}`},
 		}, Want: succeeded},
 		{
 			Before: []act{{Do: "protect", On: "proxmox_vm.a"}},

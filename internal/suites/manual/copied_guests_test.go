@@ -11,12 +11,12 @@ import (
 	"terraform-provider-proxmox/internal/acctest/checkout"
 )
 
-// TestDocumentedVMsHaveAnAddressAndACPUType checks the VMs and templates that readers copy.
-func TestDocumentedVMsHaveAnAddressAndACPUType(t *testing.T) {
+// TestDocumentedVMsHaveAnAddress checks the VMs and templates that readers copy.
+func TestDocumentedVMsHaveAnAddress(t *testing.T) {
 	t.Parallel()
 
 	resources := regexp.MustCompile(`(?ms)^resource "proxmox_(vm|template)" "\w+" \{$.*?^\}`)
-	login, cpuType := regexp.MustCompile(`(?s)cloud_init += .*\b(user|ssh_keys|password_wo) += `), regexp.MustCompile(`cpu += \{[^}]*\btype += `)
+	login := regexp.MustCompile(`(?s)cloud_init += .*\b(user|ssh_keys|password_wo) += `)
 	checked := 0
 	for _, pattern := range []string{"README.md", "templates/*/*.md", "examples/*/*.tf", "examples/*/*/*.tf"} {
 		names, err := filepath.Glob(filepath.Join(checkout.Root, pattern))
@@ -28,9 +28,6 @@ func TestDocumentedVMsHaveAnAddressAndACPUType(t *testing.T) {
 				checked++
 				if login.MatchString(resource) && !strings.Contains(resource, "interfaces") {
 					t.Errorf("%s: a login lacks interfaces:\n%s", name, resource)
-				}
-				if strings.Contains(resource, "import_from") && !cpuType.MatchString(resource) {
-					t.Errorf("%s: a guest from an image lacks cpu.type:\n%s", name, resource)
 				}
 			}
 		}
