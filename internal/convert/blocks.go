@@ -352,6 +352,9 @@ func (t translation) place(row mapping.Row, block *item, result converted, out *
 		target, value := out.at(position, key), result.valueOf(key, child)
 		switch {
 		case !child.isObject():
+			if row.Implied && target.value != "" { // The default counts only if the block does not occur.
+				value, target.value, target.fallback = target.value, value, false
+			}
 			target.set(value, false)
 			target.comments = append(target.comments, child.comments...)
 		case slices.Contains(deviceMaps, key):

@@ -63,9 +63,10 @@ func needMapping(path string) Need {
 	return Need{Path: path, Privilege: "Mapping.Use", Why: "attach a mapped device to the guest"}
 }
 
-// vmNeeds are the needs of any VM, however it is created.
-var vmNeeds = []Need{
-	NeedAllocate, NeedAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
+// always returns a need without its condition.
+func (n Need) always() Need {
+	n.OnlyFor = ""
+	return n
 }
 
 // restoreNeeds are the needs for restoring a backup.
@@ -106,14 +107,17 @@ var capabilities = []Capability{
 	},
 	{
 		Name: "vm.create", Doc: "Create, change, start, stop and destroy VMs: `proxmox_vm`",
-		Needs: append([]Need{
+		Needs: []Need{
 			{Path: templatePath, Privilege: "VM.Clone", OnlyFor: "template", Why: "clone the template"},
 			{Path: templatePath, Privilege: "VM.Audit", OnlyFor: "template", Why: "read the template"},
-		}, vmNeeds...),
+			NeedAllocate, NeedAudit, needOptions, NeedPower, needCPU, needMemory, needDisks, needNetwork, needNewDisk, needBridge,
+		},
 	},
 	{
 		Name: "vm.create-without-template", Doc: "Create, change, start, stop and destroy VMs without a template: `proxmox_vm`",
-		Needs: append(slices.Clone(vmNeeds), needHardware),
+		Needs: []Need{
+			NeedAllocate, NeedAudit, needOptions, NeedPower, needCPU.always(), needMemory.always(), needDisks, needNetwork, needNewDisk, needBridge, needHardware,
+		},
 	},
 	{
 		Name: "vm.restore", Doc: "Create a VM from a backup: `restore_from`",

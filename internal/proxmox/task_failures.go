@@ -16,7 +16,7 @@ import (
 // Where the API shows the result, the caller reads it:
 //
 //	qmdestroy, vzdestroy, qmconfig, qmmove, move_volume  a volume is not deleted: TaskLog.Volumes, lifecycle.VolumeTracker
-//	qmmove                                               the volume gets another format: guestapply.Apply.Move
+//	qmmove                                               the volume gets another format: guestapply.Volumes.Move
 //	qmclone, qmcreate, qmrestore, vzcreate, vzrestore    options are dropped: the configuration, and the task's warnings
 //	each task that copies to LVM-thin or a loop device   a full storage drops writes: Client.ProveCopy
 //	qmtemplate, vztemplate                               a volume is not converted: the configuration

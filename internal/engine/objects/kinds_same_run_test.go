@@ -52,7 +52,7 @@ func TestReferenceToObjectOfTheSameRun(t *testing.T) {
 			{"proxmox_sdn_zone", protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}}},
 			{"proxmox_sdn_vnet", protocol.Object{"name": "web", "zone": "lab", "tag": 20}},
 			{"proxmox_sdn_apply", protocol.Object{}},
-		}, attached("web"), `There is no bridge "web"`},
+		}, attached("web"), `VNet "web" is not applied`, "proxmox_sdn_apply"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

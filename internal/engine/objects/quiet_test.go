@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
@@ -59,6 +60,7 @@ func TestFirewallCountsOnTheUpdateOfItsGuest(t *testing.T) {
 		vm, config := lab.Manage(t, "proxmox_vm"), o{"name": "web", "template": 9000, "power": "stopped", "network": o{"net0": o{"firewall": false}}}
 		vm.Run(t, protocol.Step{Config: config})
 		firewall, enabled := lab.Manage(t, "proxmox_firewall"), protocol.Step{Config: o{"scope": o{"vm": 20000}, "options": o{"enabled": true}}}
+		objecttest.Put(t, lab, "/cluster/firewall/options", byhand.Params{"enable": 1})
 		lab.NextRun(t)
 		firewall.Save(t, enabled).Planning.Single(t, "does not filter net0")
 		vm.Save(t, protocol.Step{Config: config.With(t, `network["net0"].firewall`, true)})

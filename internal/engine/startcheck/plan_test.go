@@ -38,7 +38,7 @@ func TestMemoryHotplugNeedsWholeModules(t *testing.T) {
 	wantRejected(t, vm, with(blank, hotplug, memory(2300)), "2048 or 2560")
 	wantRejected(t, vm, with(blank, hotplug, memory(3000), o{"power": "stopped"}), "2560 or 3072")
 	wantRejected(t, vm, with(blank, hotplug, memory(1024), o{"cpu": nil}), "requires NUMA")
-	wantRejected(t, vm, with(blank, hotplug), "at least 1024")
+	wantRejected(t, vm, with(blank, hotplug, memory(512)), "at least 1024")
 	// The running VM still has hotplug, and would round the size.
 	wantRejected(t, vm, with(blank, memory(2300)), "2048 or 2560", "restarted without memory hotplug")
 	wantAccepted(t, vm, with(blank, memory(2300), o{"power": "stopped"}))

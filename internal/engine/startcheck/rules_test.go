@@ -43,7 +43,7 @@ func arm(config o) o { return with(config, o{"architecture": "aarch64"}) }
 func memory(mib any) o { return o{"memory": o{"mib": mib}} }
 
 func node(attributes o) o {
-	return with(numa, o{"numa_nodes": o{"numa0": with(o{"cpus": []any{"0"}, "memory_mib": 512}, attributes)}})
+	return with(numa, memory(512), o{"numa_nodes": o{"numa0": with(o{"cpus": []any{"0"}, "memory_mib": 512}, attributes)}})
 }
 
 func igd(attributes o) o {
@@ -67,7 +67,7 @@ var vmCases = []planCase{
 	{with(hotplug, memory(2300)), "Set it to 2048 or 2560"},
 	{with(hotplug, memory(17920)), "Set it to 17408 or 18432"},
 	{with(hotplug, o{"memory": o{"mib": 2560, "hugepages": "1024"}}), "Set it to 2048 or 3072"},
-	{hotplug, "memory.mib is 512. Set it to at least 1024"},
+	{with(hotplug, memory(512)), "memory.mib is 512. Set it to at least 1024"},
 	{with(hotplug, memory(4096), o{"cpu": o{"numa": true, "phys_bits": "33"}}), "the limit is 2048"},
 	{with(hotplug, memory(1033216)), "the limit is 524288"},
 	{with(hotplug, memory(1033216), o{"power": "stopped", "cpu": o{"numa": true, "type": "host"}}), ""},
@@ -79,7 +79,7 @@ var vmCases = []planCase{
 	{o{"memory": o{"hugepages": "2"}}, "Huge pages require NUMA"},
 	{with(numa, o{"memory": o{"hugepages": "any"}}), ""},
 	{o{"cpu": o{"numa": true, "sockets": 2}, "memory": o{"mib": 3072, "hugepages": "1024"}}, "Each socket gets 1536 MiB"},
-	{with(node(o{"host_nodes": []any{"0"}, "policy": "bind"}), o{"memory": o{"hugepages": "1024"}}), "multiple of 1024"},
+	{with(node(o{"host_nodes": []any{"0"}, "policy": "bind"}), o{"memory": o{"mib": 512, "hugepages": "1024"}}), "multiple of 1024"},
 	{with(node(nil), o{"memory": o{"hugepages": "2"}}), "exactly one host node"},
 	{node(nil), ""},
 	{with(node(o{"memory_mib": 100}), o{"cpu": nil}), ""},
@@ -131,14 +131,14 @@ var vmCases = []planCase{
 	{o{"machine": o{"viommu": "intel"}}, "requires the q35"},
 	{o{"machine": o{"type": "q35", "viommu": "intel", "aw_bits": 40}}, "39 or 48"},
 	{o{"machine": o{"aw_bits": 40}}, "needs a virtual IOMMU"},
-	{o{"os_type": "win11", "efi_disk": o{}}, `type = "4m"`},
-	{o{"os_type": "win11", "tpm": o{}}, `version = "v2.0"`},
+	{o{"os_type": "win11", "efi_disk": o{"type": "2m"}}, `type = "4m"`},
+	{o{"os_type": "win11", "tpm": o{"version": "v1.2"}}, `version = "v2.0"`},
 	{o{"os_type": "win11", "efi_disk": o{"type": "4m"}, "tpm": o{"version": "v2.0"}}, ""},
 	{o{"os_type": "win11"}, ""},
 
 	{o{"vga": o{"type": "serial0", "clipboard": "vnc"}, "serial": o{"serial0": o{}}}, "graphical display"},
 	{o{"vga": o{"type": "serial1"}, "serial": o{"serial0": o{}}}, "serial port that the VM lacks"},
-	{o{"usb": o{"usb5": o{"host": "spice"}}}, "above usb4"},
+	{o{"usb": o{"usb5": o{"host": "spice"}}, "os_type": "other"}, "above usb4"},
 	{o{"usb": o{"usb5": o{"host": "spice"}}, "os_type": "l26"}, ""},
 	{o{"usb": o{"usb5": o{"host": "spice"}}, "os_type": "l26", "machine": o{"type": "pc-q35-7.0"}}, "above usb4"},
 	{o{"network": o{"net0": o{"mtu": 500}}}, "at least 576"},
@@ -226,7 +226,7 @@ func TestEachRule(t *testing.T) {
 	}
 	run("proxmox_vm", blank, vmCases)
 	// PVE would create this VM, and reject the same settings in a clone or an update.
-	run("proxmox_vm", blank, []planCase{{o{"memory": o{"balloon_mib": 1024}}, "balloon_mib is 1024, but memory.mib is 512"}})
+	run("proxmox_vm", blank, []planCase{{o{"memory": o{"balloon_mib": 4096}}, "balloon_mib is 4096, but memory.mib is 2048"}})
 	run("proxmox_container", container, containerCases)
 	for _, rule := range startcheck.Rules() {
 		if !broken[rule] {

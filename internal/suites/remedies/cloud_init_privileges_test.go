@@ -13,7 +13,7 @@ func withVMPrivilegesAnd(more string) action {
 	return func(u *user) {
 		u.lab.Restrict(u.t, map[string]string{
 			"/": "VM.Allocate VM.Audit VM.Clone VM.PowerMgmt VM.Config.Options VM.Config.Disk VM.Config.Network VM.Config.HWType VM.Config.CDROM " +
-				"VM.GuestAgent.Audit SDN.Use Datastore.Audit " + more,
+				"VM.Config.CPU VM.Config.Memory VM.GuestAgent.Audit SDN.Use Datastore.Audit " + more,
 			"/storage/shared-nfs": "Datastore.Audit Datastore.AllocateSpace",
 			"/storage/local-zfs":  "Datastore.Audit Datastore.AllocateSpace",
 		})

@@ -52,12 +52,12 @@ func freshImages(c *guestplan.Change) map[string]string {
 	return images
 }
 
-// usesOfNew returns the capabilities needed to create disks from images, and to set the controller
+// usesOfNew returns the capabilities needed to create disks from images, and to set the hardware
 // of a VM without a template.
 func usesOfNew(c *guestplan.Change) []tfbase.Use {
 	var uses []tfbase.Use
 	if c.Creates() && !inherits(c.Plan) {
-		uses = append(uses, tfbase.Use{Capability: "vm.hardware", Action: "set the new VM's SCSI controller"})
+		uses = append(uses, tfbase.Use{Capability: "vm.create-without-template", Action: "set the new VM's CPU type, memory and SCSI controller"})
 	}
 	for _, image := range slices.Concat(slices.Collect(maps.Values(freshImages(c))), slices.Collect(maps.Values(c.NewDisks))) {
 		isOldDisk := c.Decided.RestoresOldDisks && codec.VolumeOwner(image) == c.State.VMID()
