@@ -261,7 +261,7 @@ func (a *vmApply) saveTemplate(ctx context.Context, into *tftypes.Value, identit
 }
 
 // templateVolumes returns the slots of the volumes that are destroyed with the template: the
-// configured ones, and those known from its import.
+// configured ones, and those known from its creation or import.
 func templateVolumes(config settings.Document, known []string) []string {
 	slots := slices.AppendSeq(slices.Clone(known), maps.Keys(config.Disks()))
 	for _, g := range vmmodel.VolumeGroups {
