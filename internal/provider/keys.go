@@ -49,10 +49,9 @@ func (p *proxmoxProvider) reportKeys(ctx context.Context, req provider.Configure
 		switch {
 		case finding.Kind == keycheck.ReadsDecoy:
 			null = append(null, finding)
-		case finding.Kind != keycheck.Dropped, finding.Verdict == keycheck.Spare:
 		case finding.Verdict == keycheck.Wrong && handover.CommandOf(ctx).PlansChanges:
 			wrong = append(wrong, finding)
-		default:
+		case finding.Kind == keycheck.Dropped && finding.Verdict != keycheck.Spare: // A decoy that is set has its own warning.
 			suspect = append(suspect, finding)
 		}
 	}

@@ -38,7 +38,9 @@ func TestDisconnectTakesATurn(t *testing.T) {
 				}
 				f := newMembers(t, lab, resource, 2, base)
 				plans := f.apply(t, 10, nic(change))
-				plans[0].Planning.Warnings().WantContains(t, "go down 1 at a time")
+				if change["link_down"] == nil { // The diff shows that one.
+					plans[0].Planning.Warnings().WantContains(t, "go down 1 at a time")
+				}
 				plans[0].Applying.Errors().WantContains(t, "status 503", "revert its configuration")
 				plans[1].Applying.Errors().WantContains(t, halted)
 				want := 2

@@ -130,10 +130,10 @@ func each(t *testing.T, chosen []Course, test func(t *testing.T, c Course, lab *
 	}
 }
 
-// withoutUnavoidable drops two warnings. A course with a retention shortens it, because it undoes each change, and
+// withoutUnavoidable drops three warnings. A course shortens its retention and ends its NAT, because it undoes each change, and
 // no Ceph file system is deleted without a stop of its servers.
 func withoutUnavoidable(said protocol.Diagnostics) protocol.Diagnostics {
-	return said.Without("A shorter retention prunes").Without("Deleting a Ceph file system stops metadata servers")
+	return said.Without("A shorter retention prunes").Without("keeps its NAT").Without("Deleting a Ceph file system stops metadata servers")
 }
 
 // Settle applies a configuration, and checks that there are no diagnostics and that the next plan

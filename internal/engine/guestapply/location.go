@@ -61,6 +61,7 @@ func (l *Location) recordPlacement() {
 		l.placements().Forget(l.placed)
 	default:
 		run.Of(l.Client.Facts).RecordNew(l.Guest.VMID)
+		run.Of(l.Client.Facts).RecordFiltering(l.Guest.VMID, run.Filtering{Exempt: guests.ExemptFromFirewall(l.Managed)})
 	}
 }
 

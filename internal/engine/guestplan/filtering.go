@@ -1,7 +1,7 @@
 package guestplan
 
 import (
-	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/run"
@@ -9,15 +9,10 @@ import (
 
 // recordFiltering tells the guest's firewall, which is planned later, which network devices it will miss.
 func (d *Draft) recordFiltering() {
-	if d.Client == nil || d.Diags.HasError() || d.isReplaced() {
+	if d.Client == nil || d.Diags.HasError() || d.isReplaced() || d.Plan.VMID() == 0 {
 		return
 	}
-	filtering := run.Filtering{IsPredicted: d.Changes()}
-	for slot, device := range settings.Entries(d.Config.Values["network"]) {
-		if settings.IsFalse(settings.Field(device, "firewall")) {
-			filtering.Exempt = append(filtering.Exempt, slot)
-		}
-	}
+	filtering := run.Filtering{Exempt: guests.ExemptFromFirewall(d.Config), IsPredicted: d.Changes()}
 	if filtering.IsPredicted {
 		devices := d.After().Wanted
 		for _, slot := range devices.Keys(guestconfig.NetworkSlots) {

@@ -52,7 +52,7 @@ func TestReferenceToObjectOfTheSameRun(t *testing.T) {
 			{"proxmox_sdn_zone", protocol.Object{"name": "lab", "vlan": protocol.Object{"bridge": "vmbr0"}}},
 			{"proxmox_sdn_vnet", protocol.Object{"name": "web", "zone": "lab", "tag": 20}},
 			{"proxmox_sdn_apply", protocol.Object{}},
-		}, attached("web"), `VNet "web" is not applied`, "proxmox_sdn_apply"},
+		}, attached("web"), `There is no bridge "web"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -90,7 +90,7 @@ func TestPendingVNetNeedsSDNApply(t *testing.T) {
 	lab.NextRun(t)
 	vm := protocol.Object{"name": "web", "template": 9000, "node": "pve1", "network": protocol.Object{"net0": protocol.Object{"bridge": "web"}}}
 	_, diagnostics := lab.Manage(t, "proxmox_vm").Plan(t, vm)
-	diagnostics.Errors().Single(t, `There is no bridge "web"`)
+	diagnostics.Errors().Single(t, `VNet "web" is not applied`, "proxmox_sdn_apply")
 	if plan, diagnostics := lab.Manage(t, "proxmox_sdn_apply").Plan(t, protocol.Object{"apply_waiting": true}); plan == nil {
 		t.Fatal(diagnostics)
 	}

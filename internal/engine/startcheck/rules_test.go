@@ -72,7 +72,7 @@ var vmCases = []planCase{
 	{with(hotplug, memory(1033216)), "the limit is 524288"},
 	{with(hotplug, memory(1033216), o{"power": "stopped", "cpu": o{"numa": true, "type": "host"}}), ""},
 	{with(hotplug, memory(1024), o{"cpu": nil}), "requires NUMA"},
-	{with(hotplug, memory(1024), node(o{"memory_mib": 1024})), "not work with numa_nodes"},
+	{with(hotplug, node(o{"memory_mib": 1024}), memory(1024)), "not work with numa_nodes"},
 	{with(hotplug, memory(1024), o{"virtiofs": o{"virtiofs0": o{"mapping": "share"}}}), "not work with virtiofs"},
 	// PVE checks this in each update, so a clone fails at once, and a blank VM at the next change of its memory.
 	{o{"template": 9000, "memory": o{"mib": 512, "balloon_mib": 1024}}, "balloon_mib is 1024, but memory.mib is 512"},
@@ -80,7 +80,7 @@ var vmCases = []planCase{
 	{with(numa, o{"memory": o{"hugepages": "any"}}), ""},
 	{o{"cpu": o{"numa": true, "sockets": 2}, "memory": o{"mib": 3072, "hugepages": "1024"}}, "Each socket gets 1536 MiB"},
 	{with(node(o{"host_nodes": []any{"0"}, "policy": "bind"}), o{"memory": o{"mib": 512, "hugepages": "1024"}}), "multiple of 1024"},
-	{with(node(nil), o{"memory": o{"hugepages": "2"}}), "exactly one host node"},
+	{with(node(nil), o{"memory": o{"mib": 512, "hugepages": "2"}}), "exactly one host node"},
 	{node(nil), ""},
 	{with(node(o{"memory_mib": 100}), o{"cpu": nil}), ""},
 	{node(o{"memory_mib": nil}), "A NUMA node needs memory"},

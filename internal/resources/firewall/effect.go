@@ -136,14 +136,12 @@ func (e effect) warnOfUnfiltered(ctx context.Context) {
 
 // unfiltered returns the slots of the devices that the guest's firewall is known to miss after the apply.
 func (e effect) unfiltered(ctx context.Context) []string {
-	records := run.Of(e.client.Facts)
-	guest := records.Guest(e.scope.VMID)
+	guest := run.Of(e.client.Facts).Guest(e.scope.VMID)
 	filtering := guest.Filtering
 	switch {
 	case filtering.IsPredicted:
 		return filtering.WithoutExempt(filtering.Unfiltered)
-	case guest.IsNew: // The apply has chosen its VMID.
-		filtering = records.Guest(0).Filtering
+	case guest.IsNew: // The apply has just created it.
 	case guest.IsReplaced, handover.IsRepeated(ctx): // An apply does not plan an unchanged guest, so its exempt devices are unknown.
 		return nil
 	}

@@ -101,6 +101,19 @@ func TestEveryPlanWarnsOfADeviceThatTheFirewallMisses(t *testing.T) {
 	}
 }
 
+// The plan cannot tell whose firewall it is while the VMID is unknown, so the warning comes when the apply repeats it.
+func TestFirewallOfANewGuestWarnsOnceItsVMIDIsKnown(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	switchCluster(t, lab, "1")
+	for _, flag := range []any{false, nil} {
+		mustApply(t, lab.Manage(t, "proxmox_vm"), object{"name": "web", "node": "pve1", "power": "stopped", "network": object{"net0": object{"bridge": "vmbr0", "firewall": flag}}})
+	}
+	enabled := object{"options": object{"enabled": true}}
+	wantQuiet(t, allOfPlan(t, lab.Manage(t, "proxmox_firewall"), of(20000, enabled)))
+	allOfPlan(t, lab.Manage(t, "proxmox_firewall"), of(20001, enabled)).Single(t, "vm/20001 does not filter net0")
+}
+
 func TestVNetFirewallWarnsWithoutNftables(t *testing.T) {
 	t.Parallel()
 	lab := withPendingVNet(t)

@@ -143,14 +143,9 @@ func (r *Run) RecordChangedVolumes(vmid int, layout Layout) {
 	r.change(vmid, func(g *Guest) { g.ChangedVolumes = &layout })
 }
 
-// RecordFiltering sets [Guest.Filtering]. The guests without a VMID share their exempt devices.
+// RecordFiltering sets [Guest.Filtering]. The apply does so for a VMID that it has chosen.
 func (r *Run) RecordFiltering(vmid int, filtering Filtering) {
-	r.change(vmid, func(g *Guest) {
-		if vmid == 0 {
-			filtering = Filtering{Exempt: slices.Concat(g.Filtering.Exempt, g.Filtering.WithoutExempt(filtering.Exempt))}
-		}
-		g.Filtering = filtering
-	})
+	r.change(vmid, func(g *Guest) { g.Filtering = filtering })
 }
 
 // RecordFailover sets [Guest.Failover].
