@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -21,6 +22,7 @@ func (a *vmApply) clone(ctx context.Context) error {
 		return err
 	}
 	if !vmmodel.IsLinked(a.Plan) {
+		way.Format = cmp.Or(way.Format, vmmodel.FormatOfClone(a.Managed, template, way.Storage, a.Decided.FileStorages))
 		if err := a.Creation.AwaitRoom(ctx, template, way.Storage); err != nil {
 			return err
 		}

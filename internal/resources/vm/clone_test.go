@@ -87,7 +87,7 @@ func TestCrossNodeCloneMigrates(t *testing.T) {
 	}{
 		"to the same storage":                  {nil, nil, "local-lvm:vm-20000-disk-0"},
 		"to another storage":                   {nil, "local-zfs", "local-zfs:vm-20000-disk-0"},
-		"to a shared storage":                  {nil, "shared-nfs", "shared-nfs:20000/vm-20000-disk-0.raw"},
+		"to a shared storage":                  {nil, "shared-nfs", "shared-nfs:20000/vm-20000-disk-0.qcow2"},
 		"to a storage of the target node only": {nil, "second", "second:vm-20000-disk-0"},
 		"from a file to LVM-thin":              {byhand.Params{"virtio0": "files:1,format=qcow2"}, "second", "second:vm-20000-disk-0"},
 		"the template's storage and format":    {byhand.Params{"virtio0": "everywhere:1,format=qcow2"}, nil, "everywhere:20000/vm-20000-disk-0.qcow2"},

@@ -55,6 +55,7 @@ func (d *device) apply(t *testing.T, config block) {
 			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasPrefix(said.Summary, "Removed settings change the boot hardware") || strings.HasSuffix(said.Summary, "has a disk unplugged by this apply") ||
 			strings.HasSuffix(said.Summary, "is paused by this apply") || strings.HasPrefix(said.Summary, "iothread has no effect") ||
 			strings.HasSuffix(said.Summary, "is shut down by this apply") || strings.HasSuffix(said.Summary, "is disconnected from a network by this apply") ||
+			said.Summary == "A VM with UEFI has no EFI disk" || said.Summary == "A VM with a raw file can take no snapshots" ||
 			said.Summary == "A new VM has a login, but no address" || strings.HasPrefix(said.Summary, "Without its seed")
 	}
 	if diagnostics := slices.DeleteFunc(d.try(t, config), waits); len(diagnostics) != 0 {

@@ -32,7 +32,7 @@ func TestAttach(t *testing.T) {
 	d.has(t, map[string]string{"scsi2": volume + ",iothread=1,size=1G,ssd=1", "unused0": ""})
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2, "ssd": true}}))
 	d.apply(t, with(block{"scsi2": block{"attach": volume, "size_gib": 2, "ssd": true, "storage": "shared-nfs"}}))
-	d.has(t, map[string]string{"scsi2": "shared-nfs:20000/vm-20000-disk-1.raw,iothread=1,size=2G,ssd=1", "unused0": ""})
+	d.has(t, map[string]string{"scsi2": "shared-nfs:20000/vm-20000-disk-1.qcow2,iothread=1,size=2G,ssd=1", "unused0": ""})
 	if plan, diagnostics := d.Plan(t, nil); plan == nil {
 		t.Errorf("the attached disk blocks the VM's destroy: %s", diagnostics)
 	}

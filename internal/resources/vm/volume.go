@@ -64,6 +64,9 @@ func (a *vmApply) moves(config *guestconfig.Config) []move {
 		if format := settings.TextOf(v.managed["format"]); format != disk.VolumeFormat() && !a.Config.Leaves(v.at.AtName("format")) {
 			m.format = format
 		}
+		if settings.IsNull(v.managed["format"]) && vmmodel.IsRawWithoutFile(disk, a.Decided.FileStorages) {
+			m.format = formatOfNew(a.Job, v.slot, m.storage)
+		}
 		if m.storage != "" || m.format != "" {
 			moves = append(moves, m)
 		}

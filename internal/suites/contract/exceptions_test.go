@@ -91,6 +91,10 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"PVE does not store a VM's storage. An import takes it from the boot disk.",
 	},
 	{
+		`vm(\+\w+)?/(disks\S*\.storage|(efi_disk|tpm)(\.storage)?)/.*`, `^the plan did not show \S+\.format: (raw -> qcow2|qcow2 -> raw)$`,
+		"A format that is not configured follows the storage to which the plan moves the volume. It is null in the plan, and an import shows it.",
+	},
+	{
 		`template/network/.*`, `^the plan did not show boot_order`,
 		"PVE itself takes a removed device out of the boot order.",
 	},

@@ -11,6 +11,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
@@ -57,5 +59,21 @@ func checkBootDevices(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 		f.Forecast(forecast.Settings.Finds(settings.At("boot_order"), "The VM has no boot device "+missing[0], detail))
 	case len(missing) == len(order) && len(disks) > 0:
 		f.WillNotRun(forecast.Settings.Finds(settings.At("boot_order"), "A VM has none of the devices in its boot order", detail))
+	}
+}
+
+// warnOfMissingEFIDisk warns if a copied or existing VM is given UEFI without an EFI disk. Only a new VM without a
+// template gets one by itself.
+func warnOfMissingEFIDisk(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	const bios = vmmodel.FirmwareKey
+	if c.Config.Text(bios) != vmmodel.UEFI || isBuilt(c) {
+		return
+	}
+	after, slot := c.After().Wanted, vmsettings.EFIGroup.Device
+	getsUEFI := c.Creates() || c.Differs(bios) && c.Before().Wanted.Get(bios).Text != vmmodel.UEFI
+	needsDisk := vmmodel.FirmwareVolumes(false, func(key string) string { return after.Get(key).Text })[slot] != ""
+	if getsUEFI && needsDisk && after.Get(slot).Exists() == predict.No {
+		f.AddAttributeWarning(settings.At(bios), "A VM with UEFI has no EFI disk",
+			fmt.Sprintf("The VM %q loses its boot entries and other UEFI settings whenever it stops. Add efi_disk = {}.", c.Plan.Name()))
 	}
 }

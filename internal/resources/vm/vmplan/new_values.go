@@ -97,17 +97,22 @@ func unconfiguredVolumes(c *guestplan.Change) (slots []string) {
 }
 
 // planFormats finds the storages on which a new volume needs the format qcow2 to have snapshots. It makes no call unless
-// the apply creates a volume that configures no format. All plans of a run share the calls.
+// the apply creates or copies a volume that configures no format. All plans of a run share the calls.
 func (d *vmDraft) planFormats(ctx context.Context) {
 	if d.Client == nil || d.Diags.HasError() {
 		return
 	}
 	slots := slices.AppendSeq(unconfiguredVolumes(d.Change), maps.Keys(d.NewDisks))
 	eachVolume(d.Change, func(slot string, _ path.Path, volume map[string]attr.Value) {
-		if settings.IsNull(volume["format"]) && d.Before().Wanted.Get(slot).Exists() != predict.Yes {
+		before, storage := d.Before().Wanted.Get(slot), settings.TextOf(volume["storage"])
+		mayMove := storage != "" && (d.Creates() || storage != before.Storage())
+		if settings.IsNull(volume["format"]) && (mayMove || before.Exists() != predict.Yes) {
 			slots = append(slots, slot)
 		}
 	})
+	if template := d.cloned.config; template != nil && targetStorage(d.Change) != "" {
+		slots = slices.AppendSeq(slots, maps.Keys(template.Volumes()))
+	}
 	if len(slots) == 0 {
 		return
 	}

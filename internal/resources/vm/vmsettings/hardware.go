@@ -395,7 +395,7 @@ var volumeStorageSetting = settings.Setting{
 var formatSetting = settings.Setting{
 	Name: "format", Source: settings.Structural, Place: diskFormat{}, Form: settings.Choice("raw", "qcow2", "vmdk"),
 	Live: settings.Immediate,
-	Doc: "The volume's format, if the storage supports several. Defaults to `qcow2` for a new volume on a directory, NFS or CIFS storage, where other formats have no snapshots, and else to the storage's default. " +
+	Doc: "The volume's format, if the storage supports several. Defaults to `qcow2` for a volume that is new on a directory, NFS or CIFS storage, or is copied there from another type of storage, because other formats have no snapshots there, and else to the storage's default. " +
 		"Changing this converts the volume by copying it.",
 }
 
