@@ -166,10 +166,11 @@ func rowOf(a *attribute) *rows.Setting {
 	return row
 }
 
-// impliedDefaults are the defaults of the rows that have no fixed one, in a guest without other settings.
+// impliedDefaults are the defaults of the rows that have no fixed one, or get another than PVE's, in a guest without other settings.
 var impliedDefaults = o{
 	"vm.local_time": false, "vm.machine.type": "pc", "vm.cpu.vcpus": 4, "vm.cloud_init.type": "nocloud", "vm.disks.detect_zeroes": true,
 	"vm.network.vlan": 0, "container.network.vlan": 0, "container.entrypoint": "/sbin/init",
+	"container.mount_points.backup": true, "container.features.nesting": true,
 }
 
 // defaultOf returns a row's default as it is configured, or nil.
@@ -177,8 +178,8 @@ func defaultOf(t *testing.T, a *attribute, row *rows.Setting) (value any) {
 	if row.Fixed && row.Initial != nil {
 		return row.Initial("", rows.Surroundings{Own: "local-zfs:1"})
 	}
-	if !rows.IsKnown(row.Absent) {
-		return impliedDefaults[a.key]
+	if implied, isListed := impliedDefaults[a.key]; isListed || !rows.IsKnown(row.Absent) {
+		return implied
 	}
 	protocol.Must(t, json.Unmarshal([]byte(row.Absent.String()), &value))
 	return value
