@@ -22,7 +22,7 @@ func TestTheRemovalOfAKeptSettingIsNamedOnce(t *testing.T) {
 	}{
 		{vm, "20000", `network["net0"].mac_address`, "BC:24:11:00:00:07", "00:07"},
 		{vm, "20000", "ha.state", "ignored", "ignored"},
-		{template, "9100", "efi_disk.type", "4m", "4m"},
+		{template, "9100", "efi_disk.type", "2m", "2m"},
 		{container, "20000", "hostname", "db", "db"},
 		{zfs, "tank", "zfspool.block_size", "32k", "32k"},
 		{dir, "files", "dir.snapshot_as_volume_chain", true, "true"},
@@ -39,7 +39,7 @@ func TestTheRemovalOfAKeptSettingIsNamedOnce(t *testing.T) {
 	story(t, zfs, applied("content", list{"images"}), omit("content"), set("zfspool.thin", true), planSays(warning), updates, isSettled, has("zfspool.thin", "true"))
 	story(t, vm, applied("network.net1.bridge", "vmbr0"), omit("network"), isNotTold(warning))
 	story(t, container, apply, omit("hostname"), ignore("hostname"), isSettled, ignore(), set("vmid", 20005), isNotTold(warning))
-	story(t, template, applied("efi_disk.type", "2m"), omit("efi_disk.type"), isSettled, isNotTold(warning))
+	story(t, template, applied("efi_disk.type", "4m"), omit("efi_disk.type"), isSettled, isNotTold(warning))
 }
 
 func TestTheEndOfIgnoreChangesIsNoRemoval(t *testing.T) {

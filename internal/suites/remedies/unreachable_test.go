@@ -82,10 +82,10 @@ func TestATimeoutNamesAnOldCPU(t *testing.T) {
 		response string
 		isNamed  bool
 	}{
-		{do(), silent, true},
-		{set("on_wait_timeout", "fail"), silent, true},
-		{set("cpu.type", "x86-64-v2-AES"), silent, false},
-		{do(), unfinished, false},
+		{set("cpu.type", "kvm64"), silent, true},
+		{set("cpu.type", "kvm64", "on_wait_timeout", "fail"), silent, true},
+		{do(), silent, false},
+		{set("cpu.type", "kvm64"), unfinished, false},
 	} {
 		story(t, vm, omit("template"), set("storage", "local-lvm", "disks.scsi0.import_from", cloudImage, "agent.enabled", true),
 			set("wait_for", "cloud-init", "timeouts.create", "2m"), test.edit, func(u *user) {
