@@ -77,7 +77,7 @@ var causes = []cause{
 	}),
 	because(`VMID is already in use|^vmid \d+ is taken|not managed by this provider`, complaint.hasOtherGuests),
 	because(`in use by linked clone|keeps a linked clone of it`, func(c complaint) bool {
-		return c.hasOtherGuests() || len(c.stayingClonesOf(c.said)) > 0 || c.hasUnorderedClone()
+		return c.hasOtherGuests() || len(c.stayingClonesOf(c.said)) > 0 || c.hasUnorderedClone() || c.isRemovedUnderClone()
 	}),
 	because(`Cannot delete volume.*is in use`, func(c complaint) bool {
 		return slices.ContainsFunc(c.before.volumes, func(v pvelab.Volume) bool {
@@ -132,6 +132,16 @@ func (c complaint) anyGuest(is func(*guest) bool) bool {
 }
 
 func (c complaint) hasOtherGuests() bool { return len(c.unmanaged) > 1 || len(c.strays()) > 0 }
+
+// isRemovedUnderClone reports whether the template's block is removed, while that of one of its linked clones stays.
+func (c complaint) isRemovedUnderClone() bool {
+	base := fmt.Sprintf("-%d-disk-", number(c.Before, "vmid"))
+	return c.block == nil && slices.ContainsFunc(keys(c.plan.changes), func(address string) bool {
+		clone := c.plan.said(address)
+		g := c.before.guestOf(clone.Before)
+		return clone.block != nil && g != nil && slices.ContainsFunc(g.disks(), func(slot string) bool { return strings.Contains(g.config[slot], base) })
+	})
+}
 
 // hasUnorderedClone reports whether a linked clone of the template no longer refers to it, so that the CLI does not
 // destroy that clone first.
