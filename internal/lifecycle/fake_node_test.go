@@ -128,9 +128,11 @@ func newFakeNode(t *testing.T) *fakeNode {
 		})
 	}
 	endpoint, ca := pvetest.Serve(t, pvetest.Quorate(n))
-	n.options = proxmox.Options{VMIDRange: clienttest.Range,
-		Endpoint: endpoint, CAPEM: ca, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555",
-		Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: n.clock}
+	n.options = proxmox.Options{
+		VMIDRange: clienttest.Range,
+		Endpoint:  endpoint, CAPEM: ca, TokenID: "terraform@pve!test", TokenSecret: "11111111-2222-4333-8444-555555555555",
+		Retry: proxmox.RetryPolicy{MaxElapsed: 1}, Clock: n.clock,
+	}
 	return n
 }
 

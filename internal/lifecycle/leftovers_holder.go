@@ -62,7 +62,8 @@ func (t *VolumeTracker) freeOrphans(ctx context.Context, f findings, name, pool 
 func (t *VolumeTracker) createHolder(ctx context.Context, volids []string, name, pool string) (proxmox.Guest, error) {
 	c, vmid := t.c, t.guest.VMID
 	name, pool = holderNameOf(name, vmid), cmp.Or(pool, holderPool(ctx, c))
-	k := &creator{c: c, candidate: vmid,
+	k := &creator{
+		c: c, candidate: vmid,
 		kind: guestconfig.KindVM, node: t.guest.Node, taskNode: t.guest.Node, vmid: vmid, uid: records.NewUID(), source: records.Leftovers(t.guest.UID),
 		description: "This VM owns volumes that Proxmox VE failed to delete. The next apply deletes them, and this VM.",
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
@@ -70,7 +71,8 @@ func (t *VolumeTracker) createHolder(ctx context.Context, volids []string, name,
 				Node: t.guest.Node, VMID: vmid, Name: name, Description: description, Pool: pool,
 				Settings: asUnused(guestconfig.New(guestconfig.KindVM, t.guest.Node, vmid), volids),
 			})
-		}}
+		},
+	}
 	result, err := k.tryVMID(ctx)
 	if err == nil && result != outcomeCreated {
 		err = errVMIDReused

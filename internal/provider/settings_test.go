@@ -155,6 +155,3 @@ func (e environment) get(name string) (string, bool) {
 	value, set := e[name]
 	return value, set
 }
-
-//go:fix inline
-func pointer[T any](value T) *T { return new(value) }

@@ -63,7 +63,7 @@ type CloudInitError struct {
 
 func (e *CloudInitError) Error() string {
 	var text strings.Builder
-	text.WriteString(fmt.Sprintf("cloud-init failed in VM %d", e.VMID))
+	fmt.Fprintf(&text, "cloud-init failed in VM %d", e.VMID)
 	for _, each := range e.Errors {
 		text.WriteString("\n  " + each)
 	}

@@ -362,8 +362,10 @@ func TestDestroyThatPVEWouldRejectKeepsTheReplication(t *testing.T) {
 		"the token may not destroy it": {
 			prepare: func(g *doomed) {
 				id, secret := pvetest.User(g.T, g.hand, 1, map[string][]string{"/": {"Sys.Audit", "VM.Audit", "VM.Replicate", "Datastore.Audit", "Datastore.Allocate"}})
-				client, err := proxmox.New(proxmox.Options{VMIDRange: g.client.VMIDRange(),
-					Endpoint: g.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: g.lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: g.lab.Shortcut()})
+				client, err := proxmox.New(proxmox.Options{
+					VMIDRange: g.client.VMIDRange(),
+					Endpoint:  g.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: g.lab.CAPEM(), Clock: pvetest.FastClock{}, Transport: g.lab.Shortcut(),
+				})
 				pvetest.NoError(g.T, err)
 				g.resource.Data.Client = client
 			},

@@ -152,7 +152,7 @@ func (e *lastWriteError) Error() string {
 
 func (e *lastWriteError) Unwrap() error { return e.err }
 
-func (e *lastWriteError) report(end ending) bool {
+func (e *lastWriteError) report(end ending) bool { //nolint:unparam // The interface has that result.
 	if end.leavesInterruptedCreation() {
 		end.warnInterrupted()
 		return false

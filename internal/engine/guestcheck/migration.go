@@ -191,7 +191,7 @@ func describeStorageMap(c *guestplan.Change) string {
 	var how strings.Builder
 	for _, source := range slices.Sorted(maps.Keys(c.Decided.StorageMap)) {
 		if target := c.Decided.StorageMap[source]; target != predict.Unnamed {
-			how.WriteString(fmt.Sprintf(" Those on %s go to %s.", source, target))
+			fmt.Fprintf(&how, " Those on %s go to %s.", source, target)
 		}
 	}
 	return how.String()

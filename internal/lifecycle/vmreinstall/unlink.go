@@ -68,7 +68,7 @@ var importDefaults = map[string][][2]string{
 // storage chooses.
 func ImportOf(slot string, disk codec.Disk, storage, format string) string {
 	var value strings.Builder
-	value.WriteString(fmt.Sprintf("%s:0,import-from=%s", storage, disk.Volume))
+	fmt.Fprintf(&value, "%s:0,import-from=%s", storage, disk.Volume)
 	if format != "" {
 		value.WriteString(",format=" + format)
 	}

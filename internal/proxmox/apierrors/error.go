@@ -28,9 +28,9 @@ type Error struct {
 
 func (e *Error) Error() string {
 	var text strings.Builder
-	text.WriteString(fmt.Sprintf("%s %s: %s", e.Method, e.Path, e.explanation()))
+	fmt.Fprintf(&text, "%s %s: %s", e.Method, e.Path, e.explanation())
 	for _, name := range slices.Sorted(maps.Keys(e.Params)) {
-		text.WriteString(fmt.Sprintf("; %s: %s", name, strings.TrimSpace(e.Params[name])))
+		fmt.Fprintf(&text, "; %s: %s", name, strings.TrimSpace(e.Params[name]))
 	}
 	return text.String()
 }

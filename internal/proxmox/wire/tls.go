@@ -50,7 +50,7 @@ func (o *Connection) tlsConfig(p *Problems) *tls.Config {
 		}
 		pin(config, want)
 	case o.Insecure:
-		config.InsecureSkipVerify = true
+		config.InsecureSkipVerify = true //nolint:gosec // The user has set insecure.
 	}
 	return config
 }
@@ -83,7 +83,7 @@ func about(file string, problem error) string {
 // pin accepts only the given certificates, regardless of issuer and names. PVE's own certificates
 // are signed by the cluster's private CA, and each node has a different one.
 func pin(config *tls.Config, want [][sha256.Size]byte) {
-	config.InsecureSkipVerify = true
+	config.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks the fingerprint instead.
 	// Unlike VerifyPeerCertificate, this is also called for resumed sessions.
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		if len(state.PeerCertificates) == 0 {

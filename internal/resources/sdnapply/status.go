@@ -68,7 +68,7 @@ func warnOfZones(ctx context.Context, client *proxmox.Client, zones []nodeZone, 
 	var lines []string
 	for _, each := range zones {
 		var line strings.Builder
-		line.WriteString(fmt.Sprintf("zone %s on node %s (%s)", each.zone, each.node, each.status))
+		fmt.Fprintf(&line, "zone %s on node %s (%s)", each.zone, each.node, each.status)
 		// The zone's status is reported also without the reason.
 		vnets, _ := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones/{zone}/content", map[string]string{"node": each.node, "zone": each.zone}, nil)
 		slices.SortFunc(vnets, func(a, b proxmox.Object) int { return strings.Compare(a["vnet"], b["vnet"]) })

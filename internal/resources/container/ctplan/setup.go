@@ -177,10 +177,11 @@ func checkPrivateScript(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 // mountOverKeys returns the slot of a mount point that covers root's SSH keys, or "". A volume that is created together
 // with the root volume does not count, because Proxmox VE writes the keys into it.
 func mountOverKeys(c *guestplan.Change) string {
+	keys := ctsetup.KeysFile + "/" // A bind mount may be the file itself.
 	for slot, mount := range c.Elements("mount_points") {
-		at := strings.Trim(settings.TextOf(mount["path"]), "/")
+		directory := "/" + strings.Trim(settings.TextOf(mount["path"]), "/") + "/"
 		isNew := settings.IsNull(mount["volume"]) && (isNewVolume(c, slot) || isErased(c, slot) != predict.No)
-		if !isNew && strings.HasPrefix(ctsetup.KeysFile+"/", "/"+at+"/") {
+		if !isNew && strings.HasPrefix(keys, directory) {
 			return slot
 		}
 	}
