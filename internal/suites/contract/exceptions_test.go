@@ -57,10 +57,6 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"The case replaces the file system a third time, and systemd would not start its metadata servers again.",
 	},
 	{
-		`vm\+pending/efi_disk/.*`, `^the (plan|apply) refuses.*its volume is pending`,
-		"PVE can move only the volume that the running VM uses.",
-	},
-	{
 		`vm/seed\.slot/changed in PVE under ignore_changes`,
 		`^the plan did not show: \[(\S+\.iso/ctime: "\d+" -> "\d+" )?guest/20000/config/ide0: "none,media=cdrom" -> "seeds:iso/[^"]+" ` +
 			`guest/20000/config/ide1: "seeds:iso/[^"]+" -> "none,media=cdrom"\]$`,

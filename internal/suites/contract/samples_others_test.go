@@ -132,7 +132,8 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"issuer_url gotify.server webhook.url terms_of_service directory origin": of("https://one.example.com/", "https://two.example.com/"),
 		"ldap.bind_password_wo ad.bind_password_wo":                              needs(o{"bind_dn": "dc=one"}),
 
-		"network_interface.bridge interfaces.bridge": {}, "network_interface.name": of("vmbr7", "vmbr6"), "network_interface.node node_network.node": of("pve1", "pve2"),
+		"network_interface.ipv4.gateway node_network.interfaces.ipv4.gateway": of("10.9.0.1", "10.9.0.2").and(o{"/allow_lockout": true}), // It becomes the way to the provider.
+		"network_interface.bridge interfaces.bridge":                          {}, "network_interface.name": of("vmbr7", "vmbr6"), "network_interface.node node_network.node": of("pve1", "pve2"),
 		"slaves ports vlan.interface": of("eth1", "eth2"), "bridge.vlans": of("10", "20-29"), "ovs_bond.bridge ovs_port.bridge": of("vmbr8", "vmbr9"),
 		"bond.primary": of("eth1", "eth2").and(o{"mode": "active-backup", "slaves": []any{"eth1", "eth2"}}), "bond.hash_policy": needs(o{"mode": "802.3ad"}),
 		"ovs_bond.options ovs_bridge.options ovs_port.options": of("a=1", "b=2"),
