@@ -271,7 +271,7 @@ var mutants = []mutant{
 		{"engine/guestplan/consequences_deletions.go", "others.Detail = losses.Bullets(lines)", "if len(lines) > 0 && PLANTED { others.Holds = predict.No }; OLD"},
 	}},
 	{name: "disconnection-is-not-announced", edits: []edit{
-		{"engine/guestplan/consequences.go", "if after.GoesDown == predict.Yes", "OLD || s.Holds != predict.No && PLANTED"},
+		{"engine/guestplan/consequences.go", "if after.GoesDown == predict.Yes", "OLD || after.Disconnected[slot] != predict.No && PLANTED"},
 	}},
 	{name: "hotplugged-change-announces-a-restart", edits: []edit{
 		{"engine/guestplan/consequences.go", "switch cause := a.describeCauseOfReboot(); {", "if s.Holds == predict.No && a.mayReboot() && PLANTED { s.Holds = predict.Yes }\nOLD"},
