@@ -86,8 +86,7 @@ var bpgCluster = []Type{
 	{From: "harule", To: "proxmox_ha_rule", Reads: reads("id:name"), Rows: rows(same("rule:name comment affinity strict"),
 		each(to("resources", "guests").as(guestOfHA), priorities, disable, dropped("type", "`nodes` or `affinity` decides the type")))},
 	{From: "backup_job", To: "proxmox_backup_job", SameState: true, Rows: rows(
-		same("id schedule storage all comment enabled fleecing mode node notification_mode pool protected repeat_missed vmid:guests exclude"),
-		each(to("compress", "compress").or(`"0"`), to("notes_template", "notes_template").or(`""`)),
+		same("id schedule storage all comment compress enabled fleecing mode node notes_template notification_mode pool protected repeat_missed vmid:guests exclude"),
 		same("mailto mailnotification:mail_notification exclude_path:exclude_paths stdexcludes:standard_excludes pbs_change_detection_mode remove:prune"),
 		same("bwlimit:bandwidth_kib ionice:io_priority performance pigz:pigz_threads zstd:zstd_threads"),
 		same("lockwait:lock_wait_minutes stopwait:stop_wait_minutes script:hook_script tmpdir:temporary_directory"),

@@ -55,7 +55,8 @@ func TestAccVM_callBudget(t *testing.T) {
 	acctest.Must(t, workspace.Write(config(1, "")))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count := counted(t, target, workspace, "apply", "create.plan")
-	within(t, "create", count.ExcludingPolls(), 12, count)
+	// Four of the calls list the storages and their backups, once for all new guests.
+	within(t, "create", count.ExcludingPolls(), 14, count)
 
 	acctest.Must(t, workspace.Write(config(1, `power = "stopped"`)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

@@ -48,7 +48,8 @@ func TestAccVM_createFromImage(t *testing.T) {
 	count := counted(t, target, workspace, "apply", "create.plan")
 	waits := count.Requests["POST /nodes/{node}/qemu/{vmid}/agent/ping"]
 	// Three of the calls check the template that owns the image: one read, and two for the quorum.
-	budget := 14
+	// Four list the storages and their backups, once for all new guests.
+	budget := 17
 	if target.StorageType(t, target.Facts(t).Storage) == "lvmthin" {
 		budget++ // The provider checks that the copy has not filled the thin pool.
 	}

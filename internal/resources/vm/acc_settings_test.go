@@ -116,7 +116,7 @@ func TestAccVM_disksWhileRunning(t *testing.T) {
 		return settingsConfig(target, name, "agent = { enabled = true }\nwait_for = \"agent\"\ndisks = {\n  scsi0 = {}\n"+disks+"\n}")
 	}
 	format := target.SnapshotFormat(t, "shared-nfs")
-	grown := ",size=2G"
+	grown := ",iothread=1,size=2G"
 	if format == "qcow2" {
 		grown = ".qcow2" + grown
 	}
