@@ -54,8 +54,10 @@ func TestAccFirewall_budget(t *testing.T) {
 	acctest.MustRun(t, group, "destroy", "-auto-approve")
 
 	count = counted(t, target, workspace, "plan", "-detailed-exitcode")
-	if count.Total > 6 { // All resources share four: the login, the cluster's name and CA, and its list of guests.
-		t.Errorf("the refresh took %d calls, want at most 6: %v", count.Total, count.Requests)
+	// All resources share five: the login, the cluster's name, CA and firewall options, and its list of guests. One
+	// reads the devices of the guest, which is in no state here.
+	if count.Total > 8 {
+		t.Errorf("the refresh took %d calls, want at most 8: %v", count.Total, count.Requests)
 	}
 
 	for what, extra := range map[string]string{

@@ -83,7 +83,7 @@ func TestAccVM_templateOnAnotherNode(t *testing.T) {
 	acctest.Must(t, workspace.Write(local.Provider()+vmBlock("test", &local, "acc-elsewhere", "node = \"pve2\"")))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count = counted(t, target, workspace, "apply", "create.plan")
-	within(t, "create on another node", count.ExcludingPolls(), 17, count) // Two of them check the copies to LVM-thin.
+	within(t, "create on another node", count.ExcludingPolls(), 20, count) // Two of them check the copies to LVM-thin, and four list backups.
 	for call, number := range map[string]int{"clone": 1, "migrate": 1, "status/start": 1} {
 		if got := count.Requests["POST /nodes/{node}/qemu/{vmid}/"+call]; got != number {
 			t.Errorf("got %d %s requests, want 1: %v", got, call, count.Requests)

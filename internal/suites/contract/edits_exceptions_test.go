@@ -31,6 +31,8 @@ var irreversible = []exception{
 	{`(vm/(cloud_init\S+ipv4\.method|vga\.clipboard)|container/environment)/imported/removed`, `^(cloud_init\S*|vga\.clipboard|environment) is <nil>`, lastingImported},
 	// A disk gets its I/O thread by the controller that the VM has when the disk is added.
 	{`(vm|template)/(scsi_controller|combination \d+)(/.*)?`, `^disks\S+\.iothread is `, lastingCreation},
+	{`template/intel_tdx/(added|removed)`, `^efi_disk\b`, lastingCreation},
+	{`(network_interface|node_network)\+bond/\S*bond\.mode/removed`, `is <nil>, but active-backup in a new one`, lastingCreation}, // It stays balance-rr.
 	{`template/os_type(/imported)?/removed`, `^machine\.type is pc-`, lastingByPVE},
 }
 
