@@ -98,6 +98,9 @@ func live(t *testing.T, shown samples.Configuration) {
 		u.run(t, destroy)
 	}
 
+	if shown.Name == "guides/firewall.md" { // It enables the cluster's firewall, which the CLI may plan after the guest's.
+		delete(u.warnings, warning{create, filtersNothing})
+	}
 	listed := needed[shown.Name]
 	for seen, detail := range u.warnings {
 		if listed[seen] == "" {

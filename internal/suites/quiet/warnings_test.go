@@ -14,11 +14,14 @@ const (
 	lockout      = "The certificate change may lock the provider out of the node"
 )
 
+const filtersNothing = "An enabled firewall filters nothing while the cluster's firewall is off"
+
 // The reasons that several warnings share.
 const (
 	needsReboot = "The edit has no effect until the user reboots the VM, although the apply succeeds."
 	goesDown    = "The diff shows an update in place, but the guest's service is interrupted."
 	newHostKeys = "The diff does not show that the commands run again, and that SSH clients will reject the VM."
+	unprotected = "The rules protect nothing until the user enables the cluster's firewall, which the lab starts without."
 	losesAccess = "The endpoint is an address that the new certificate lacks, so the user must change it to keep access."
 )
 
@@ -34,8 +37,11 @@ var needed = map[string]map[warning]string{
 	"rolling-update/main.tf": {
 		{create, "Placement skips some of allowed_nodes"}:      "The servers are not spread as configured until the user puts the image on a shared storage.",
 		{edit, `VM VMID "web-1" is reinstalled by this apply`}: goesDown,
+
+		{create, filtersNothing}: unprotected, {edit, filtersNothing}: unprotected, {plan, filtersNothing}: unprotected,
 	},
-	"windows/main.tf": {{edit, pending}: needsReboot},
+	"web-tier/main.tf": {{create, filtersNothing}: unprotected, {edit, filtersNothing}: unprotected, {plan, filtersNothing}: unprotected},
+	"windows/main.tf":  {{edit, pending}: needsReboot},
 
 	"resources/proxmox_ceph_fs/resource.tf": {
 		{destroy, "Deleting a Ceph file system stops metadata servers"}:   "The diff shows no server that Terraform does not manage, and each standby stops.",
@@ -45,6 +51,7 @@ var needed = map[string]map[warning]string{
 	"resources/proxmox_cpu_model/resource.tf": {
 		{edit, "VMs get a changed CPU model only at their next start"}: "The diff shows no change of the VMs, which keep their CPU until the user reboots them.",
 	},
+	"resources/proxmox_firewall/resource.tf": {{create, filtersNothing}: unprotected, {edit, filtersNothing}: unprotected, {plan, filtersNothing}: unprotected},
 	"resources/proxmox_fence_action/resource.tf": {
 		{destroy, "Destroying the fence does not undo it"}: "The diff shows that the fence goes, but the VM stays stopped until the user starts it.",
 	},
