@@ -26,7 +26,8 @@ func newCluster(t *testing.T, version string) cluster {
 	c.hand, err = byhand.New(c.lab.URL(), id, secret, c.lab.CAPEM())
 	pvetest.NoError(t, err)
 	c.Client, err = proxmox.New(proxmox.Options{
-		Endpoint: c.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: c.lab.CAPEM(), Clock: pvetest.NewIdleClock()})
+		Endpoint: c.lab.URL(), TokenID: id, TokenSecret: secret, CAPEM: c.lab.CAPEM(), Clock: pvetest.NewIdleClock(),
+	})
 	pvetest.NoError(t, err)
 	return c
 }

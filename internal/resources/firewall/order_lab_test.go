@@ -214,8 +214,10 @@ func (w *watched) list(t *testing.T, below string) (entries []entry) {
 
 // read does not use the provider's client or its defaults, which would share their mistakes with the update.
 func (w *watched) read(t *testing.T, call string) moment {
-	m := moment{call: call,
-		Sets: map[string]map[string]bool{}, Filters: map[string]map[string]bool{}, Aliases: map[string]string{}}
+	m := moment{
+		call: call,
+		Sets: map[string]map[string]bool{}, Filters: map[string]map[string]bool{}, Aliases: map[string]string{},
+	}
 	rules, options := "", map[string]any{}
 	if !w.isGroup {
 		rules = "/rules"

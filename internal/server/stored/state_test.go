@@ -16,9 +16,9 @@ func TestOldWordsOfApplied(t *testing.T) {
 		sizeWord = "left-0123456789ab-1024-pve1"
 	)
 	for old, want := range map[string]string{
-		"":               "",
-		current:          current,
-		oldLabel + words: current,
+		"":                              "",
+		current:                         current,
+		oldLabel + words:                current,
 		current + " volume:" + sizeWord: current,
 		settings.AppliedLabel + "2:" + sizeWord + "=o,scsi0=o 2:sent:2%3Aa=": sent,
 	} {

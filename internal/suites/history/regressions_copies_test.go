@@ -120,7 +120,8 @@ func TestRemovedTemplateKeepsItsLinkedClone(t *testing.T) {
 	const template, clone = "proxmox_container.t", "proxmox_container.d"
 	replay(t, history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
-			{Of: template, Value: container("t")}, set(template, "as_template", true),
+			{Of: template, Value: container("t")},
+			set(template, "as_template", true),
 			{Of: clone, Value: `{"hostname":"d","root_volume":{"size_gib":1},"linked_clone":true,"clone_from":"${proxmox_container.t.vmid}"}`},
 		}, Want: succeeded},
 		{Edits: []edit{{Of: clone, Path: "clone_from"}, {Of: template}}, Want: refused + "Cannot destroy template: this plan keeps a linked clone of it"},

@@ -150,4 +150,3 @@ func TestContainerHasAGatewayWithDHCP(t *testing.T) {
 		}
 	}
 }
-
