@@ -97,7 +97,7 @@ var vmCases = []planCase{
 	{arm(o{"seed": o{"storage": "seeds", "slot": "ide1", "user_data": "#cloud-config\n{}"}}), "a drive in ide1"},
 	{arm(o{"cdrom": o{"sata0": o{"volume_id": "none"}}, "serial": o{"serial0": o{}}, "machine": o{"type": "virt"}}), ""},
 	{o{"node": "pve3", "cdrom": o{"ide2": o{"volume_id": "none"}}}, "a drive in ide2"},
-	{arm(o{"template": 9000, "drop_inherited": []any{"ide2"}, "cpu": o{"type": "max"}, "bios": "ovmf", "boot_order": nil}), "--delete vmgenid"},
+	{arm(o{"template": 9000, "drop_inherited": []any{"ide2"}, "cpu": o{"type": "max"}, "bios": "ovmf", "efi_disk": o{}, "boot_order": nil}), "--delete vmgenid"},
 	{arm(o{"scsi_controller": "lsi", "cloud_init": o{}}), `Set scsi_controller = "virtio-scsi-single"`},
 	{arm(o{"scsi_controller": "lsi", "disks": o{"virtio0": o{"size_gib": 1}}}), ""},
 	{arm(o{"scsi_controller": "virtio-scsi-pci", "disks": o{"scsi0": o{"size_gib": 1}, "sata0": o{"size_gib": 1}}}), ""},

@@ -70,7 +70,7 @@ func warnOfMissingEFIDisk(_ context.Context, c *guestplan.Change, f *guestplan.F
 		return
 	}
 	after, slot := c.After().Wanted, vmsettings.EFIGroup.Device
-	getsUEFI := c.Creates() || c.Differs(bios) && c.Before().Wanted.Get(bios).Text != vmmodel.UEFI
+	getsUEFI := c.Creates() || (c.Differs(bios) && c.Before().Wanted.Get(bios).Text != vmmodel.UEFI)
 	needsDisk := vmmodel.FirmwareVolumes(false, func(key string) string { return after.Get(key).Text })[slot] != ""
 	if getsUEFI && needsDisk && after.Get(slot).Exists() == predict.No {
 		f.AddAttributeWarning(settings.At(bios), "A VM with UEFI has no EFI disk",

@@ -19,7 +19,7 @@ func warnOfRawCopies(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	if !c.Creates() {
 		vm = devicesAsConfig(c)
 	}
-	if vm == nil || len(files) == 0 || c.Creates() && !vmmodel.IsClone(c.Plan) || vmmodel.ChoosesOtherFormat(c.Config, vm, files) {
+	if vm == nil || len(files) == 0 || (c.Creates() && !vmmodel.IsClone(c.Plan)) || vmmodel.ChoosesOtherFormat(c.Config, vm, files) {
 		return
 	}
 	volumes := vm.Volumes()
