@@ -39,7 +39,7 @@ func TestTheRemovalOfAKeptSettingIsNamedOnce(t *testing.T) {
 	story(t, zfs, applied("content", list{"images"}), omit("content"), set("zfspool.thin", true), planSays(warning), updates, isSettled, has("zfspool.thin", "true"))
 	story(t, vm, applied("network.net1.bridge", "vmbr0"), omit("network"), isNotTold(warning))
 	story(t, container, apply, omit("hostname"), ignore("hostname"), isSettled, ignore(), set("vmid", 20005), isNotTold(warning))
-	story(t, template, applied("efi_disk.type", "4m"), omit("efi_disk.type"), isSettled, isNotTold(warning))
+	story(t, template, applied("efi_disk.type", "4m"), omit("efi_disk.type"), isNotTold(warning), updates, isSettled)
 }
 
 func TestTheEndOfIgnoreChangesIsNoRemoval(t *testing.T) {
