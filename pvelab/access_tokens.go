@@ -3,9 +3,9 @@ package pvelab
 func (l *Lab) routeTokens() {
 	l.handle("GET", "/access/users/{userid}/token", tokenList)
 	l.handle("GET", "/access/users/{userid}/token/{tokenid}", tokenRead)
-	l.handle("POST", "/access/users/{userid}/token/{tokenid}", tokenCreate)
-	l.handle("PUT", "/access/users/{userid}/token/{tokenid}", tokenUpdate)
-	l.handle("DELETE", "/access/users/{userid}/token/{tokenid}", tokenDelete)
+	l.handle("POST", "/access/users/{userid}/token/{tokenid}", onlyRootForRoot(tokenCreate))
+	l.handle("PUT", "/access/users/{userid}/token/{tokenid}", onlyRootForRoot(tokenUpdate))
+	l.handle("DELETE", "/access/users/{userid}/token/{tokenid}", onlyRootForRoot(tokenDelete))
 }
 
 // asAPI returns the token's fields from user.cfg, never its secret.

@@ -10,7 +10,7 @@ func (l *Lab) routeUsers() {
 	l.handle("GET", "/access/users", userList)
 	l.handle("POST", "/access/users", userCreate)
 	l.handle("GET", "/access/users/{userid}", userRead)
-	l.handle("PUT", "/access/users/{userid}", userUpdate)
+	l.handle("PUT", "/access/users/{userid}", onlyRootForRoot(userUpdate))
 	l.handle("DELETE", "/access/users/{userid}", userDelete)
 	l.handle("PUT", "/access/password", passwordChange)
 }
@@ -120,6 +120,9 @@ func (l *Lab) knownUser(id string) string {
 
 func userCreate(c *call) (any, error) {
 	id := c.lab.knownUser(c.params.str("userid"))
+	if err := c.requireRootIf(realmOf(id) == "pam" && c.params.has("password")); err != nil {
+		return nil, err
+	}
 	if c.lab.access.users[id] != nil {
 		return nil, fail("create user failed: user '%s' already exists", id)
 	}
@@ -139,6 +142,24 @@ func userCreate(c *call) (any, error) {
 		c.lab.encodeUserIDs()
 	}
 	return nullResponse(c)
+}
+
+// requireRootIf fails if the call needs root@pam with a ticket, and the caller is somebody else.
+func (c *call) requireRootIf(isNeeded bool) error {
+	if isNeeded && c.lab.has(rootManagesRoot) && !c.isRootPassword() {
+		return deniedText("")
+	}
+	return nil
+}
+
+// onlyRootForRoot wraps a handler that changes a user or its tokens.
+func onlyRootForRoot(change func(*call) (any, error)) func(*call) (any, error) {
+	return func(c *call) (any, error) {
+		if err := c.requireRootIf(c.params.str("userid") == rootUser); err != nil {
+			return nil, err
+		}
+		return change(c)
+	}
 }
 
 func userUpdate(c *call) (any, error) {

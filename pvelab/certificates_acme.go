@@ -61,14 +61,29 @@ func certificateOrder(c *call) (any, error) {
 // renewalWindow is how long before expiry a certificate can be renewed without force.
 const renewalWindow = 30 * 24 * time.Hour
 
+// scaledWindow replaces renewalWindow with scaledRenewal.
+func scaledWindow(lifetime time.Duration) time.Duration {
+	const day = 24 * time.Hour
+	if lifetime < 10*day {
+		return max(lifetime/2, 3*day)
+	}
+	return lifetime / 3
+}
+
 func certificateRenew(c *call) (any, error) {
 	custom := c.lab.nodes[c.node].certificate
 	if custom == nil {
 		return nil, fail("No current (custom) certificate found, please order a new certificate!")
 	}
-	end, _ := certificateInfo("", custom.chain)["notafter"].(int64)
-	if end > time.Now().Add(renewalWindow).Unix() && !c.params.boolean("force") {
-		return nil, badParams(map[string]string{"force": "Certificate does not expire within the next 30 days, and 'force' is not set."})
+	info := certificateInfo("", custom.chain)
+	start, _ := info["notbefore"].(int64)
+	end, _ := info["notafter"].(int64)
+	window, tooEarly := renewalWindow, "Certificate does not expire within the next 30 days"
+	if c.lab.has(scaledRenewal) {
+		window, tooEarly = scaledWindow(time.Duration(end-start)*time.Second), "Certificate is not yet due for renewal"
+	}
+	if end > time.Now().Add(window).Unix() && !c.params.boolean("force") {
+		return nil, badParams(map[string]string{"force": tooEarly + ", and 'force' is not set."})
 	}
 	return c.orderCertificate("acmerenew")
 }

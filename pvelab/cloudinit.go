@@ -259,7 +259,7 @@ func (o guestConfig) ipConfig(index string) guestconf.Props {
 // networkConfig returns the network data of a VM, which has the DNS settings of its node where the VM has none.
 func (l *Lab) networkConfig(g *guest) string {
 	node := l.nodes[g.node].nodeSettings
-	servers, search := orDefault(g.conf["nameserver"], strings.Join(node.resolvers, " ")), orDefault(g.conf["searchdomain"], node.search)
+	servers, search := orDefault(g.conf["nameserver"], strings.Join(node.resolvers, " ")), orDefault(g.conf["searchdomain"], node.firstDomain())
 	if g.imageFormat() == "nocloud" {
 		return g.noCloudNetwork(servers, search)
 	}

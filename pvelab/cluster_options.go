@@ -114,7 +114,11 @@ func optionsUpdate(c *call) (any, error) {
 	maps.Copy(next, c.lab.clusterState.options)
 	c.applyParams(next)
 	limits := parsePairs(next["next-id"])
-	if lower, upper := limitOrDefault(limits, "lower", minNextID), limitOrDefault(limits, "upper", maxNextID); lower > upper {
+	lower, upper := limitOrDefault(limits, "lower", minNextID), limitOrDefault(limits, "upper", maxNextID)
+	if lower >= upper && c.lab.has(nonEmptyNextID) {
+		return nil, fail("next-id: upper boundary (%d) must be greater than lower boundary (%d)", upper, lower)
+	}
+	if lower > upper {
 		return nil, fail("lower (%d) <= upper (%d) boundary rule broken", lower, upper)
 	}
 	next.convertLegacyOptions()

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/pvelab/internal/apischema"
+	"terraform-provider-proxmox/pvelab/internal/guestconf"
 )
 
 func (l *Lab) routeFirewallOptions(scope string, at firewallAt) {
@@ -48,6 +50,9 @@ func (s *firewallScope) expireTrial(now time.Time) {
 }
 
 func setFirewallOptions(c *call, s *firewallScope, scope string) error {
+	if problem := logRateProblem(c.params.str("log_ratelimit")); problem != "" && c.lab.has(checkedLogRates) {
+		return badParams(map[string]string{"log_ratelimit": "invalid format - " + problem + "\n"})
+	}
 	s.expireTrial(c.lab.clock.Now())
 	if err := c.verifyDigest(firewallDigest(s.conf.options)); err != nil {
 		return err
@@ -70,6 +75,25 @@ func setFirewallOptions(c *call, s *firewallScope, scope string) error {
 		s.conf.options["enable"] = strconv.FormatInt(c.lab.clock.Now().Unix(), 10)
 	}
 	return nil
+}
+
+// logRateProblem returns why iptables cannot apply a log_ratelimit that the schema has validated, or "".
+func logRateProblem(text string) string {
+	limit := guestconf.ParseProps(text, "enable")
+	limit.NormalizeBooleans(map[string]bool{"enable": true})
+	if limit["enable"] == "0" {
+		return ""
+	}
+	rate := orDefault(limit["rate"], "1/second")
+	count, unit, _ := strings.Cut(rate, "/")
+	interval := 10000 * map[string]int64{"second": 1, "minute": 60, "hour": 3600, "day": 86400}[unit] / max(parseCount(count), 1)
+	switch burst := cmp.Or(parseCount(limit["burst"]), 5); {
+	case interval == 0:
+		return fmt.Sprintf("rate '%s' is too high", rate)
+	case interval*burst/10000 > 0xffffffff/32000:
+		return fmt.Sprintf("burst %d is too high for the rate '%s'", burst, rate)
+	}
+	return ""
 }
 
 // FirewallLog appends a packet entry with the current time to a node's firewall log. A vmid of 0

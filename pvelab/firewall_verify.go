@@ -29,7 +29,7 @@ const mixedIPVersions = "detected mixed ipv4/ipv6 addresses in rule"
 // verify validates and normalizes a rule before it is stored. Like PVE, it returns only the first
 // error.
 func (s *firewallScope) verify(l *Lab, rule firewallEntry) error {
-	v := ruleCheck{scope: s, rule: rule, singleICMPTypes: l.has(singleICMPTypes)}
+	v := ruleCheck{scope: s, rule: rule, singleICMPTypes: l.has(singleICMPTypes), forwardWithoutInterface: l.has(forwardWithoutInterface)}
 	v.run()
 	if v.fatal != "" {
 		return fail("%s", v.fatal)
@@ -58,8 +58,8 @@ type ruleCheck struct {
 	version  string
 	// fatal is an error that belongs to no property.
 	fatal string
-	// singleICMPTypes is set if that feature applies.
-	singleICMPTypes bool
+	// singleICMPTypes and forwardWithoutInterface are set if those features apply.
+	singleICMPTypes, forwardWithoutInterface bool
 }
 
 func (v *ruleCheck) add(key, text string) {
@@ -119,6 +119,9 @@ func (v *ruleCheck) iface() {
 	}
 	if (v.scope.env == "vm" || v.scope.env == "ct") && !guestIfaceRE.MatchString(iface) {
 		v.add("iface", `value does not match the regex pattern 'net\d+'`)
+	}
+	if v.rule["type"] == "forward" && v.forwardWithoutInterface {
+		v.add("iface", "cannot define an interface on rules with direction FORWARD")
 	}
 }
 

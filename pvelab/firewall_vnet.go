@@ -33,14 +33,17 @@ func (l *Lab) routeVnetFirewall() {
 func vnetFirewall(c *call) (*firewallScope, error) {
 	id := c.params.str("vnet")
 	vnet := c.lab.runningSDN(vnetsFile).byID[id]
-	if vnet == nil {
-		return nil, fail("invalid vnet specified%s", c.lab.perlLine("API2/Firewall/Helpers.pm", lineNoVnet))
-	}
-	privs := []string{"SDN.Allocate"}
+	path, privs := "/sdn/zones/"+vnet.str("zone")+"/"+id, []string{"SDN.Allocate"}
 	if c.method == http.MethodGet {
 		privs = sdnPrivileges
 	}
-	if err := c.requireAny("/sdn/zones/"+vnet.str("zone")+"/"+id, privs...); err != nil {
+	if c.lab.has(sdnHidesObjects) && (vnet == nil || !c.canAny(path, privs...)) {
+		return nil, sdnNotFound("vnet", id)
+	}
+	if vnet == nil {
+		return nil, fail("invalid vnet specified%s", c.lab.perlLine("API2/Firewall/Helpers.pm", lineNoVnet))
+	}
+	if err := c.requireAny(path, privs...); err != nil {
 		return nil, err
 	}
 	return &firewallScope{conf: c.lab.firewall("sdn/firewall/" + id + ".fw"), cluster: c.lab.firewall(clusterFirewallFile), env: "vnet"}, nil

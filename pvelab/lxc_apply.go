@@ -103,7 +103,7 @@ func (ch *ctChange) plug(key string) (string, error) {
 		return value, ch.plugNIC(key, value)
 	case mountRE.MatchString(key) && g.conf[key] == "":
 		return ch.resolveMount(key, value)
-	case mountRE.MatchString(key) && ch.c.lab.has(mountFlagHotplug) && withoutFlags(value) == withoutFlags(g.conf[key]):
+	case isMount(key) && ch.c.lab.has(mountFlagHotplug) && withoutFlags(value) == withoutFlags(g.conf[key]):
 		return value, nil
 	case deviceRE.MatchString(key) && g.conf[key] == "" && ch.c.lab.has(deviceHotplug):
 		return value, nil

@@ -421,7 +421,7 @@ func (l *Lab) convertCT(node string, vmid int) error {
 	}
 	keys := g.conf.mounts()
 	for _, key := range keys {
-		if volid := guestconf.ParseMount(g.conf[key]).Volume(); !l.volumeHas("template", volid, "") {
+		if volid := guestconf.ParseMount(g.conf[key]).Volume(); !l.volumeHas("template", volid, "") && !l.has(partialTemplates) {
 			return fail("Template feature is not available for '%s'", volid)
 		}
 	}
@@ -429,6 +429,9 @@ func (l *Lab) convertCT(node string, vmid int) error {
 	converted := guestConfig{"template": "1"}
 	for _, key := range keys {
 		m := guestconf.ParseMount(g.conf[key])
+		if !l.volumeHas("template", m.Volume(), "") {
+			continue
+		}
 		base, err := l.makeBase(node, m.Volume())
 		if err != nil {
 			return err

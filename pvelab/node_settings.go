@@ -48,10 +48,19 @@ func (l *Lab) routeNodeSettings() {
 // ownSettings returns the settings of the request's node.
 func (c *call) ownSettings() *nodeSettings { return &c.lab.nodes[c.node].nodeSettings }
 
+// firstDomain returns the only search domain that guests inherit.
+func (s *nodeSettings) firstDomain() string {
+	first, _, _ := strings.Cut(s.search, " ")
+	return first
+}
+
 func resolversRead(c *call) (any, error) {
 	s, out := c.ownSettings(), map[string]any{}
 	if s.search != "" {
-		out["search"] = s.search
+		out["search"] = s.firstDomain()
+		if c.lab.has(searchLists) {
+			out["search"] = s.search
+		}
 	}
 	for i, ip := range s.resolvers {
 		out[fmt.Sprintf("dns%d", i+1)] = ip
@@ -59,14 +68,11 @@ func resolversRead(c *call) (any, error) {
 	return out, nil
 }
 
-// resolversUpdate replaces all DNS settings. PVE reads back only the first of several search
-// domains.
+// resolversUpdate replaces all DNS settings. Without searchLists, PVE reads back only the first of
+// several search domains.
 func resolversUpdate(c *call) (any, error) {
 	s := c.ownSettings()
-	s.search, s.resolvers = "", nil
-	if domains := strings.Fields(c.params.str("search")); len(domains) > 0 {
-		s.search = domains[0]
-	}
+	s.search, s.resolvers = strings.Join(strings.Fields(c.params.str("search")), " "), nil
 	for _, name := range words("dns1 dns2 dns3") {
 		if ip := c.params.str(name); ip != "" && ip != "0.0.0.0" && !slices.Contains(s.resolvers, ip) {
 			s.resolvers = append(s.resolvers, ip)

@@ -81,6 +81,9 @@ func (c *call) pool() (*pool, error) {
 
 func poolList(c *call) (any, error) {
 	if c.params.has("poolid") {
+		if err := c.require("/pool/"+c.params.str("poolid"), "Pool.Audit"); err != nil && c.lab.has(poolAudit) {
+			return nil, err
+		}
 		p, err := c.pool()
 		if err != nil {
 			return nil, err
@@ -129,7 +132,7 @@ func (p *pool) asAPI(c *call) map[string]any {
 		}
 		members = append(members, l.storageResource(s, node))
 	}
-	if kind == "" {
+	if kind == "" || kind == "network" {
 		for _, network := range p.networks {
 			members = append(members, network.asAPI())
 		}

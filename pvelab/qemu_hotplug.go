@@ -241,14 +241,13 @@ func (p *hotplugPass) change(key, value string) error {
 	case guestconf.IsDriveSlot(key):
 		return p.changeDrive(key, guestconf.ParseDrive(value))
 	case key == "agent":
-		return pendingIf(!hasSameAgentDevice(old, value))
+		return pendingIf(!p.c.lab.hasSameAgentDevice(old, value))
 	}
 	return errStaysPending
 }
 
-// hasSameAgentDevice reports whether two agent options differ only in fstrim_cloned_disks and sync-time-on-resume,
-// which do not affect the device.
-func hasSameAgentDevice(old, value string) bool {
+// hasSameAgentDevice reports whether two agent options differ only in keys that do not affect the device.
+func (l *Lab) hasSameAgentDevice(old, value string) bool {
 	if old == "" {
 		return false
 	}
@@ -257,6 +256,9 @@ func hasSameAgentDevice(old, value string) bool {
 		p.NormalizeBooleans(map[string]bool{"enabled": true})
 		delete(p, "fstrim_cloned_disks")
 		delete(p, "sync-time-on-resume")
+		if l.has(freezeHotplug) {
+			maps.DeleteFunc(p, func(key, _ string) bool { return strings.Contains(key, "freeze") }) // It has two aliases.
+		}
 	}
 	return maps.Equal(a, b)
 }

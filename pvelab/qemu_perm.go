@@ -195,10 +195,25 @@ func (c *call) checkBridge(n guestconf.NIC) error {
 		}
 		return fail("no sdn vnet ID specified")
 	}
-	path := "/sdn/zones/" + c.lab.zoneOf(bridge) + "/" + bridge
+	zones := []string{c.lab.zoneOf(bridge)}
+	if c.lab.has(bothZonesChecked) {
+		zones = append(zones, orDefault(c.lab.objectFile(vnetsFile).byID[bridge].str("zone"), "localnetwork"))
+	}
+	for _, zone := range slices.Sorted(slices.Values(zones)) {
+		if err := c.checkVLANs("/sdn/zones/"+zone+"/"+bridge, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkVLANs checks the privilege for a device on the ACL path of its bridge.
+func (c *call) checkVLANs(path string, n guestconf.NIC) error {
 	tags := guestconf.TrunkTags(n["trunks"])
 	if n["tag"] != "" {
 		tags = append([]string{n["tag"]}, tags...)
+	} else if len(tags) > 0 && c.lab.has(trunksUseVLAN1) {
+		tags = append(tags, "1")
 	}
 	if len(tags) == 0 {
 		return c.require(path, "SDN.Use")

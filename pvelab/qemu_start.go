@@ -13,6 +13,9 @@ import (
 // checkCommandLine fails like PVE does for a configuration from which it cannot build QEMU's command
 // line, whatever the node has.
 func (l *Lab) checkCommandLine(o guestConfig) error {
+	if v := o.machineVersion(); v != 0 && v < 500 && l.has(machinesSince5) {
+		return fail("Unsupported machine version '%d.%d'. At least version 5.0 is required.", v/100, v%100)
+	}
 	return cmp.Or(o.checkFirmware(), o.checkUSB(), o.checkPCI(), o.checkVCPUs(), o.checkMemory(), checkClipboard(o["vga"]), l.checkDevices(o), l.checkInQEMU(o))
 }
 

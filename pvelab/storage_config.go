@@ -106,7 +106,9 @@ func storageCreate(c *call) (any, error) {
 	if kind == typeZFS && !given.has("mountpoint") && !c.lab.poolMissing(given.str("pool")) {
 		given["mountpoint"] = "/" + given.str("pool")
 	}
-	c.lab.formatBase(c.node, given.str("base"), given.str("vgname"))
+	if err := c.lab.formatBase(c.node, given.str("base"), given.str("vgname")); err != nil {
+		return nil, prefixed("create storage failed", err)
+	}
 	s := c.lab.addStorage(id, kind, 256<<30, map[string]string{})
 	s.set(given)
 	return s.changed(answer), nil

@@ -3,6 +3,8 @@ package pvelab
 import (
 	"net/http"
 	"regexp"
+	"slices"
+	"strings"
 )
 
 const typeISCSI = "iscsi"
@@ -63,8 +65,24 @@ func (v *volume) describeLUN(out map[string]any) {
 
 // formatBase overwrites the LUN under a new LVM storage, unless it has that volume group. PVE does not
 // check whether a guest uses it.
-func (l *Lab) formatBase(node, volid, group string) {
-	if v, err := l.volume(node, volid); err == nil && v.contentID != group {
-		v.contentID, v.contents = group, VolumeContents{Disk: int(l.contentSerial.Add(1))}
+func (l *Lab) formatBase(node, volid, group string) error {
+	v, err := l.volume(node, volid)
+	if isNew := err == nil && v.contentID != group; !isNew {
+		return nil
 	}
+	base, _, _ := strings.Cut(volid, ":")
+	for _, id := range sortedKeys(l.storages) {
+		other := l.storages[id]
+		if !l.has(guardedLUNs) || other.config["target"] != l.storages[base].config["target"] {
+			continue
+		}
+		switch {
+		case other.kind == "iscsidirect", other.kind == "zfs":
+			return fail("storage '%s' serves disk images from this target", id)
+		case other.kind == typeISCSI && slices.Contains(other.contents, "images"):
+			return fail("storage '%s' serves disk images from this target - if no guest uses its LUNs directly, set its content to 'none'", id)
+		}
+	}
+	v.contentID, v.contents = group, VolumeContents{Disk: int(l.contentSerial.Add(1))}
+	return nil
 }

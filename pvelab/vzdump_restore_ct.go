@@ -44,7 +44,12 @@ func (cr *ctCreation) restore(t *task) error {
 		const rule = "--------------------------------"
 		t.warnf("skipping custom lxc options, restore manually as root:\n%s\n%s\n%s", rule, lines, rule)
 	}
-	return t.step(func() error { return cr.merge(held, conf) })
+	return t.step(func() error {
+		if cr.sshKeys != "" && t.lab.has(restoredCredentials) {
+			cr.writeRootKeys(conf)
+		}
+		return cr.merge(held, conf)
+	})
 }
 
 // freeOverwritten deletes the volumes of the container that the restore replaces.

@@ -12,6 +12,7 @@ func (s *Schema) addObjectsOf93() {
 
 	storages := []string{"POST /storage", "PUT /storage/{storage}"}
 	s.setParameter("managed-multipath", optionalBoolean, storages...)
+	s.setParameter("on-volume-remove", `{"type":"string","optional":1,"format":{"discard":{"type":"boolean","optional":1}}}`, storages...)
 	s.setParameter("content", `{"type":"string","optional":1,"format":"pve-storage-content-93-list"}`, storages...)
 
 	zones := []string{"POST /cluster/sdn/zones", "PUT /cluster/sdn/zones/{zone}"}
@@ -24,6 +25,7 @@ func (s *Schema) addObjectsOf93() {
 
 	s.setParameter("skip-freeze-fs", optionalBoolean, "POST /cluster/replication", "PUT /cluster/replication/{id}")
 	s.setParameter("network", `{"type":"string","optional":1,"format":"pve-pool-network-list"}`, "PUT /pools", "PUT /pools/{poolid}")
+	s.setParameter("type", `{"type":"string","optional":1,"requires":"poolid","enum":["qemu","lxc","storage","network"]}`, "GET /pools")
 	s.setParameter("expression", `{"type":"string","optional":1}`, "POST /cluster/notifications/matchers", "PUT /cluster/notifications/matchers/{name}")
 	s.setParameter("notification-mode", `{"type":"string","optional":1,"default":"auto","enum":["auto","legacy-sendmail","notification-system","none"]}`,
 		"POST /cluster/backup", "PUT /cluster/backup/{id}", "POST /nodes/{node}/vzdump")

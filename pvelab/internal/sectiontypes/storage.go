@@ -59,7 +59,7 @@ var Storages = map[string]Storage{
 		Contents: strings.Fields("images rootdir"), DefaultContents: strings.Fields("images"), Formats: strings.Fields("raw qcow2"),
 		Properties: Properties{
 			Required: strings.Fields("vgname"), fixed: strings.Fields("vgname base"),
-			Optional: strings.Fields(everyOption + "base shared saferemove saferemove-stepsize saferemove_throughput tagged_only bwlimit snapshot-as-volume-chain"),
+			Optional: strings.Fields(everyOption + "base shared on-volume-remove saferemove saferemove-stepsize saferemove_throughput tagged_only bwlimit snapshot-as-volume-chain"),
 		},
 	},
 	"lvmthin": {
