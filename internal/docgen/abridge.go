@@ -16,7 +16,7 @@ func abridge(schemas *tfjson.ProviderSchema) {
 			return strings.HasPrefix(a.Description, "Not supported")
 		})
 		if timeouts := attributes["timeouts"]; timeouts != nil && timeouts.AttributeNestedType != nil {
-			timeouts.Description = "How long each operation may take, such as `\"90s\"` or `\"15m\"`. See [Timeouts](#timeouts)."
+			timeouts.Description = "Overrides [the provider's timeouts](../index.md#nestedatt--timeouts)."
 			for _, operation := range timeouts.AttributeNestedType.Attributes {
 				operation.Description = ""
 			}

@@ -105,12 +105,15 @@ func TestTemplates(t *testing.T) {
 		t.Fatal(err)
 	}
 	for file, want := range map[string][]string{
-		"resources/vm.md.tmpl":             {"VM.GuestAgent.Audit` (8: `VM.Monitor`)", "`30m` for `create`", "### Clone a template", "if `cpu` is configured"},
-		"resources/firewall.md.tmpl":       {"## The order of a change", "own code](../guides/real-proxmox-ve.md", "`Sys.Modify` | `/nodes/{node}`", "Set with the provider's `timeouts`", `subcategory: "Network and firewall"`},
-		"data-sources/storage.md.tmpl":     {"`Datastore.Audit`"},
+		"resources/vm.md.tmpl":             {"(../guides/privileges.md) that you use: `vm.create`, ", "### Clone a template"},
+		"resources/template.md.tmpl":       {"### Shared attributes", "`acpi`, ", "(../resources/vm.md#nestedatt--watchdog)"},
+		"resources/pool.md.tmpl":           {"`Pool.Allocate` | `/pool/{pool}`"},
+		"resources/firewall.md.tmpl":       {"## The order of a change", "own code](../guides/real-proxmox-ve.md", "`firewall.node`", "Set with the provider's `timeouts`", `subcategory: "Network and firewall"`},
+		"data-sources/ha.md.tmpl":          {"`Sys.Audit` | `/`"},
 		"data-sources/guest_probe.md.tmpl": {"`timeout` limits the probe"},
-		"actions/vm_power.md.tmpl":         {"`VM.PowerMgmt`", "Terraform 1.14", "defaults to `10m"},
-		"list-resources/vm.md.tmpl":        {"vms.list", "terraform query", "defaults to `5m`"},
+		"actions/vm_power.md.tmpl":         {"`vm.start`", "Terraform 1.14", "defaults to `10m"},
+		"list-resources/vm.md.tmpl":        {"vms.list", "terraform query"},
+		"list-resources/pool.md.tmpl":      {"(../resources/pool.md#privileges)"},
 	} {
 		content, err := os.ReadFile(filepath.Join(into, "templates", file))
 		if err != nil {

@@ -41,7 +41,7 @@ func TestEveryBlockOfTheManualFitsTheSchema(t *testing.T) {
 	schemas, checked := read(t), 0
 	files, err := filepath.Glob(filepath.Join(root, "templates/*/*.md"))
 	acctest.Must(t, err)
-	for _, file := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "UPGRADING.md"), filepath.Join(root, "REPAIRS.md")) {
+	for _, file := range append(files, filepath.Join(root, "README.md"), filepath.Join(root, "CHANGELOG.md")) {
 		page, err := filepath.Rel(root, file)
 		acctest.Must(t, err)
 		for _, block := range codeBlock.FindAllStringSubmatch(readPage(t, page), -1) {

@@ -41,14 +41,15 @@ func run(ctx context.Context, templates, examples, into string) error {
 		return err
 	}
 	abridge(schemas)
+	// This comes first, because it removes the attributes for which a page links to another.
+	if err := writeTemplates(templates, examples, filepath.Join(into, "templates"), schemas); err != nil {
+		return err
+	}
 	document, err := json.MarshalIndent(map[string]any{
 		"format_version": "1.0", "provider_schemas": map[string]any{address: schemas},
 	}, "", " ")
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(into, "schema.json"), document, 0o600); err != nil {
-		return err
-	}
-	return writeTemplates(templates, examples, filepath.Join(into, "templates"), schemas)
+	return os.WriteFile(filepath.Join(into, "schema.json"), document, 0o600)
 }

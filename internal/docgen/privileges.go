@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -18,7 +19,7 @@ type page struct {
 	// reads are read privileges that no capability covers. Lacking one is not an error: unreadable
 	// values are omitted.
 	reads []privileges.Need
-	// timeouts replaces the default text of the Timeouts section.
+	// timeouts is the text of the Timeouts section.
 	timeouts string
 }
 
@@ -70,7 +71,7 @@ var pages = map[string]page{
 	},
 	"resources/proxmox_firewall": {
 		capabilities: []string{"firewall", "firewall.node", "firewall.vnet", "firewall.cluster"},
-		timeouts:     "Set with the provider's `timeouts`. The defaults are " + defaults() + ".",
+		timeouts:     "Set with the provider's `timeouts`.",
 	},
 	"resources/proxmox_guest_command": runsCommand,
 	"resources/proxmox_image":         {capabilities: []string{"image", "image.url", "image.oci"}},
@@ -161,35 +162,69 @@ var pages = map[string]page{
 	"actions/proxmox_vm_power":        {capabilities: []string{"vm.start", "vm.stop"}},
 }
 
-// privileges renders the Privileges section from the table of capabilities.
-func (p page) privileges() (string, error) {
-	if len(p.capabilities)+len(p.reads) == 0 {
-		return "## Privileges\n\nNone are required.\n", nil
-	}
-	var b strings.Builder
-	var common string
+const tableHead = "| Privilege | Path | Needed to |\n|---|---|---|\n"
+
+// privileges renders the Privileges section of a page in the given directory. Each capability is
+// printed once: an object's on the page of its resource, and any other in the guide.
+func (p page) privileges(dir string) (string, error) {
+	var inGuide, paragraphs []string
+	var table strings.Builder
 	for _, name := range p.capabilities {
 		c, known := privileges.CapabilityOf(name)
-		if !known {
+		switch {
+		case !known:
 			return "", fmt.Errorf("there is no capability %q", name)
+		case !c.IsObject():
+			inGuide = append(inGuide, name)
+		case dir == "resources":
+			table.WriteString(rows(c))
+		default:
+			paragraphs = append(paragraphs, fmt.Sprintf("Those of [`proxmox_%s`](../resources/%[1]s.md#privileges).", name))
 		}
-		fmt.Fprintf(&b, "| **`%s`** | | %s |\n", c.Name, c.Doc)
-		for _, need := range c.Needs {
-			if need == privileges.NeedAudit {
-				common = fmt.Sprintf(" Also grant `%s` on `%s`, to %s.", need.Privilege, need.Path, need.Why)
-				continue
-			}
+	}
+	if len(inGuide) > 0 {
+		paragraphs = append(paragraphs, "Grant the [capabilities](../guides/privileges.md) that you use: "+codes(inGuide)+".")
+	}
+	if len(p.reads) > 0 && len(p.capabilities) > 0 {
+		table.WriteString("| **Reading** | | Anything that the token cannot read is omitted |\n")
+	}
+	for _, need := range p.reads {
+		table.WriteString(row(need))
+	}
+	if table.Len() > 0 {
+		paragraphs = append(paragraphs, tableHead+strings.TrimSpace(table.String()))
+	}
+	if len(paragraphs) == 0 {
+		paragraphs = []string{"None are required."}
+	}
+	return "## Privileges\n\n" + strings.Join(paragraphs, "\n\n") + "\n", nil
+}
+
+// writeCapabilities ends the guide on privileges with its table.
+func writeCapabilities(guide string) error {
+	text, err := os.ReadFile(guide)
+	if err != nil {
+		return err
+	}
+	text = append(text, "\n"+tableHead...)
+	for _, c := range privileges.Capabilities() {
+		if !c.IsObject() {
+			text = append(text, rows(c)...)
+		}
+	}
+	return os.WriteFile(guide, text, 0o600)
+}
+
+// rows renders a capability. The guide names the privilege that all those for guests share above its table.
+func rows(c privileges.Capability) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| **`%s`** | | %s |\n", c.Name, c.Doc)
+	for _, need := range c.Needs {
+		if c.IsObject() || need != privileges.NeedAudit {
 			b.WriteString(row(need))
 		}
 	}
-	if len(p.reads) > 0 && len(p.capabilities) > 0 {
-		b.WriteString("| **Reading** | | Anything that the token cannot read is omitted |\n")
-	}
-	for _, need := range p.reads {
-		b.WriteString(row(need))
-	}
-	return "## Privileges\n\nGrant the privileges of each [capability](../resources/connection.md#capabilities) that you use." + common +
-		"\n\n| Privilege | Path | Needed to |\n|---|---|---|\n" + b.String(), nil
+	return b.String()
 }
 
 func row(need privileges.Need) string {

@@ -13,7 +13,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/fenceconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // Placeholders for the generated sections in a page's template.
@@ -25,8 +24,9 @@ const (
 	moreHere        = "<!-- more examples -->\n\n"
 	howItWorksHere  = "<!-- how it works -->\n\n"
 	detailsHere     = "<!-- details -->\n\n"
+	sharedHere      = "<!-- shared attributes -->"
 	privilegesHere  = "<!-- privileges -->\n"
-	timeoutsHere    = "<!-- timeouts -->\n"
+	timeoutsHere    = "\n<!-- timeouts -->\n"
 )
 
 // exampleFiles maps a page's directory to the file name of its first example.
@@ -43,7 +43,7 @@ func writeTemplates(from, examples, to string, schemas *tfjson.ProviderSchema) e
 	}
 	for dir, names := range pagesOf(schemas) {
 		for _, name := range names {
-			sections, err := sectionsOf(dir, name, descriptionOf(schemas, dir, name), examples)
+			sections, err := sectionsOf(schemas, dir, name, examples)
 			if err == nil {
 				err = addDetails(sections, filepath.Join(to, dir, strings.TrimPrefix(name, "proxmox_")+detailsSuffix))
 			}
@@ -55,25 +55,25 @@ func writeTemplates(from, examples, to string, schemas *tfjson.ProviderSchema) e
 			}
 		}
 	}
-	return nil
+	return writeCapabilities(filepath.Join(to, "guides", "privileges.md"))
 }
 
-func descriptionOf(s *tfjson.ProviderSchema, dir, name string) string {
+func blockOf(s *tfjson.ProviderSchema, dir, name string) *tfjson.SchemaBlock {
 	if dir == "actions" {
-		return s.ActionSchemas[name].Block.Description
+		return s.ActionSchemas[name].Block
 	}
 	return map[string]map[string]*tfjson.Schema{
 		"resources": s.ResourceSchemas, "data-sources": s.DataSourceSchemas, "list-resources": s.ListResourceSchemas, "ephemeral-resources": s.EphemeralResourceSchemas,
-	}[dir][name].Block.Description
+	}[dir][name].Block
 }
 
 // sectionsOf returns a page's generated sections by placeholder.
-func sectionsOf(dir, name, description, examples string) (map[string]string, error) {
+func sectionsOf(schemas *tfjson.ProviderSchema, dir, name, examples string) (map[string]string, error) {
 	about, known := pageOf(dir + "/" + name)
 	if !known {
 		return nil, errors.New("its privileges are not listed in internal/docgen/privileges.go")
 	}
-	privileges, errPrivileges := about.privileges()
+	privileges, errPrivileges := about.privileges(dir)
 	subcategory, errSubcategory := subcategoryOf(name)
 	shown, errExamples := examplesIn(filepath.Join(examples, dir, name), exampleFiles[dir])
 	if err := errors.Join(errPrivileges, errSubcategory, errExamples); err != nil {
@@ -83,7 +83,7 @@ func sectionsOf(dir, name, description, examples string) (map[string]string, err
 	if len(shown) > 1 {
 		more = "## More examples\n\n" + verbatim(strings.Join(shown[1:], "\n\n")) + "\n\n"
 	}
-	opening, details := settings.SplitDescription(description)
+	opening, details := settings.SplitDescription(blockOf(schemas, dir, name).Description)
 	if details != "" {
 		details = "## How it works\n\n" + verbatim(details) + "\n\n"
 	}
@@ -95,6 +95,7 @@ func sectionsOf(dir, name, description, examples string) (map[string]string, err
 		moreHere:        more,
 		howItWorksHere:  details,
 		detailsHere:     "",
+		sharedHere:      verbatim(refer(schemas, dir, name)),
 		privilegesHere:  privileges,
 		timeoutsHere:    about.timeoutsSection(dir),
 	}, nil
@@ -142,26 +143,16 @@ func writePage(to, dir, name string, sections map[string]string) error {
 	return os.WriteFile(file, []byte(complete), 0o600)
 }
 
-// timeoutsSection renders the Timeouts section of a page in the given directory.
+// timeoutsSection renders the Timeouts section of a page in the given directory. A page to which the
+// provider's timeouts apply as usual has none.
 func (p page) timeoutsSection(dir string) string {
-	const head = "## Timeouts\n\n"
+	const head = "\n## Timeouts\n\n"
 	switch {
 	case p.timeouts != "":
 		return head + p.timeouts + "\n"
-	case dir == "resources":
-		return head + "The defaults are " + defaults() + ". Override them with `timeouts` on the resource, or on the provider for all resources.\n"
 	case dir == "actions":
 		return head + fmt.Sprintf("Set with `timeout`, which defaults to `%s`. The provider's `timeouts` do not apply.\n", fenceconfig.DefaultTimeout)
 	default:
-		return head + fmt.Sprintf("Set with the provider's `timeouts.read`, which defaults to `%s`.\n", short(tfbase.DefaultTimeouts().Read))
+		return ""
 	}
 }
-
-// defaults describes the default timeouts of resources.
-func defaults() string {
-	t := tfbase.DefaultTimeouts()
-	return fmt.Sprintf("`%s` for `create`, `%s` for `read`, `%s` for `update` and `%s` for `delete`", short(t.Create), short(t.Read), short(t.Update), short(t.Delete))
-}
-
-// short formats a duration without trailing zero seconds: 30m.
-func short(d fmt.Stringer) string { return strings.TrimSuffix(d.String(), "0s") }

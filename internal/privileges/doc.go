@@ -6,8 +6,5 @@
 //
 // Add a capability to one of the files table*.go, and its exercise to this package's tests. The rows of
 // settings name it in Uses. Grant it in the bootstrap script's tables, which the lab reads through
-// scripts/grants.go. The tests build their roles from docs/, so rewrite the manual's tables:
-//
-//	go test ./internal/privileges -run TestPrivilegesGuide -update
-//	make docs
+// scripts/grants.go. The tests build their roles from docs/, so run make docs.
 package privileges

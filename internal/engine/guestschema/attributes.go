@@ -152,7 +152,7 @@ const RevertedName = "reverted"
 
 // Reverted returns the schema of the attribute [RevertedName].
 func Reverted() schema.Attribute {
-	return computed.StringMap("The values that settings have returned to when they were [removed from the configuration](../guides/vm-settings.md#removing-a-setting), " +
+	return computed.StringMap("The values that settings have returned to when they were [removed from the configuration](../guides/how-guests-change.md#removing-a-setting), " +
 		"by path, such as `memory.mib`. The diff shows such a setting as `-> null`, and its real new value here, except for `args`, `entrypoint` and `environment`. " +
 		"Null if there are none.")
 }

@@ -23,7 +23,7 @@ func Replace(kind, sources string) settings.Setting {
 		Default: "the provider's `defaults.replace` for a new source, and otherwise to `never`, with a warning while the source differs",
 		Doc: fmt.Sprintf("Whether an edit may destroy the %[1]s with all its disks, and create it again. With `never`, a new %[2]s leaves an existing %[1]s as it is, "+
 			"and any other edit that needs a replacement fails the plan. With `auto`, both replace it. `-replace`, a taint and `replace_triggered_by` work with either value. "+
-			"See [Replacements](../guides/how-guests-change.md#replacements).", kind, sources),
+			"See [Replacements](../guides/replace-or-reinstall.md#what-replaces-a-guest).", kind, sources),
 	}
 }
 

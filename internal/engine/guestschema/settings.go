@@ -144,7 +144,7 @@ func StopGroup(kind, whose string) *settings.Group {
 				Name: "force", Source: settings.Local, Form: settings.Boolean{}, Imported: types.BoolValue(true),
 				Doc: fmt.Sprintf("Whether to cut the power if the %[1]s does not shut down in time. Otherwise the apply fails, and the %[1]s keeps running. "+
 					"Defaults to `false` in a restart and for `power = \"stopped\"`, and to `true` where the system is discarded: in a destroy, replacement, reinstall, restore or rollback. "+
-					"See [Shutdowns](../guides/guest-states.md#shutdowns) for guests in HA.", kind),
+					"See [Shutdowns](../guides/how-guests-change.md#shutdowns) for guests in HA.", kind),
 			},
 		},
 	}

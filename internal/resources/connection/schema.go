@@ -48,7 +48,7 @@ func requirementAttributes() map[string]schema.Attribute {
 		"capabilities": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
 			Validators:          []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueStringsAre(stringvalidator.OneOf(privileges.CapabilityNames()...))},
-			MarkdownDescription: "The capabilities (named sets of privileges) that the token must have, such as `vm.create` or `seed_iso`. [Capabilities](#capabilities) lists them with their privileges.",
+			MarkdownDescription: "The capabilities (named sets of privileges) that the token must have, such as `vm.create` or `seed_iso`. [Privileges](../guides/privileges.md) lists them with their privileges.",
 		},
 		"storage_classes": schema.MapNestedAttribute{
 			Optional:            true,

@@ -10,7 +10,7 @@ import (
 )
 
 // TestAccExtraKeys passes a rule with more keys than the provider has. The CLI drops those that are
-// not declared. A decoy in a list or a map is a string, so UPGRADING.md has a remedy for others.
+// not declared. A decoy in a list or a map is a string, so the manual has a remedy for others.
 func TestAccExtraKeys(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
@@ -44,7 +44,7 @@ resource "proxmox_firewall" "a" {
 	if output, err = plan(remedy); err != nil || !strings.Contains(output, `"22,80"`) || strings.Contains(output, "unsupported attribute") {
 		t.Errorf("the remedy fails, or the CLI no longer drops unknown keys: %v\n%s", err, output)
 	}
-	guide, err := os.ReadFile("../../../UPGRADING.md")
+	guide, err := os.ReadFile("../../../templates/guides/troubleshooting.md")
 	acctest.Must(t, err)
 	acctest.OutputContains(t, string(guide), rejected, remedy)
 }

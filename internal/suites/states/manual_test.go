@@ -23,7 +23,7 @@ func TestManualHasTheTable(t *testing.T) {
 		fmt.Fprintf(&table, "| %s `%s` | %s | %s | %s |\n", sources[row.Source], strings.Join(row.Values, "`, `"),
 			operationsWith(row, gueststate.Wait), operationsWith(row, gueststate.Pending), operationsWith(row, gueststate.Force, gueststate.Refuse))
 	}
-	const guide = "templates/guides/guest-states.md"
+	const guide = "templates/guides/troubleshooting.md"
 	if !strings.Contains(string(checkout.Read(t, guide)), "---|\n"+table.String()+"\n") {
 		t.Errorf("the table in %s has to be:\n%s", guide, table.String())
 	}
