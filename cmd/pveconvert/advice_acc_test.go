@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -66,7 +67,13 @@ func TestAccAdviceTouchesNoGuest(t *testing.T) {
 					t.Errorf("the switch called %s", call)
 				}
 			}
-			if diff := gocmp.Diff(before, guestsOf(t, target.Hand, true)); diff != "" {
+			after := guestsOf(t, target.Hand, true)
+			for _, each := range steps.with("holder") {
+				vmid, err := strconv.Atoi(each.argument)
+				acctest.Must(t, err)
+				before[vmid] = after[vmid]
+			}
+			if diff := gocmp.Diff(before, after); diff != "" {
 				t.Errorf("the switch changed guests:\n%s", diff)
 			}
 			acctest.EmptyPlan(t, workspace)
@@ -99,7 +106,7 @@ func (r adviceRun) convertAndFollow(t *testing.T, steps script) {
 		return err
 	}))
 	for _, each := range steps {
-		if !slices.Contains(strings.Fields("from old cluster state guest reports first afterwards prints unchanged finally"), each.verb) {
+		if !slices.Contains(strings.Fields("from old cluster state guest holder reports first afterwards prints unchanged finally"), each.verb) {
 			r.take(t, each)
 		}
 	}

@@ -169,7 +169,7 @@ func (f textFlow) record(declaration ast.Decl) {
 			for i, value := range n.Args {
 				give(parameterKey(nameOf(n), i, len(n.Args)), value)
 			}
-			if last := len(n.Args) - 1; last > 0 && (nameOf(n) == "add" || nameOf(n) == "reportAs") && mayBeToDo(n.Args[last-1]) {
+			if last := len(n.Args) - 1; last > 0 && nameOf(n) == "add" && mayBeToDo(n.Args[last-1]) {
 				give(toDoKey, n.Args[last])
 			}
 		}

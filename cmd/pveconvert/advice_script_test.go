@@ -24,6 +24,7 @@ import (
 //	cluster                    API calls
 //	state                      instances, each as ADDRESS [tainted|deposed] ATTRIBUTES
 //	guest ADDRESS VMID PARAMS  a running guest with its instance; the text is its status
+//	holder VMID                a VM that the switch may change, to make it a volume's holder
 //	reports TEXT               a part of a line of the report. Each to-do needs one
 //
 // The others follow the advice; see [adviceRun.take].

@@ -311,9 +311,7 @@ func (t translation) argument(row mapping.Row, out *node) {
 			target.comments = append(target.comments, other.takeComments()...)
 		}
 	}
-	for _, name := range row.Excludes {
-		out.remove(name)
-	}
+	out.exclude(row.Excludes, value)
 	t.noteHidden(row)
 	t.compareEdit(row)
 	if row.Differs != "" && !t.ignored.covers(t.targetOf(t.target, row.To)) {
@@ -372,6 +370,9 @@ func (t translation) value(row mapping.Row) expr.Expr {
 		return t.Fill(row.Form)
 	}
 	value := t.Get("")
+	if row.Clears && t.clearsSnippet() {
+		return value
+	}
 	if isUnsetConstant(row, value) {
 		return ""
 	}

@@ -25,10 +25,13 @@ const (
 
 // The releases of bpg/proxmox that changed what a guest gets.
 const (
+	bpgClearsSnippets     = 117 * minorStep
 	bpgKeepsHookScript    = 121 * minorStep
 	bpgLeavesCoresUnset   = 122 * minorStep
 	bpgAppliesReplicate   = 122 * minorStep
 	bpgUpdatesMountPoints = 122 * minorStep
+	bpgSwapsMountedVolume = 123 * minorStep
+	bpgGrowsMountPoints   = 125 * minorStep
 )
 
 // releaseOf parses a version such as 0.124.0 or 0.124.
@@ -150,9 +153,25 @@ func (t translation) compareBPGReleases(tree *node) {
 	case "container":
 		t.reportCores()
 		t.keepReplication()
-		if t.run.bpg.isBefore(bpgUpdatesMountPoints) && t.isEditable(tree, "mount_points") {
-			t.noLongerReplaces("the number of mount_point blocks")
+		if t.isEditable(tree, "mount_points") {
+			t.compareMountPointEdits()
 		}
+	}
+}
+
+// compareMountPointEdits reports the edits of mount points for which bpg replaced a container, or which only bpg applies.
+func (t translation) compareMountPointEdits() {
+	t.noLongerReplaces("a mount point's storage or host path")
+	if t.run.bpg.mayBeBefore(bpgGrowsMountPoints) {
+		t.noLongerReplaces("mount_point.size")
+	} else {
+		t.noLongerReplaces("a mount point to a smaller size")
+	}
+	if t.run.bpg.isBefore(bpgUpdatesMountPoints) {
+		t.noLongerReplaces("the number of mount_point blocks")
+	}
+	if !t.run.bpg.isBefore(bpgSwapsMountedVolume) {
+		t.report.add(t.at, Differs, "a plan now fails if a mount point gets the id of another volume: mount that volume in a new slot")
 	}
 }
 

@@ -62,6 +62,8 @@ type resource struct {
 	// inherited has the attributes of a clone that may be null in place of [mapping.Type.Inherits].
 	inherited []string
 
+	// held has the disks of a holder.
+	held []heldDisk
 	// diskImage is set for a disk image that is stored with the content type iso.
 	diskImage bool
 	// template is set for a guest that is converted as a template.
@@ -230,6 +232,9 @@ func (m *module) classify() error {
 			res.stays = "its name is invalid"
 		case res.typ.Stays != "":
 			res.stays = res.typ.Stays
+		case res.lacksNetwork():
+			res.stays = "a container is recognized by a MAC address until it has its marker, and this one has no network interface. " +
+				"To switch it, add one with the old provider before you convert"
 		case res.role() == mapping.Guest && res.isTemplate():
 			res.stays = res.asTemplate()
 		case res.typ.From == mapping.MappingLists["pci"].From:
@@ -251,6 +256,15 @@ func (r *resource) rename() {
 	default:
 		r.name = r.module.freeName(r.prefix()+r.typ.To, r.name)
 	}
+}
+
+// lacksNetwork reports whether the state has a container without a network interface. A clone's state omits
+// the interfaces that it inherits.
+func (r *resource) lacksNetwork() bool {
+	return !r.data && r.typ.To == "proxmox_container" && slices.ContainsFunc(r.stored(), func(stored stateObject) bool {
+		isClone := stored.get("clone") != "" || len(stored.blocks("clone")) > 0
+		return !isClone && (string(stored["network_interface"]) == "[]" || (r.typ.From == "lxc" && string(stored["network"]) == "[]"))
+	})
 }
 
 // isTemplate reports whether the configuration or the state shows a guest to be a template.

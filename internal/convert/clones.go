@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zclconf/go-cty/cty"
+
 	"terraform-provider-proxmox/internal/convert/expr"
 	"terraform-provider-proxmox/internal/convert/mapping"
 )
@@ -63,6 +65,21 @@ func (t translation) droppedByTelmate(tree *node) expr.Expr {
 	default:
 		return expr.Call("concat", "["+devices+"]", expr.If(keepsDrive, "[]", `["cloud_init"]`))
 	}
+}
+
+// clearsSnippet reports whether an empty text for the argument at hand took a snippet from a clone. A VM that an
+// older release created still has its template's, and must keep it.
+func (t translation) clearsSnippet() bool {
+	if t.cloned == expr.False || t.run.bpg.isBefore(bpgClearsSnippets) {
+		return false
+	}
+	if !slices.ContainsFunc(t.stored, func(stored stateObject) bool { return stored.get(t.own.name) != "" }) {
+		return true
+	}
+	if t.facts().Chance(t.Get("").Parse(), cty.StringVal("")) == expr.Seen {
+		t.Differs(`an empty text has become null, because a VM in the state has a snippet. So a new clone keeps its template's: write "" to remove it`)
+	}
+	return false
 }
 
 // mayBe returns the blocks of a name in the state that may be the one in the slot at hand.

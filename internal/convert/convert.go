@@ -129,6 +129,7 @@ func (c *config) convert() (*Result, error) {
 			return nil, err
 		}
 	}
+	c.findHolders()
 	c.findDiskImages()
 	c.findSnippets()
 	c.groupParts()

@@ -11,11 +11,9 @@ import (
 // After the switch an edit does what it did before, or the report says that it does not.
 
 // Differs implements [mapping.Source].
-func (t translation) Differs(message string) { t.reportAs(Differs, message) }
-
-func (t translation) reportAs(level Level, message string) {
+func (t translation) Differs(message string) {
 	at, name := t.subject()
-	t.report.add(at, level, name+": "+message)
+	t.report.add(at, Differs, name+": "+message)
 }
 
 // compareEdit handles what a later change of the argument at hand does.
@@ -168,8 +166,7 @@ func (t translation) Ignore(attribute, why string) {
 // keepComputed keeps the value that an object has for an omitted argument, if the switch would reset it.
 func (t translation) keepComputed(row mapping.Row) {
 	hasOtherValue := slices.ContainsFunc(t.stored, func(stored stateObject) bool {
-		value := stored.get(row.From)
-		return value != "" && value != row.OurDefault
+		return stored.has(row.From) && stored.get(row.From) != row.OurDefault
 	})
 	if hasOtherValue && !t.ignored.covers(row.To) {
 		t.ignored.add(row.To, "It keeps its value. Delete this line when you configure it.")
@@ -203,19 +200,14 @@ func (t translation) knownSlots() []expr.Expr {
 func (t translation) compareSnippetEdits() {
 	for _, each := range t.body.items {
 		target, files := "seed."+mapping.SeedData[each.name], t.owner.snippetsOf[each.name]
-		i := slices.IndexFunc(files, (*resource).isUploadedOnce)
 		if len(files) == 0 || t.ignored.covers(target) {
 			continue
 		}
-		if i < 0 {
+		if !slices.ContainsFunc(files, (*resource).isUploadedOnce) {
 			t.noLongerReplaces("a snippet's name or storage")
 			continue
 		}
 		t.own = each
-		if slices.ContainsFunc(files, func(file *resource) bool { return !file.isUploadedOnce() }) {
-			t.reportAs(Replaces, "an edit of the text of "+files[i].address()+" now replaces the VM, as that of its other snippets did. To keep the VM, add "+target+" to ignore_changes")
-			continue
-		}
 		t.ignored.add(target, "Only new VMs get an edited text.")
 		t.Differs("an edited text keeps the VM, because " + target + " is in ignore_changes. But new VMs now get that text, and another file no longer replaces the VM: use -replace")
 	}

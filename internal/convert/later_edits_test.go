@@ -37,7 +37,7 @@ func TestDifferentEditsAreReported(t *testing.T) {
 			text: block("@vm", "a", disks), state: stateOf("bpg/proxmox", `@vm.a {"disk": [{"interface": "sata1", "import_from": "a"}, {"interface": "sata2"}]}`),
 			want: []string{`[ disks["sata1"].import_from,`, `a slot other than "sata1" makes each plan warn`, "!sata2"},
 		},
-		"file and text": {text: file + raw + vmWithUserData("var.a ? @file.u.id : @file.v.id", ""), want: []string{"replaces: initialization.user_data_file_id", "!ignore_changes ="}},
+		"file and text": {text: file + raw + vmWithUserData("var.a ? @file.u.id : @file.v.id", ""), want: []string{"!replaces:", "ignore_changes = [ seed.user_data,"}},
 		"replaced there": {text: block("@container", "a", `node_name = "a"; pool_id = "b"; disk { datastore_id = "c" }; lifecycle { ignore_changes = [pool_id] }`), want: []string{
 			"differs: a change of node_name, disk.datastore_id no longer replaces",
 		}},

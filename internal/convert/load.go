@@ -27,6 +27,8 @@ type config struct {
 	modules []*module
 	byDir   map[string]*module
 	state   *state
+	// holders has the VMs that only own the disks of others, by their VMIDs.
+	holders map[int]*resource
 	// lock is the text of the lock file, or "".
 	lock string
 	// keys checks converted blocks. It is nil without a schema.

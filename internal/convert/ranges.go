@@ -120,7 +120,7 @@ func (r *run) vmids() vmids {
 	var ids vmids
 	for _, m := range r.modules {
 		for _, res := range m.resources {
-			if res.typ != nil && res.role() == mapping.Guest {
+			if res.typ != nil && (res.role() == mapping.Guest || res.held != nil) {
 				ids.add(res)
 			}
 		}

@@ -26,6 +26,9 @@ func (s scope) attribute(node hclsyntax.Expression, res *resource, base expr.Exp
 }
 
 func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
+	if text := s.readByCode(node, res, base, path); text != "" {
+		return text
+	}
 	path = s.interfaceOf(node, res, path)
 	argument, copied, used := configured(res.typ.Rows, res.block.Body, path)
 	to := copied.To
@@ -62,6 +65,28 @@ func (s scope) newAttribute(node hclsyntax.Expression, res *resource, base expr.
 	}
 	s.unreadable(node, res, path[0].name+" of "+res.address()+" has no counterpart, or is null unless it is configured"+rewriteByHand)
 	return base + s.stepsText(path)
+}
+
+// readByCode rewrites the references that no entry of the mapping can describe, and returns "" for the others.
+func (s scope) readByCode(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
+	switch {
+	case s.static || res.data:
+		return ""
+	case res.held != nil && path[0].name == "disk":
+		return s.readHeldDisks(node, res, base, path)
+	case res.typ.From == "container":
+		return s.readMountedVolume(base, path)
+	case res.readsHAID(path):
+		prefix := map[string]expr.Expr{"proxmox_vm": `"vm:"`, "proxmox_container": `"ct:"`}[res.leader.typ.To]
+		return expr.Concat(prefix, base+".vmid")
+	}
+	return ""
+}
+
+// readsHAID reports whether a path is the id of an HA resource that has an instance for each instance of its guest.
+func (r *resource) readsHAID(path []step) bool {
+	isRepeatedAlike := r.only == expr.True && r.repeats() && r.leader.repeats()
+	return r.typ.From == "haresource" && isRepeatedAlike && len(path) == 1 && (path[0].name == "resource_id" || path[0].name == "id")
 }
 
 // orUnset makes a reference yield the 0 or "" that the configuration gives an argument, whose attribute is then null.

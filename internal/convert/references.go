@@ -317,7 +317,7 @@ func (s scope) chain(node, base hclsyntax.Expression, steps []step, followed boo
 	switch {
 	case len(rest) > 0 && rest[0].splat:
 		marker, rest = rest[0].text, rest[1:]
-	case len(rest) > 0 && found.many && (res.role() == mapping.GuestPart || res.merged):
+	case len(rest) > 0 && found.many && (res.role() == mapping.GuestPart || res.merged) && !res.readsHAID(rest[1:]):
 		rest = rest[1:]
 	case len(rest) > 0 && found.many:
 		text, rest = text+s.stepsText(rest[:1]), rest[1:]

@@ -62,6 +62,8 @@ func (r *run) convertModule(m *module) {
 			s.keepBlock(res)
 		case res.role() == mapping.Snippet:
 			f.edits = append(f.edits, replace(block.Range(), s.convertSnippet(res)))
+		case res.held != nil:
+			f.edits = append(f.edits, replace(block.Range(), s.convertHolder(res)))
 		case res.leader != res:
 			_, above := f.commentsAbove(block) // They move with the part.
 			at := block.Range()

@@ -30,10 +30,11 @@ func (i *recordedItem) isArgument() bool {
 	return strings.ContainsAny(i.flags, "ro") && !isResult
 }
 
-// title is the type's name in the tables of the tests, such as "vm" or "data.vm". The newer VM is "proxmox_vm".
+// title is the type's name in the tables of the tests, such as "vm" or "data.vm". A newer type with the name of an older
+// one keeps its prefix, as in "proxmox_vm".
 func (r *recordedType) title() string {
 	name := strings.TrimPrefix(r.names[0], "proxmox_virtual_environment_")
-	if name != "proxmox_vm" {
+	if name != "proxmox_vm" && name != "proxmox_cluster_firewall_security_group" {
 		name = strings.TrimPrefix(name, "proxmox_")
 	}
 	return strings.TrimPrefix(r.kind+"."+name, "resource.")
@@ -114,7 +115,7 @@ func pathsOf(items []*recordedItem, above itemPath) []itemPath {
 	return all
 }
 
-var mapKeys = map[string]string{"cdrom": "ide2", "disk": "scsi0", "network": "net0"}
+var mapKeys = map[string]string{"cdrom": "ide2", "color_map": "a", "disk": "scsi0", "network": "net0"}
 
 // spelling writes a configuration with one item, and whatever else is required.
 type spelling struct {

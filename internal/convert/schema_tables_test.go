@@ -11,7 +11,6 @@ var samples = map[string]string{
 	"numa.device":                    `"numa0" | "numa1"`,
 	"discard":                        `"on" | "ignore"`,
 	"mount_point.size target_size":   `"8G" | "512M"`,
-	"erasure_coding":                 `"k=4,m=2" | "k=2,m=1"`,
 	"ipv4.address ipv6.address":      `"192.0.2.5/24" | "dhcp"`,
 	"resource_id":                    `"vm:104" | "vm:105"`,
 	"replication.id":                 `"104-0" | "105-0"`,
@@ -64,12 +63,14 @@ var neighbors = map[string]string{
 // exceptions has, by type, "paths: forms" that fail, with the reason.
 var exceptions = map[string]map[string]string{
 	"vm": {
-		"disk.interface cdrom.interface hostpci.device numa.device: ignore_changes":    isKey,
-		"network_device.enabled audio_device.enabled watchdog.enabled: ignore_changes": isPresence,
+		"disk.interface cdrom.interface hostpci.device numa.device: ignore_changes":                                              isKey,
+		"network_device.enabled audio_device.enabled watchdog.enabled: ignore_changes":                                           isPresence,
+		"boot_order hotplug disk.file_format disk.path_in_datastore efi_disk.file_format initialization.type smbios.uuid: empty": isAsOmitted,
 	},
-	"container":              {"network_interface.enabled: ignore_changes": isPresence},
-	"proxmox_vm":             {"cdrom: variable": isWhole, "rng.source: variable": needsSource},
-	"vm2":                    {"cdrom: variable": isWhole, "rng.source: variable": needsSource},
+	"cluster_options":        {"tag_style: variable": isWhole},
+	"container":              {"network_interface.enabled: ignore_changes": isPresence, "network_interface.mac_address: empty": isAsOmitted},
+	"proxmox_vm":             {"cdrom: variable": isWhole, "cdrom.file_id: empty": isInvalid, "rng.source: variable": needsSource},
+	"vm2":                    {"cdrom: variable": isWhole, "cdrom.file_id: empty": isInvalid, "rng.source: variable": needsSource},
 	"cloned_vm":              {"cdrom clone disk network: variable": isWhole, "rng.source: variable": needsSource},
 	"user":                   {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
 	"group":                  {"acl.path acl.propagate acl.role_id: ignore_changes": isInSet},
@@ -92,11 +93,13 @@ const (
 	isInSet     = "the CLI rejects this with bpg too: the blocks are a set, whose elements have no index"
 	isPresence  = "a note: the argument decides whether the device exists, and ignoring the device would hide its other edits"
 	isWhole     = "a to-do: a computed object is converted only if its attributes merely get other names"
+	isAsOmitted = "bpg too creates a guest as if the argument were omitted"
+	isInvalid   = "an empty text names no medium"
 	isFilter    = "a to-do: the references apply a filter only if the configuration shows its name"
 )
 
 // withoutEffect matches the objects that only group settings, so that an empty one is the same as none.
 var withoutEffect = regexp.MustCompile(`\.(agent|bandwidth_kib|comments|console|cpu|crs|custom|dns|erasure_coding|features|limits|machine|memory|migration|` +
-	`on_destroy|options|retention|root_volume|smbios|startup|stop|timeouts|vga)$|proxmox_cluster_options\.ha$`)
+	`on_destroy|options|retention|root_volume|smbios|startup|stop|tag_style|timeouts|vga)$|proxmox_cluster_options\.ha$`)
 
 const isOfAGuest = "a firewall that names a guest is taken for a guest's unless the state shows otherwise, so the plan rejects a null"

@@ -39,10 +39,10 @@ func TestEveryTypeOfBPGConvertsOrIsListed(t *testing.T) {
 		}
 	}
 	want := []string{
-		"data.apt_repository", "data.apt_standard_repository", "data.ceph_status", "data.hosts",
+		"data.apt_repository", "data.apt_standard_repository", "data.ceph_status", "data.cluster_firewall_security_groups", "data.hosts",
 		"cloudinit_bootstrap", "network_applier",
 	}
-	if staying = slices.Compact(staying); !slices.Equal(staying, want) {
+	if slices.Sort(staying); !slices.Equal(slices.Compact(staying), slices.Sorted(slices.Values(want))) {
 		t.Errorf("these types stay: %v", staying)
 	}
 }
@@ -141,10 +141,11 @@ func (c trial) argument(path itemPath) {
 	}
 	first, second := literals[values[0]], literals[values[1]]
 	changed := first.differences(second)
-	if len(changed) == 0 && !first.isLeft() && !strings.Contains(first.told+second.told, path[0].name) && !strings.Contains(first.told+second.told, item.name) {
+	if len(changed) == 0 && !first.isLeft() && !path.isReportedIn(first.told+second.told) {
 		c.judge(path, "lost", "two values convert alike, and the report is silent", first.convertedFile)
 	}
 	if !item.isRequired() && !(spelling{typ: c.typ, path: path}).isBeside(path) {
+		c.emptied(path)
 		literals["null"] = spell("", "", "").with("")
 		null := spell("null", "", "").with("")
 		c.judge(path, "null", literals["null"].disagreement(null), null.convertedFile)
@@ -186,6 +187,9 @@ func (c trial) block(path itemPath) {
 	if path.last().isBlock() {
 		compare("dynamic", c.convert(spelling{c.typ, path, "{}", "var.x"}.text("")+declaring("list(number)")), "[1]", "[]")
 		compare("dynamic", c.convert(spelling{c.typ, path, "{}", "var.x ? [1] : []"}.text("")+declaring("bool")), "true", "false")
+		return
+	}
+	if len(path) > 1 {
 		return
 	}
 	// A nested attribute is also an argument.

@@ -76,6 +76,9 @@ func (r *run) handOverShared(m *module) {
 		}
 		at := each.block.DefRange()
 		s.report.unsound(at, each.address, each.instances, each.block.Type == "moved")
+		if each.block.Type == "removed" && each.typ.From == mapping.Holder.From {
+			missing[each.address] = handed{typ: &mapping.Holder, address: each.address, block: each.block}
+		}
 		for _, stored := range each.instances {
 			if each.block.Type == "moved" || each.typ.ImportID == "" {
 				break

@@ -75,6 +75,23 @@ func (n *node) remove(key string) {
 	n.keys = slices.DeleteFunc(n.keys, func(each string) bool { return each == key })
 }
 
+// exclude leaves attributes out, except where another one's value is null.
+func (n *node) exclude(names []string, value expr.Expr) {
+	isNull := expr.False
+	if condition, then, otherwise, ok := value.Branches(); ok && then.IsNull() {
+		isNull = condition
+	} else if ok && otherwise.IsNull() {
+		isNull = expr.Not(condition)
+	}
+	for _, name := range names {
+		if child := n.find(name); child != nil && isNull != expr.False {
+			child.limit(isNull)
+		} else {
+			n.remove(name)
+		}
+	}
+}
+
 // set gives a node a value. Of two values from different arguments, the first that is not null counts.
 func (n *node) set(value expr.Expr, fallback bool) {
 	switch {

@@ -51,7 +51,7 @@ func TestGuideTablesListEveryType(t *testing.T) {
 	}
 }
 
-// otherProviderTypes lists the type names of bpg/proxmox 0.124 and Telmate/proxmox 3.0.2-rc09 without their
+// otherProviderTypes lists the type names of bpg/proxmox 0.127.1 and Telmate/proxmox 3.0.2-rc09 without their
 // prefixes, by table heading.
 var otherProviderTypes = map[string]string{
 	"Resources": "acl acme_account acme_certificate acme_dns_plugin apt_repository apt_standard_repository backup_job ceph_fs ceph_mds ceph_pool certificate cloned_vm cloudinit_bootstrap " +
@@ -61,14 +61,14 @@ var otherProviderTypes = map[string]string{
 		"pool_membership realm_ldap realm_openid realm_sync replication role sdn_applier sdn_controller_bgp sdn_controller_evpn sdn_fabric_node_openfabric " +
 		"sdn_fabric_node_ospf sdn_fabric_openfabric sdn_fabric_ospf sdn_subnet sdn_vnet sdn_zone_evpn sdn_zone_qinq sdn_zone_simple " +
 		"sdn_zone_vlan sdn_zone_vxlan storage_cephfs storage_cifs storage_directory storage_lvm storage_lvmthin storage_nfs storage_pbs storage_rbd storage_zfspool time " +
-		"user user_token vm vm2 " +
+		"user user_token vm vm2 network_ovs_bond network_ovs_bridge network_ovs_intport " +
 		"cloud_init_disk lxc lxc_disk lxc_guest storage_iso vm_qemu",
 	"Data sources": "acme_account acme_accounts acme_plugin acme_plugins apt_repository apt_standard_repository backup_jobs ceph_status container containers " +
 		"datastores dns file files group groups hagroup hagroups hardware_mapping_dir hardware_mapping_pci hardware_mapping_usb " +
 		"hardware_mappings hardware_pci haresource haresources hosts metrics_server node node_config nodes pool pools replication replications " +
 		"role roles sdn_controller_bgp sdn_controller_evpn sdn_fabric_node_openfabric sdn_fabric_node_ospf sdn_fabric_openfabric sdn_fabric_ospf sdn_subnet " +
 		"sdn_vnet sdn_vnets sdn_zone_evpn sdn_zone_qinq sdn_zone_simple sdn_zone_vlan sdn_zone_vxlan sdn_zones time user users version vm vm2 " +
-		"vms " +
+		"vms cluster_firewall_security_groups " +
 		"ha_groups",
 }
 

@@ -43,10 +43,14 @@ var bpgFiles = []Type{
 	{From: "file", To: "proxmox_image", Reads: imageReads, Rows: rows(same("node_name:node datastore_id:storage"), each(
 		imageContent,
 		block("source_file", "", each(
-			to("path", "url").as(`can(regex("^https?://", $)) ? $ : null`),
+			Row{
+				From: "path", To: "url", Form: `can(regex("^https?://", $)) ? $ : null`,
+				Differs: "a file that changes under its URL is not downloaded again, as it is with bpg/proxmox since 0.127: give it a new checksum, or set overwrite = true",
+			},
 			Row{
 				From: "path", To: "source_file", Form: `can(regex("^https?://", $)) ? null : $`,
-				Differs: "a local file that has changed is now uploaded again, which replaces the guests that name the image in replace_triggered_by",
+				Differs: "a local file whose contents change is uploaded again, which replaces the guests that name the image in replace_triggered_by. " +
+					"bpg/proxmox does that only since 0.127, and not with source_file[0].changed in ignore_changes",
 			},
 			to("path", "download_by").as(`can(regex("^https?://", $)) ? "provider" : null`), imageName("path"),
 			to("checksum", "checksum").unset(empty).as(`"sha256:${$}"`), to("insecure", "verify_certificates").as(`$ ? false : null`),
@@ -167,12 +171,29 @@ var bpgFirewalls = []Type{
 		each(fixed("scope", `{ cluster = true }`), block("log_ratelimit", "", each(to("enabled", "options.log_rate_limit").or(`"enable=1,burst=5,rate=1/second"`).
 			as(`"enable=${$ == false ? 0 : 1},burst=${$burst == null ? 5 : $burst},rate=${$rate == null ? "1/second" : $rate}"`)))),
 		below("options", same("enabled ebtables input_policy:policy_in output_policy:policy_out forward_policy:policy_forward")))},
-	{From: "node_firewall", To: "proxmox_firewall", Role: FirewallPart, ImportID: firewallID, Rows: rows(each(to("node_name", "scope").as(`{ node = $ }`)),
+	{From: "node_firewall", To: "proxmox_firewall", Role: FirewallPart, ImportID: firewallID, Rows: rows(each(to("node_name", "scope").as(`{ node = $ }`), leavesOmitted),
 		below("options", same("enabled log_level_forward log_level_in log_level_out ndp nftables nosmurfs:no_smurfs smurf_log_level tcp_flags_log_level "+
-			"nf_conntrack_max:conntrack_max nf_conntrack_tcp_timeout_established:conntrack_tcp_timeout_established_seconds")))},
+			"tcpflags:tcp_flags nf_conntrack_allow_invalid:conntrack_allow_invalid nf_conntrack_max:conntrack_max nf_conntrack_tcp_timeout_established:conntrack_tcp_timeout_established_seconds")))},
 	{
 		From: "cluster_firewall_security_group", To: "proxmox_firewall", Role: FirewallPart, ImportID: `"security_group/${$name}"`,
 		Rows:  each(to("name", "scope").as(`{ security_group = $ }`), to("comment", "comment"), firewallRules, dropped("node_name|vm_id|container_id", "a security group belongs to the cluster")),
-		Reads: reads("name:scope.security_group id:scope.security_group"),
+		Reads: groupReads,
+	},
+	{
+		From: "proxmox_cluster_firewall_security_group", To: "proxmox_firewall", Role: FirewallPart, ImportID: `"security_group/${$name}"`, Reads: groupReads,
+		Rows: each(
+			Row{From: "name", To: "scope", Form: `{ security_group = $ }`, Differs: "a new name now replaces the security group, which bpg/proxmox renamed"}, to("comment", "comment"),
+			list("rule", "rules", same("type:direction action enabled"), optional(empty, "proto:protocol macro log:log_level comment"), each(
+				to("source", "source").as(joinedSet), to("dest", "destination").as(joinedSet), to("sport", "source_port").as(joinedSet), to("dport", "destination_port").as(joinedSet),
+			)),
+		),
 	},
 }
+
+var groupReads = reads("name:scope.security_group id:scope.security_group")
+
+// joinedSet has the order in which bpg wrote a set into a rule, so that the switch does not rewrite the rule.
+const joinedSet expr.Form = `try(length($), 0) == 0 ? null : join(",", sort($))`
+
+// leavesOmitted is for an object that always exists, whose options bpg reset unless they were configured.
+var leavesOmitted = Row{IfOmitted: "an option that you have never configured is now left as it is, where bpg/proxmox reset it to its default: write those that must not change"}

@@ -29,11 +29,22 @@ var bpgStorages = []Type{
 		each(manual("generate_encryption_key", "the storage keeps its key, but the state loses it: save `generated_encryption_key` first, and pass it as `encryption_key_wo`").unset(expr.False))),
 }
 
-func linuxInterface(kind string, own ...[]Row) Type {
-	return Type{From: "network_linux_" + kind, To: "proxmox_network_interface", Rows: rows(same("name node_name:node comment mtu"), each(
-		to("autostart", "autostart").or("true"),
+var (
+	autostart          = each(to("autostart", "autostart").or("true"))
+	interfaceAddresses = each(
 		to("address", "ipv4").as(`$ == null ? null : { address = $, gateway = $gateway }`),
 		to("address6", "ipv6").as(`$ == null ? null : { address = $, gateway = $gateway6 }`),
+	)
+	ovsMember = same("ovs_bridge:bridge ovs_tag:vlan ovs_options:options")
+)
+
+func linuxInterface(kind string, own ...[]Row) Type {
+	return networkInterface("network_linux_"+kind, kind, rows(autostart, interfaceAddresses), own...)
+}
+
+// networkInterface maps an interface of a node, whose own rows write into the object of its kind.
+func networkInterface(from, kind string, outer []Row, own ...[]Row) Type {
+	return Type{From: from, To: "proxmox_network_interface", Rows: rows(same("name node_name:node comment mtu"), outer, each(
 		dropped("timeout_reload", oneTimeout), differsIf("reload", isFalse, alwaysReloads), fixed(kind, "{}"),
 	), below(kind, own...)), Reads: []Read{read("id", `"${$.node}:${$.name}"`)}}
 }
@@ -49,6 +60,9 @@ var bpgNetworks = []Type{
 	linuxInterface("vlan", each(
 		to("interface", "interface").as(`$ == null ? split(".", $name)[0] : $`), to("vlan", "id").as(`$ == null ? tonumber(split(".", $name)[1]) : $`),
 	)),
+	networkInterface("proxmox_network_ovs_bridge", "ovs_bridge", rows(autostart, interfaceAddresses), same("ovs_options:options"), each(computed("ports", expr.Null))),
+	networkInterface("proxmox_network_ovs_bond", "ovs_bond", nil, ovsMember, same("slaves bond_mode:mode")),
+	networkInterface("proxmox_network_ovs_intport", "ovs_port", interfaceAddresses, ovsMember),
 	zone("simple", "dhcp"), zone("vlan", "bridge"), zone("vxlan", "peers"), zone("qinq", "bridge service_vlan:tag service_vlan_protocol:protocol"),
 	zone("evpn", "controller vrf_vxlan exit_nodes primary_exit_node advertise_subnets disable_arp_nd_suppression exit_nodes_local_routing",
 		to("rt_import", "evpn.rt_import").unset(empty).as(words)),
@@ -64,7 +78,7 @@ var bpgNetworks = []Type{
 }
 
 const (
-	bgpAttributes = "node:bgp.node asn:bgp.asn peers:bgp.peers ebgp:bgp.external"
+	bgpAttributes = "node_name:bgp.node asn:bgp.asn peers:bgp.peers ebgp:bgp.external"
 	alwaysApplies = "proxmox_sdn_apply applies the pending changes both when it is created and when it is destroyed"
 	alwaysReloads = "each proxmox_network_interface activates its own change, so for several changes in one reload, import the interfaces into a proxmox_node_network"
 )

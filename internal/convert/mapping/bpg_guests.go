@@ -124,7 +124,7 @@ func templateRows() []Row {
 		case row.From == "clone":
 			all[i] = manual(row.From, "a proxmox_template is not a clone")
 		case row.From == "disk":
-			all[i].Rows = slices.DeleteFunc(slices.Clone(row.Rows), func(option Row) bool { return option.To == "lun" })
+			all[i].Rows = slices.DeleteFunc(slices.Clone(row.Rows), func(option Row) bool { return option.From == "path_in_datastore" })
 		case name == "on_destroy":
 			all[i] = dropped(row.From, "a template has no such option")
 		case row.From == "template":
@@ -149,9 +149,10 @@ var bpgDisk = slots("disk", "disks", `$interface == null ? "scsi0" : $interface`
 		to("import_from", "import_from").unset(empty),
 		to("file_id", "import_from").by(importSource).doc("the image must have the content type `import`"),
 		Row{
-			From: "path_in_datastore", To: "lun", Func: lun, Excludes: []string{"storage", "size_gib", "format"},
-			Doc: "only if it names an iSCSI LUN; otherwise by hand: " + otherVolume,
+			From: "path_in_datastore", To: "volume", Func: Source.Borrowed, Excludes: ofOwnDisk,
+			Doc: "if it names [a holder's disk](switching.md#holders-become-volumes)",
 		},
+		Row{From: "path_in_datastore", To: "lun", Func: lun, Excludes: ofOwnDisk, Doc: "if it names an iSCSI LUN; otherwise by hand: " + otherVolume},
 		block("speed", "limits", optional(zero, "read:mbps_read read_burstable:mbps_read_max write:mbps_write write_burstable:mbps_write_max "+
 			"iops_read iops_read_burstable:iops_read_max iops_write iops_write_burstable:iops_write_max")),
 	)).resets("backup replicate cache discard iothread ssd aio serial read_only wwn")
@@ -167,12 +168,18 @@ func diskFormat(s Source) expr.Expr {
 	return s.Fill(`$ == "" ? null : $`)
 }
 
-const otherVolume = "use `volume` for a proxmox_volume, `host_device` for a disk of the node, `lun`, or nothing for the VM's own disk"
+// ofOwnDisk are the attributes that only a VM's own disk has.
+var ofOwnDisk = []string{"storage", "size_gib", "format"}
+
+const otherVolume = "import a holder's disk into a proxmox_volume and use `volume` for it, `host_device` for a disk of the node, `lun`, or nothing for the VM's own disk"
 
 var lunName = regexp.MustCompile(`^"(\d+\.\d+\.\d+\.[^/]+|lun\d+)"$`)
 
 // lun converts a path_in_datastore whose values in the configuration all name iSCSI LUNs.
 func lun(s Source) expr.Expr {
+	if s.Borrowed() != "" {
+		return ""
+	}
 	names := s.Examples()
 	if len(names) == 0 || s.Get("datastore_id").IsNull() || slices.ContainsFunc(names, func(name expr.Expr) bool { return !lunName.MatchString(string(name)) }) {
 		s.Require(`$ == null || $ == ""`, otherVolume)
@@ -217,8 +224,8 @@ var bpgAddresses = slots("ip_config", "interfaces", `"net${$position}"`, each(
 ))
 
 var bpgInitialization = block("initialization", "cloud_init", same("type upgrade"),
-	optional(empty, "interface:drive_slot user_data_file_id:custom.user vendor_data_file_id:custom.vendor "+
-		"network_data_file_id:custom.network meta_data_file_id:custom.meta"),
+	optional(empty, "interface:drive_slot"),
+	clearing("user_data_file_id:custom.user vendor_data_file_id:custom.vendor network_data_file_id:custom.network meta_data_file_id:custom.meta"),
 	each(
 		to("datastore_id", "drive_storage").or(`"local-lvm"`), dropped("file_format", "the storage decides the format of the cloud-init drive"), bpgDNS,
 		bpgAccount(bpgKeys), bpgAddresses.resets("ipv4 ipv6"),
@@ -300,7 +307,7 @@ var bpgContainer = Type{
 		block("features", "features", each(withoutNesting), same("keyctl fuse mknod mount")).implied().only(Fresh).resets(featureOptions),
 		slots("mount_point", "mount_points", `"mp${$position}"`, same("path acl mount_options quota read_only replicate shared"), each(
 			outsideBackup,
-			to("volume", "storage").as(`can(regex("[/:]", $)) ? null : $`), to("volume", "volume").as(`can(regex("[/:]", $)) ? $ : null`),
+			mounted("storage", `$1 ? null : $`), mounted("volume", `$1 ? $ : null`).doc("a storage becomes `storage`. Unlike in bpg, a mount point cannot get another volume"),
 			to("size", "size_gib").by(gib),
 		)).resets(mountOptions),
 		slots("device_passthrough", "passthrough", `"dev${$position}"`, same("path uid gid deny_write"), each(to("mode", "mode").or(`"0660"`))).

@@ -132,5 +132,6 @@ var bpgLookups = []Type{
 	{From: "hosts", Role: Data, Stays: "the data source proxmox_node_settings has only the lines of /etc/hosts that this provider wrote"},
 	{From: "apt_repository", Role: Data, Stays: "it names an entry by its position in a file, which changes when the file is edited"},
 	{From: "apt_standard_repository", Role: Data, Stays: "only as the lookup for one `apt_repository` does it become part of a proxmox_apt_repository"},
+	{From: "proxmox_cluster_firewall_security_groups", Role: Data, Stays: "this provider has no list of security groups"},
 	{From: "ceph_status", Role: Data, Stays: "this provider does not report the health of Ceph: use a monitoring system"},
 }

@@ -47,12 +47,17 @@ var bpgNodes = []Type{
 			dropped("overwrite", "import a certificate that the node already has"),
 		))},
 	{From: "cluster_options", To: "proxmox_cluster_options", Role: Recreated, Rows: rows(
-		same("console description email_from http_proxy keyboard language mac_prefix max_workers next_id"),
+		same("console description email_from http_proxy keyboard language mac_prefix max_workers next_id registered_tags user_tag_access"),
 		same("ha_shutdown_policy:ha.shutdown_policy migration_cidr:migration.network migration_type:migration.type"),
 		prefixed("bandwidth_limit_", "bandwidth_kib", "clone default migration move restore"),
 		prefixed("crs_", "crs", "ha ha_rebalance_on_start ha_auto_rebalance ha_auto_rebalance_hold_duration ha_auto_rebalance_margin "+
 			"ha_auto_rebalance_method ha_auto_rebalance_threshold"),
-		each(manual("notify", "the cluster keeps its value; a proxmox_notification_matcher decides where notifications go")),
+		each(
+			block("tag_style", "tag_style", same("case_sensitive ordering shape"), each(
+				to("color_map", "color_map").as(`[for tag, color in $ : "${tag}:${color.background}${try(":${color.text}", "")}"]`),
+			)),
+			manual("notify", "the cluster keeps its value; a proxmox_notification_matcher decides where notifications go"), leavesOmitted,
+		),
 	)},
 	{From: "metrics_server", To: "proxmox_metric_server", Reads: reads("id:name"), Rows: rows(same("name server port"), each(
 		disable,

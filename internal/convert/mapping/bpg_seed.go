@@ -21,7 +21,8 @@ var bpgBootstrap = Type{
 	From: "proxmox_cloudinit_bootstrap",
 	Stays: "to switch it, give the VM `seed = { storage = <datastore_id>, user_data = <user_data> }`, with any `vendor_data`, `meta_data` and `network_config`. " +
 		"Add `seed` to the VM's `ignore_changes`, or an existing VM runs its user data again at its next boot. " +
-		"Replace the VM's `power` with `wait_for = \"cloud-init\"`, and this resource with a `removed` block that has `destroy = false`",
+		"Replace the VM's `power` with `wait_for = \"cloud-init\"`, and this resource with a `removed` block that has `destroy = false`. " +
+		"If it had `wait_for = \"poweroff\"`, omit `wait_for`, and delete the power-off from the user data. What reads its `ipv4_addresses` must read the VM's `addresses`, by slot",
 }
 
 var bpgSeed = block("initialization", "seed",

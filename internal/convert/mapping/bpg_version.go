@@ -1,4 +1,4 @@
 package mapping
 
 // KnownBPGVersion is the newest release of bpg/proxmox that the tables describe.
-const KnownBPGVersion = "0.124.0"
+const KnownBPGVersion = "0.127.1"

@@ -17,7 +17,8 @@
 // one of ours, add it to server/moves/shared.go. server/moves/objects_test.go must not use it as its
 // unknown type.
 //
-// For a new release of bpg, also raise [KnownBPGVersion]. What depends on the release is in convert/bpg_versions.go.
+// For a new release of bpg, record its schema with convert/testdata/bpg_schema.jq, and raise [KnownBPGVersion]. The
+// long tests of convert then name each argument that is lost. What depends on the release is in convert/bpg_versions.go.
 //
 // Then rewrite the converted fixtures, the mapping pages and the list in convert/renames, which the
 // provider reads in place of this package:

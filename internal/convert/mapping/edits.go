@@ -43,7 +43,7 @@ var (
 	}
 	bpgContainerEdits = edits{
 		Replaces: "vm_id unprivileged template operating_system.template_file_id clone.vm_id clone.full",
-		ReplacedThere: "node_name pool_id clone.datastore_id clone.node_name disk.datastore_id mount_point.volume mount_point.size " +
+		ReplacedThere: "node_name pool_id clone.datastore_id clone.node_name disk.datastore_id " +
 			"initialization.user_account.keys initialization.user_account.password",
 	}
 	telmateVMEdits = edits{

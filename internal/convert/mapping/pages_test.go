@@ -54,6 +54,7 @@ description: |-
 | § | attributes that the old provider reset in a clone if you omitted them. A clone now keeps its template's values there, and the converter reports that |
 | † | ~0~, ~-1~ or ~""~ meant "not set": write null |
 | ‡ | the value changes its form, as from a text to a list: see the attribute's reference, or let ~pveconvert~ print the expression |
+| A change replaces the guest | here only with ~replace = "auto"~, unless it is a change of the seed |
 `
 
 const bpgRemarks = " It describes bpg/proxmox " + KnownBPGVersion + "; [older versions](switching.md#versions-of-bpg) convert too." +
@@ -72,29 +73,76 @@ func page(provider *Provider) string {
 	fmt.Fprintf(out, "\n## The provider block\n\nIn the environment, %s.\n\n", provider.Variables)
 	out.block(provider.Config, "", "", "")
 	var staying, lookups []string
+	var families [][]Type
 	for _, typ := range provider.Types {
-		if typ.Stays != "" {
+		isKin := func(family []Type) bool { return typ.Role == Moved && summary(family[0]) == summary(typ) }
+		switch i := slices.IndexFunc(families, isKin); {
+		case typ.Stays != "":
 			staying = append(staying, "| "+title(provider, typ)+" | "+typ.Stays+" |\n")
-			continue
-		}
-		if typ.Role == Data {
+		case typ.Role == Data:
 			lookups = append(lookups, lookup(typ))
-			continue
+		case i >= 0:
+			families[i] = append(families[i], typ)
+		default:
+			families = append(families, []Type{typ})
 		}
-		out.typ = title(provider, typ)
-		fmt.Fprintf(out, "\n## %s\n\n%s\n\n", out.typ, summary(typ))
-		out.block(typ.Rows, "", "", "")
-		if paths := resets(typ.Resets+" "+typ.RecentResets, typ.Rows); paths != "" {
-			out.WriteString("- **§**: " + paths + "\n")
-		}
-		out.reads(typ)
-		out.edits(typ)
+	}
+	for _, family := range families {
+		out.family(provider, family)
 	}
 	if len(lookups) > 0 {
 		out.WriteString("\n## Data sources\n\nThe old types are shown without their prefix. Most data sources here list all objects, and a reference selects one. " +
 			"`pveconvert` prints the longer references.\n\n| there | here | renamed arguments and references |\n|---|---|---|\n" + strings.Join(lookups, ""))
 	}
 	return out.String() + "\n## What is not converted\n\n| there | here |\n|---|---|\n" + strings.Join(staying, "")
+}
+
+// family writes the types that move to the same one. What all of them have is shown once.
+func (w *writer) family(provider *Provider, types []Type) {
+	if len(types) == 1 {
+		w.typ = title(provider, types[0])
+		fmt.Fprintf(w, "\n## %s\n\n%s\n\n", w.typ, summary(types[0]))
+		w.arguments(types[0])
+		return
+	}
+	isCommonRow := func(row Row) bool {
+		return allHave(types, func(typ Type) []Row { return typ.Rows }, func(other Row) bool { return rowText(other) == rowText(row) })
+	}
+	isCommonRead := func(read Read) bool {
+		return allHave(types, func(typ Type) []Read { return typ.Reads }, func(other Read) bool { return other.From == read.From && other.To == read.To })
+	}
+	w.typ = "the types that move to " + code(types[0].To)
+	fmt.Fprintf(w, "\n## Types that move to %s\n\n", code(types[0].To))
+	w.arguments(Type{
+		Rows:  slices.DeleteFunc(slices.Clone(types[0].Rows), func(row Row) bool { return !isCommonRow(row) }),
+		Reads: slices.DeleteFunc(slices.Clone(types[0].Reads), func(read Read) bool { return !isCommonRead(read) }),
+	})
+	for _, typ := range types {
+		w.typ = title(provider, typ)
+		fmt.Fprintf(w, "\n### %s\n\n", w.typ)
+		typ.Rows, typ.Reads = slices.DeleteFunc(slices.Clone(typ.Rows), isCommonRow), slices.DeleteFunc(slices.Clone(typ.Reads), isCommonRead)
+		w.arguments(typ)
+	}
+}
+
+func allHave[T any](types []Type, list func(Type) []T, matches func(T) bool) bool {
+	return !slices.ContainsFunc(types, func(typ Type) bool { return !slices.ContainsFunc(list(typ), matches) })
+}
+
+// rowText returns a row as a page shows it.
+func rowText(row Row) string {
+	w := &writer{shown: map[string]string{}}
+	w.block(each(row), "", "", "")
+	return w.String()
+}
+
+func (w *writer) arguments(typ Type) {
+	w.block(typ.Rows, "", "", "")
+	if paths := resets(typ.Resets+" "+typ.RecentResets, typ.Rows); paths != "" {
+		w.WriteString("- **§**: " + paths + "\n")
+	}
+	w.reads(typ)
+	w.edits(typ)
 }
 
 // lookup returns the table row of a data source.
@@ -182,7 +230,7 @@ type writer struct {
 	strings.Builder
 	// typ is the title of the current type.
 	typ string
-	// shown maps the arguments of a block to where they were first shown.
+	// shown maps the arguments of a block, and each one with a remark, to where they were first shown.
 	shown map[string]string
 }
 
@@ -201,7 +249,10 @@ func (w *writer) block(rows []Row, there, here, remark string) {
 			unneeded = append(unneeded, strings.Split(row.From, "|")...)
 		} else if text, remark := argument(row, there != "" && here == ""); remark == "" {
 			plain = append(plain, text)
+		} else if names, _, _ := strings.Cut(text, " ("); w.shown[text+remark] != "" {
+			plain = append(plain, names+" (as above)")
 		} else {
+			w.shown[text+remark] = w.typ + there
 			remarked = append(remarked, text+": "+remark)
 		}
 	}
@@ -363,7 +414,7 @@ func (w *writer) edits(typ Type) {
 	if typ.Role != Guest {
 		return
 	}
-	w.WriteString("- **A change replaces the guest**; here, unless it is a change of the seed, only with `replace = \"auto\"`\n")
+	w.WriteString("- **A change replaces the guest**\n")
 	for edit, where := range []string{Replaces: "in both providers", ReplacedThere: "only there", ReplacesHere: "only here", AtCreation: "only here, so the converter writes `ignore_changes`"} {
 		if paths := pathsWith(typ.Rows, "", Edit(edit)); where != "" && len(paths) > 0 {
 			fmt.Fprintf(w, "  - %s: %s\n", where, code(slices.Compact(paths)...))

@@ -112,6 +112,16 @@ func optional(unset expr.Expr, names string) []Row {
 	return all
 }
 
+// clearing is same for arguments whose "" removes what a clone inherits.
+func clearing(names string) []Row {
+	all := optional(empty, names)
+	for i := range all {
+		all[i].Clears = true
+	}
+	all[0].Doc = "in a clone, `\"\"` for this or another snippet removes that of the template, as in bpg since 0.117"
+	return all
+}
+
 // off is same for arguments that the old provider turns off in a clone.
 func off(names string) []Row {
 	all := same(names)

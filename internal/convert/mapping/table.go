@@ -158,6 +158,8 @@ type Row struct {
 	With []string
 	// Unset are the values by which the old provider means "not set".
 	Unset []expr.Expr
+	// Clears is set if "" removes a clone's inherited value, in both providers. For other guests, Unset applies.
+	Clears bool
 	// Default is the old provider's default, in this provider's terms.
 	Default expr.Expr
 	// OurDefault is this provider's default for an argument whose value the old provider kept if it was omitted.
@@ -215,6 +217,8 @@ type Source interface {
 	IsDiskImage() bool
 	// IsRawImage reports whether the names in the state show that image to be raw.
 	IsRawImage() bool
+	// Borrowed returns the id of the proxmox_volume that the row's path_in_datastore names, or "".
+	Borrowed() expr.Expr
 	// Note reports something to review.
 	Note(message string)
 	// Differs reports that a later edit, or a new guest, does not do what it did before.

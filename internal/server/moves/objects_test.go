@@ -31,6 +31,8 @@ func TestMoveObjectsPlanEmpty(t *testing.T) {
 		{"acl", "acl", `{"path": "/", "role_id": "Look", "token_id": "ann@pve!ci"}`, object{"path": "/", "role": "Look", "principal": "ann@pve!ci"}},
 		{"network_linux_bridge", "network_interface", `{"id": "pve1:vmbr7", "node_name": "pve1", "name": "vmbr7"}`, object{"node": "pve1", "name": "vmbr7", "bridge": object{}}},
 		{"network_linux_vlan", "network_interface", `{"node_name": "pve1", "name": "vmbr0.7"}`, object{"node": "pve1", "name": "vmbr0.7", "vlan": object{"interface": "vmbr0", "id": 7}}},
+		{"network_ovs_bridge", "network_interface", `{"node_name": "pve1", "name": "vmbr8"}`, object{"node": "pve1", "name": "vmbr8", "ovs_bridge": object{}}},
+		{"network_ovs_intport", "network_interface", `{"node_name": "pve1", "name": "store0"}`, object{"node": "pve1", "name": "store0", "ovs_port": object{"bridge": "vmbr8"}}},
 		{"storage_directory", "storage", `{"id": "files"}`, object{"name": "files", "content": []any{"iso"}, "dir": object{"path": "/srv/files"}}},
 		{"ceph_pool", "ceph_pool", `{"id": "pve1/fast", "name": "fast", "pool_id": 2, "target_size": null}`, object{"name": "fast"}},
 		{"storage_rbd", "storage", `{"id": "fast"}`, object{"name": "fast", "rbd": object{"pool": "fast"}}},

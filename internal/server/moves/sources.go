@@ -77,6 +77,7 @@ var sources = map[string]source{
 	"node_disk_zfs": {to: "proxmox_zfs_pool", id: joined("node_name", "name")},
 
 	"network_linux_bridge": bpgInterface, "network_linux_vlan": bpgInterface, "network_linux_bond": bpgInterface,
+	"network_ovs_bridge": bpgInterface, "network_ovs_bond": bpgInterface, "network_ovs_intport": bpgInterface,
 
 	"storage_cifs": bpgStorage, "storage_directory": bpgStorage, "storage_lvm": bpgStorage, "storage_lvmthin": bpgStorage,
 	"storage_nfs": bpgStorage, "storage_pbs": bpgStorage, "storage_zfspool": bpgStorage, "storage_rbd": bpgStorage, "storage_cephfs": bpgStorage,
