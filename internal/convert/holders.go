@@ -23,7 +23,7 @@ type heldDisk struct{ slot, name string }
 var (
 	volumeOfVM = regexp.MustCompile(`["/]vm-([0-9]+)-[^/]+$`)
 	// pathOfVolume matches what [scope.readHeldDisks] writes for path_in_datastore.
-	pathOfVolume = regexp.MustCompile(`^split\(":", (proxmox_volume\..+\.volume_id)\)\[1\]$`)
+	pathOfVolume = regexp.MustCompile(`^split\(":", (.+\.volume_id)\)\[1\]$`)
 	diskOrAll    = regexp.MustCompile(`\b(disk|all)\b`)
 )
 
@@ -181,33 +181,51 @@ func (s scope) importHeld(res *resource, disk heldDisk) {
 }
 
 // readHeldDisks rewrites a reference to the disks of a holder's instance. It returns "" for what a volume lacks.
-func (s scope) readHeldDisks(node hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
-	key, isPlain := strings.CutPrefix(string(base), res.newAddress())
-	if !isPlain && len(res.held) > 1 {
+func (s scope) readHeldDisks(reference hclsyntax.Expression, res *resource, base expr.Expr, path []step) expr.Expr {
+	disks := s.heldDisks(res, base)
+	if len(disks) == 0 || (len(path) > 2 && disks[0].find(path[2].name) == nil) {
 		return ""
 	}
-	var names []string
-	objects := make([]expr.Expr, len(res.held))
-	for i, disk := range res.held {
-		volume, object := base, []expr.Expr{"interface = " + expr.String(disk.slot)}
-		if isPlain {
-			volume = expr.Expr(res.volumeAddress(disk) + key)
+	if len(path) < 3 {
+		s.report.note(reference.Range(), "disk: the elements have only the attributes "+strings.Join(disks[0].keys, ", "))
+	}
+	objects := make([]expr.Expr, len(disks))
+	for i, disk := range disks {
+		objects[i] = expr.Expr("{ " + strings.Join(disk.lines(), ", ") + " }")
+		switch {
+		case len(path) == 1 || path[1].name != strconv.Itoa(i):
+		case len(path) == 2:
+			return objects[i]
+		default:
+			return disk.find(path[2].name).value + s.stepsText(path[3:])
 		}
-		names = []string{"interface"}
+	}
+	return "[" + expr.Join(objects, ", ") + "]" + s.stepsText(path[1:])
+}
+
+// heldDisks returns the old attributes of the disks of a holder's instance, which has become its first volume.
+// It returns nil if the reference does not lead to the other volumes.
+func (s scope) heldDisks(res *resource, first expr.Expr) []*node {
+	key, hasKey := strings.CutPrefix(string(first), res.newAddress())
+	if first == "each.value" && s.owner != nil && s.owner.repetitionText() == "for_each="+res.address() {
+		key, hasKey = "[each.key]", true
+	}
+	if !hasKey && len(res.held) > 1 {
+		return nil
+	}
+	var disks []*node
+	for i, held := range res.held {
+		volume, disk := first, &node{}
+		if i > 0 {
+			volume = expr.Expr(res.volumeAddress(held) + key)
+		}
+		disk.at(0, "interface").set(expr.String(held.slot), false)
 		for _, field := range mapping.HeldDiskFields {
-			value := field.Form.Fill(expr.Facts{}, func(string) expr.Expr { return volume })
-			if len(path) == 3 && path[1].name == strconv.Itoa(i) && path[2].name == field.Name {
-				return value
-			}
-			names, object = append(names, field.Name), append(object, expr.Expr(field.Name)+" = "+value)
+			disk.at(0, field.Name).set(field.Form.Fill(expr.Facts{}, func(string) expr.Expr { return volume }), false)
 		}
-		objects[i] = "{\n" + expr.Join(object, "\n") + "\n}"
+		disks = append(disks, disk)
 	}
-	if len(path) > 2 && !slices.Contains(names, path[2].name) {
-		return ""
-	}
-	s.report.note(node.Range(), "disk: the elements have only the attributes "+strings.Join(names, ", "))
-	return "[\n" + expr.Join(objects, ",\n") + ",\n]" + s.stepsText(path[1:])
+	return disks
 }
 
 // readMountedVolume rewrites a reference to the volume of a container's mount point, or returns "".

@@ -41,10 +41,15 @@ func TestFormsOfABorrowedDisk(t *testing.T) {
 		`disk {; interface = "scsi1"; path_in_datastore = "vm-410-disk-0"; }`: `scsi1 = { volume = "local-lvm:vm-410-disk-0",`,
 		`dynamic "disk" {; for_each = @vm.data.disk; content {; interface = "scsi${disk.key + 1}"; datastore_id = disk.value.datastore_id; ` +
 			`path_in_datastore = disk.value.path_in_datastore; size = disk.value.size; }; }`: `{ volume = "${disk.datastore_id}:${disk.path_in_datastore}",`,
+		`for_each = @vm.data; disk {; interface = "scsi1"; path_in_datastore = each.value.disk[1].path_in_datastore; }`: `volume = proxmox_volume.data_scsi1[each.key].volume_id,`,
 		`dynamic "disk" {; for_each = [{ path = null }, { path = "vm-410-disk-0" }]; content {; interface = "scsi${disk.key}"; ` +
 			`path_in_datastore = disk.value.path; }; }`: `size_gib = disk.path == null ? 8 : null`,
 	} {
-		got := convertHolder(t, holderDisks, borrower, storedHolder)
+		holder := holderDisks
+		if strings.HasPrefix(borrower, "for_each") {
+			holder += `; for_each = toset(["a"]); name = each.key`
+		}
+		got := convertHolder(t, holder, borrower, storedHolder)
 		expect(t, got.files["main.tf"]+got.report, want, "!to do")
 	}
 }
