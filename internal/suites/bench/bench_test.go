@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -120,50 +117,6 @@ func (d *driver) refresh(b *testing.B, guests []proxmox.Guest, agent bool) {
 			return err
 		})(ctx))
 	}, nil)
-}
-
-// BenchmarkContainers creates a hundred containers and plans them.
-func BenchmarkContainers(b *testing.B) {
-	d := newComparison(b, setup{speed: swift, n: 100, unit: "container"})
-	bare := d.bare()
-	d.apply(b, "create", `
-resource "proxmox_container" "many" {
-  count       = 100
-  hostname    = "bench-${count.index}"
-  template    = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
-  root_volume = { storage = "local-lvm", size_gib = 1 }
-  network     = { net0 = { bridge = "vmbr0", ipv4 = { address = "10.99.0.60/24" } } }
-}
-`, nil)
-	d.plan(b, "plan", each(firstID, d.n, func(ctx context.Context, vmid int) error {
-		return bare.get(ctx, "/nodes/%s/lxc/%d/pending", node, vmid)
-	}))
-}
-
-// BenchmarkFirewall creates a list of 200 rules, plans it, and inserts one more in the middle.
-func BenchmarkFirewall(b *testing.B) {
-	d := newDriver(b, setup{speed: swift, n: 1, unit: "list"})
-	rules := make([]string, 200)
-	for i := range rules {
-		rules[i] = fmt.Sprintf(`{ direction = "in", action = "ACCEPT", protocol = "tcp", destination_port = "%d" }`, 1000+i)
-	}
-	group := func(rules []string) string {
-		return fmt.Sprintf(`
-resource "proxmox_firewall" "group" {
-  scope   = { security_group = "bench" }
-  foreign = true
-  rules   = [%s]
-}
-`, strings.Join(rules, ",\n"))
-	}
-	bare := d.bare()
-	must(b, bare.call(b.Context(), http.MethodPost, "/cluster/firewall/groups", url.Values{"group": {"bare"}}, nil))
-	insert := func(ctx context.Context, _ int) error {
-		return bare.call(ctx, http.MethodPost, "/cluster/firewall/groups/bare", url.Values{"type": {"in"}, "action": {"ACCEPT"}, "enable": {"1"}}, nil)
-	}
-	d.apply(b, "create", group(rules), each(0, len(rules), insert))
-	d.plan(b, "plan", func(ctx context.Context) error { return bare.get(ctx, "/cluster/firewall/groups/bare") })
-	d.apply(b, "insert", group(slices.Insert(rules, 100, `{ direction = "in", action = "DROP", protocol = "udp" }`)), each(0, 1, insert))
 }
 
 // BenchmarkRealPace creates and destroys thirty stopped VMs on a lab whose tasks take as long as
