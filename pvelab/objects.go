@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"terraform-provider-proxmox/pvelab/internal/sectiontypes"
 )
@@ -210,13 +211,14 @@ func (k *objectKind) fileToRead(c *call) *objectFile {
 
 func (k *objectKind) listAll(c *call) (any, error) {
 	file, out := k.fileToRead(c), []map[string]any{}
+	digest := sync.OnceValue(file.digest)
 	for _, id := range file.order {
 		conf := k.find(file, id)
 		otherType := c.params.has("type") && c.params.str("type") != conf.str("type")
 		if conf == nil || otherType || k.visible != nil && !k.visible(c, id, conf) {
 			continue
 		}
-		entry := k.show(c, file, id)
+		entry := k.show(c, file, id, digest)
 		entry[k.key] = id
 		if k.listed != nil {
 			k.listed(c, id, entry)
@@ -231,19 +233,19 @@ func (k *objectKind) readOne(c *call) (any, error) {
 	if k.find(file, id) == nil {
 		return nil, k.notFound(http.MethodGet, id)
 	}
-	return k.show(c, file, id), nil
+	return k.show(c, file, id, file.digest), nil
 }
 
 // show formats an object with the JSON types from the schema. Only the configuration has a digest,
 // not a view.
-func (k *objectKind) show(c *call, file *objectFile, id string) map[string]any {
+func (k *objectKind) show(c *call, file *objectFile, id string, digest func() string) map[string]any {
 	out := k.typed(c, k.find(file, id))
 	if k.named {
 		out[k.key] = id
 	}
 	if k.withDigest {
 		if out["digest"] = nil; file == c.lab.objectFile(k.file) {
-			out["digest"] = file.digest()
+			out["digest"] = digest()
 		}
 	}
 	if k.shown != nil {
