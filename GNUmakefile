@@ -17,7 +17,7 @@ TESTFLAGS ?=
 
 # The timeout for one package's tests, and so the bound of every wait in them. It is meant to catch
 # hangs: on the lab, the slowest package takes a third of it on a busy machine.
-TIMEOUT ?= $(if $(PROXMOX_ENDPOINT)$(filter bench,$(MAKECMDGOALS)),6h,45m)
+TIMEOUT ?= $(if $(PROXMOX_ENDPOINT)$(filter bench-cli,$(MAKECMDGOALS)),6h,45m)
 
 .DEFAULT_GOAL := help
 
@@ -114,12 +114,16 @@ docs-check: ## Fail if docs/ is out of date, or if a link of any page is broken
 	scripts/docs.sh bin/docs
 	diff -ru docs bin/docs
 
-# BENCH narrows the benchmarks, as -bench of go test does.
+# BENCH narrows the rows or the benchmarks, as -run and -bench of go test do.
 BENCH ?= .
 
 .PHONY: bench
-bench: ## Measure calls, bytes and times against a bare loop (VMS=100 for one size, BESIDE=revision to compare)
-	scripts/with-cli.sh go test -timeout $(TIMEOUT) -bench '$(BENCH)' -benchtime 1x ./internal/suites/bench
+bench: ## Print the requests, CPU time and memory of every type, beside its fewest calls (BENCH=user for some rows)
+	cd internal/suites/bench && go test -timeout $(TIMEOUT) -run 'TestCosts/$(value BENCH)' -report
+
+.PHONY: bench-cli
+bench-cli: ## Time VMs with a real CLI against a bare loop (VMS=100 for one size, BESIDE=revision to compare)
+	scripts/with-cli.sh go test -timeout $(TIMEOUT) -run '^$$' -bench '$(BENCH)' -benchtime 1x ./internal/suites/bench
 
 .PHONY: set-owner
 set-owner: ## Set the GitHub account in the provider's address and in all links (OWNER=name)

@@ -104,8 +104,11 @@ func printReport(out io.Writer, all []growth, cpu map[string]time.Duration) {
 	columns := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(columns, "row\toperation\tsize\tbeside\trequests\tcalls\tfewest\ttimes\trounds\tsimulated\tCPU\tallocated")
 	var notes []string
+	worst := map[[2]string]float64{}
 	for _, g := range all {
 		for _, r := range []result{g.usual, g.tenfold} {
+			key := [2]string{r.row, r.operation}
+			worst[key] = max(worst[key], r.times())
 			fmt.Fprintf(columns, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%.2f\t%d\t%.1f s\t%d ms\t%.1f MiB\n", r.row, r.operation, r.size, r.unrelated,
 				r.requests, r.calls, r.fewest, r.times(), r.rounds, r.simulated.Seconds(), cpu[r.label()].Milliseconds(), r.allocated/(1<<20))
 		}
@@ -118,7 +121,10 @@ func printReport(out io.Writer, all []growth, cpu map[string]time.Duration) {
 	}
 	for _, r := range table() {
 		for operation, excepted := range r.exceptions {
-			notes = append(notes, fmt.Sprintf("Exception: %s of %s may take %g times its fewest calls. %s", operation, r.name(), excepted.times, excepted.reason))
+			if times, hasRun := worst[[2]string{r.name(), operation}]; hasRun {
+				notes = append(notes, fmt.Sprintf("Exception: %s of %s takes up to %.1f times its fewest calls, and may take %g. %s",
+					operation, r.name(), times, excepted.times, excepted.reason))
+			}
 		}
 	}
 	slices.Sort(notes)

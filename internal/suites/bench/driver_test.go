@@ -72,7 +72,7 @@ func must(b *testing.B, err error) {
 func newDriver(b *testing.B, s setup) *driver {
 	b.Helper()
 	if os.Getenv("TF_CLI_PATH") == "" {
-		b.Skip("TF_CLI_PATH is not set: run make bench")
+		b.Skip("TF_CLI_PATH is not set: run make bench-cli")
 	}
 	return driverOf(b, build(b, "../../..", "provider"), s)
 }

@@ -1,4 +1,4 @@
-// Command bench wraps the provider in this directory's benchmarks. It runs $BENCH_PROVIDER, and
+// Command bench wraps the provider in the benchmarks with a CLI. It runs $BENCH_PROVIDER, and
 // then appends a line to the file $BENCH_USAGE with the provider's CPU time in nanoseconds and its
 // peak memory in bytes. Only a parent process can separate these from the CLI's own. README.md
 // explains the benchmarks.

@@ -129,7 +129,7 @@ func networkRows() []row {
 	}
 	return []row{
 		{
-			kind: "network_interface", size: 5, prepare: addPort, edit: recomment,
+			kind: "network_interface", prepare: addPort, edit: recomment,
 			config: func(_ *world, i int) o {
 				return objecttest.With(vlan(i), o{"node": node, "name": fmt.Sprint("eth1.", i+2)})
 			},

@@ -24,7 +24,7 @@ func table() []row {
 type row struct {
 	// kind is the resource type without the provider's name. variant tells its rows apart.
 	kind, variant string
-	// size is the usual size. It defaults to 10.
+	// size is the usual size. It defaults to 5.
 	size int
 	// sizedBy is what the size counts.
 	sizedBy unit
@@ -104,7 +104,7 @@ func (r row) name() string { return variantOf(r.kind, r.variant) }
 
 func variantOf(kind, variant string) string { return strings.TrimSuffix(kind+"+"+variant, "+") }
 
-func (r row) usualSize() int { return cmp.Or(r.size, 10) }
+func (r row) usualSize() int { return cmp.Or(r.size, 5) }
 
 // set returns a configuration that is the same for all resources.
 func set(config o) func(*world, int) o { return func(*world, int) o { return config } }
