@@ -63,8 +63,13 @@ func (s *Server) listed(t testing.TB, name string, result tfprotov6.ListResource
 func (s *Server) identitySchema(t testing.TB, name string) *tfprotov6.ResourceIdentitySchema {
 	t.Helper()
 
-	schemas, err := s.server.GetResourceIdentitySchemas(t.Context(), &tfprotov6.GetResourceIdentitySchemasRequest{})
-	Must(t, err)
+	schemas := s.identities.Load()
+	if schemas == nil { // The CLI asks once too.
+		var err error
+		schemas, err = s.server.GetResourceIdentitySchemas(t.Context(), &tfprotov6.GetResourceIdentitySchemasRequest{})
+		Must(t, err)
+		s.identities.Store(schemas)
+	}
 	if errors := Diagnostics(schemas.Diagnostics).Errors(); len(errors) != 0 {
 		t.Fatalf("the provider's identities are not valid: %s", errors)
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/provider"
@@ -43,6 +44,8 @@ type Server struct {
 	block *tfprotov6.DynamicValue
 	// withoutDecoys are the schemas of the server that [Server.AddDecoys] wraps.
 	withoutDecoys *tfprotov6.GetProviderSchemaResponse
+	// identities is nil until a test needs an identity.
+	identities atomic.Pointer[tfprotov6.GetResourceIdentitySchemasResponse]
 	// lab is the last lab that the provider was configured for, or nil.
 	lab *Lab
 }
