@@ -226,6 +226,11 @@ func (h *health) probe(ctx context.Context, node string, suspected condition, pa
 
 // skip returns why a request is not sent, or nil. The error satisfies [apierrors.IsUnavailable].
 func (h *health) skip(req *http.Request) error {
+	return h.skipGiven(req, h.examine(req.Context(), targetNode(req)))
+}
+
+// skipGiven is [health.skip] for a condition of the request's node that the caller has read.
+func (h *health) skipGiven(req *http.Request, found condition) error {
 	node, blocking, isPatient := targetNode(req), blockingTarget(apiPath(req)), persists(req)
 	// A limit below a millisecond means none, so a single failure counts as an outage.
 	endpointLimit := h.c.RetryLimit().Truncate(time.Millisecond)
@@ -236,7 +241,7 @@ func (h *health) skip(req *http.Request) error {
 	if isPatient {
 		limit *= 2 // A third attempt could block the last of pvedaemon's workers, which the start of the guest needs.
 	}
-	switch found := h.examine(req.Context(), node); {
+	switch {
 	case found.isHung(), found == offline && isRead(req):
 		return skipped(req, node, apierrors.ErrUnresponsive)
 	case !isRead(req):

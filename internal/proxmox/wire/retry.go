@@ -219,7 +219,9 @@ func (t *retryTransport) shouldGiveUp(req *http.Request, err error) bool {
 		t.health.set(nodesPath+node, offline)
 		return true
 	}
-	return t.health.skip(req) != nil && (!persists(req) || !t.health.outageOf(node).isHung())
+	found := t.health.examine(req.Context(), node) // A probe may change it at any moment, so it is read once.
+	waitsForNode := persists(req) && found.isHung()
+	return !waitsForNode && t.health.skipGiven(req, found) != nil
 }
 
 func (t *retryTransport) retryable(req *http.Request, err error) bool {
