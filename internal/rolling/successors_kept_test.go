@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -98,11 +99,10 @@ resource "proxmox_vm" "web" {
 				acctest.OutputContains(t, output, "terraform_data.record: Destruction complete", "2 destroyed")
 				acctest.MustRun(t, workspace, "apply", "-auto-approve")
 			} else {
-				// While v2 boots, its refresh takes longer than the plan of v1 waits to learn that v2 is destroyed too.
-				ping := fmt.Sprintf("/nodes/%s/qemu/%d/agent/ping", target.Node, target.First+1)
-				acctest.Eventually(t, "the guest agent of v2 responds", func() bool {
-					return target.Hand.Call(t.Context(), http.MethodPost, ping, nil, nil) == nil
-				})
+				if target.Lab != nil { // The plan of v1 has to outlast the refresh of v2, to learn that v2 is destroyed too.
+					slow := fmt.Sprintf("/nodes/%s/qemu/%d/(pending|config)", target.Node, target.First+1)
+					labtest.Inject(t, target.Lab, pvelab.Fault{Method: http.MethodGet, Path: slow, Delay: speed * 2 * time.Second})
+				}
 				if output, err := workspace.Apply(t.Context()); err != nil { // The CLI no longer puts a destroy last once it has failed.
 					acctest.OutputContains(t, output, keptForSuccessor, "takes one more apply")
 					acctest.MustRun(t, workspace, "apply", "-auto-approve")

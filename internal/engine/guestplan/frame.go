@@ -49,6 +49,9 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	if d == nil {
 		return
 	}
+	if d.Client != nil {
+		d.Data.Run().RecordReading(ctx)
+	}
 	d.trackReplacement(ctx, r)
 	if d.FollowsDestroy {
 		ctx, cancel = context.WithTimeout(unbounded, max(r.Data.Timeouts.Read, r.Data.Timeouts.Create))

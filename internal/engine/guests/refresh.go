@@ -76,6 +76,7 @@ func (r *Resource) BeginInspection(ctx context.Context, req resource.ReadRequest
 	if diags.HasError() {
 		return ctx, nil, cancel
 	}
+	r.Data.Run().RecordReading(ctx)
 	// The running tasks are read before the guest. In the other order, the task could end between the two reads, and
 	// incomplete settings would pass for complete.
 	isConfiguring := r.Kind.isBeingConfigured(ctx, client, state)

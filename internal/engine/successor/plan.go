@@ -42,7 +42,7 @@ func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.D
 // run's plan for the guest of that name. isPlanned reports whether there is such a plan.
 func asPlanned(ctx context.Context, r *guests.Resource, recorded Guest) (_ Guest, isPlanned bool) {
 	var planned run.Named
-	r.Data.Run().Await(ctx, func() bool {
+	r.Data.Run().AwaitPlan(ctx, func() bool {
 		planned, isPlanned = r.Data.Run().Named(nameOf(r.Kind, recorded.Name))
 		return isPlanned
 	})

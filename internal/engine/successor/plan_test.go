@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -28,8 +27,6 @@ func (s *scene) planGuest(name string, vmid int, isReplaced bool) (diags diag.Di
 
 func (s *scene) planRemoval(t *testing.T) {
 	t.Helper()
-	// The run's one wait for other plans passes on the fake clock.
-	synctest.Test(t, func(t *testing.T) { s.resource.Data.Run().Await(t.Context(), func() bool { return false }) })
 	PlanRemoval(t.Context(), s.resource, s.state, resource.ModifyPlanRequest{Private: s.plan.Private}, &s.plan)
 }
 

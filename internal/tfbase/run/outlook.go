@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 )
@@ -84,10 +83,5 @@ func (r *Run) RecordWork(ctx context.Context, vmid int) {
 // may have queued these guests behind others, but it may also hold them back until the caller returns.
 func (r *Run) AwaitWork(ctx context.Context, vmids []int) {
 	isDue := func(vmid int) bool { return !r.Guest(vmid).IsApplied }
-	for idle := 0; idle < waitSteps && slices.ContainsFunc(vmids, isDue) && ctx.Err() == nil; idle++ {
-		if r.working.Load() > 0 {
-			idle = 0
-		}
-		time.Sleep(waitStep)
-	}
+	awaitWhileBusy(ctx, &r.working, func() bool { return !slices.ContainsFunc(vmids, isDue) })
 }

@@ -27,6 +27,8 @@ type Run struct {
 	hasTimedOut atomic.Bool
 	// working counts the guests that the apply is changing or destroying.
 	working atomic.Int64
+	// reading counts the guests that are being refreshed, or planned other than for a destroy.
+	reading atomic.Int64
 }
 
 // current is shared by the branches of a store, so that guests and templates see each other.
@@ -128,6 +130,29 @@ func (r *Run) Await(ctx context.Context, isAllowed func() bool) bool {
 		time.Sleep(waitStep)
 	}
 	return true
+}
+
+// RecordReading records that a guest is being refreshed or planned, until the context ends.
+func (r *Run) RecordReading(ctx context.Context) {
+	r.reading.Add(1)
+	context.AfterFunc(ctx, func() { r.reading.Add(-1) })
+}
+
+// AwaitPlan waits until another guest is planned, or the run has refreshed and planned no guest for a second. So it
+// outlasts a slow refresh, also of the guests that the CLI has queued first. Only the plan of a destroy may call it,
+// because any other plan would wait for itself.
+func (r *Run) AwaitPlan(ctx context.Context, isPlanned func() bool) {
+	awaitWhileBusy(ctx, &r.reading, isPlanned)
+}
+
+// awaitWhileBusy waits until isDone, or until busy has been 0 for a second.
+func awaitWhileBusy(ctx context.Context, busy *atomic.Int64, isDone func() bool) {
+	for idle := 0; !isDone() && idle < waitSteps && ctx.Err() == nil; idle++ {
+		if busy.Load() > 0 {
+			idle = 0
+		}
+		time.Sleep(waitStep)
+	}
 }
 
 // Deferred has the warnings that wait for the plan of a later resource. With -replace and replace_triggered_by,
