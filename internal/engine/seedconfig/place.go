@@ -74,7 +74,7 @@ func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser)
 }
 
 // Lookup returns an image as its storage lists it. If the image or the storage does not exist, the
-// size is 0.
+// size is 0. A storage that is offline or disabled is an error.
 func Lookup(ctx context.Context, client *proxmox.Client, node, volid string) (proxmox.Volume, error) {
 	storage, _, err := codec.SplitVolID(volid)
 	if err != nil {

@@ -80,7 +80,7 @@ var (
 	textNoProcess = lazyregexp.New(`^Agent error: (PID \S+ does not exist|Invalid parameter 'pid')`)
 	textVMStopped = lazyregexp.New(`^VM \d+ (is )?not running`)
 
-	textNoStorage = lazyregexp.New(`storage '[^']*' (does not exist|is disabled|is not available on node|is not online)` +
+	textNoStorage = lazyregexp.New(`storage '[^']*' (does not exist|is not available on node)` +
 		`|\bNo such storage\b`)
 	textContentRefused = lazyregexp.New(`does not support (vm images|container directories|'[^']*' content|content[- ]type)` +
 		`|does not allow content type|content type '[^']*' is not available` +
@@ -379,7 +379,7 @@ func MayHaveExecuted(err error) bool {
 // IsNoAgentFile reports whether the file that the agent was asked to read does not exist.
 func IsNoAgentFile(err error) bool { return matchesAny(reasons(err), textNoAgentFile) }
 
-// IsNoStorage reports whether a storage does not exist, is unavailable on the node, or is disabled.
+// IsNoStorage reports whether a storage does not exist, or is restricted to other nodes. See also [IsStorageInactive].
 func IsNoStorage(err error) bool { return matchesAny(texts(err), textNoStorage) }
 
 // IsContentRefused reports whether a storage does not accept the content type.

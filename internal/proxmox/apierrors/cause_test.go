@@ -120,6 +120,8 @@ var unrecorded = []string{
 	`snapshot feature is not available`,
 	`Custom cputype '[^']*' not found`,
 	`custom CPU model '[^']*' does not exist`,
+	`storage '[^']*' is not online`,
+	`unable to activate storage '`,
 }
 
 // TestTextsAreRecorded requires a recording for each text that this package matches.
@@ -138,7 +140,7 @@ func TestTextsAreRecorded(t *testing.T) {
 		textNoWorker, textInterrupted, textRunning, textStillRunning, textPaused, textSameSize, textNeedsRestart, textStopped, textAgent, textAgentRefused, textNoTicket, textCSRF, textNoAgentFile, textUnknownParam,
 		textNoStorage, textContentRefused, textVNetNotApplied, textNoBridge, textNoSpace, textStorageDead, textNoLogicalVolume, textShrinking, textReplicated,
 		textFileTaken, textDirectoryMissing, textChecksum, textAgentDisabled, textAgentSilent, textNoProcess, textVMStopped, textHAError, textNoSnapshots,
-		textNoCPUModel, textUnseenVolume,
+		textNoCPUModel, textUnseenVolume, textStorageDisabled, textStorageOffline,
 	} {
 		for _, alternative := range alternatives(pattern.String()) {
 			if !matchesAny(said, lazyregexp.New(alternative)) {

@@ -50,5 +50,6 @@ func IsWordedByPVE(reason string) bool {
 	return slices.ContainsFunc([]*lazyregexp.Regexp{
 		textServer, textRejected, textPermission, textRootOnly, textNotFound, textExists, textLocked, textLockTimeout, textDigest, textNoNode,
 		textNoQuorum, textNoWorker, textInterrupted, textRunning, textStopped, textAgent, textAgentRefused, textNoStorage,
+		textStorageDisabled, textStorageOffline,
 	}, func(text *lazyregexp.Regexp) bool { return text.MatchString(reason) })
 }

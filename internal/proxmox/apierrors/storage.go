@@ -74,5 +74,18 @@ var textNoTemporaryFile = lazyregexp.New(`write to temporary file failed`)
 // a task copies it to the storage. The response does not always have the reason.
 func IsUploadNotBuffered(err error) bool { return matchesAny(reasons(err), textNoTemporaryFile) }
 
-// IsDeletedStorage reports whether a storage does not exist, as opposed to being disabled or unavailable.
+var (
+	textStorageDisabled = lazyregexp.New(`storage '[^']*' is disabled`)
+	textStorageOffline  = lazyregexp.New(`storage '[^']*' is not online|unable to activate storage '`)
+)
+
+// IsStorageDisabled reports whether a storage is turned off in the cluster's configuration.
+func IsStorageDisabled(err error) bool { return matchesAny(texts(err), textStorageDisabled) }
+
+// IsStorageInactive reports whether a storage is disabled or offline, which proves nothing about its content.
+func IsStorageInactive(err error) bool {
+	return IsStorageDisabled(err) || matchesAny(texts(err), textStorageOffline)
+}
+
+// IsDeletedStorage reports whether a storage does not exist, as opposed to being restricted to other nodes.
 func IsDeletedStorage(err error) bool { return IsNoStorage(err) && IsNotFound(err) }

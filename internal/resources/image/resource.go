@@ -149,7 +149,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	volid := state.VolumeID.ValueString()
 	found, there, err := client.View.File(ctx, state.Node.ValueString(), volid)
 	switch {
-	case apierrors.IsUnavailable(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
+	case apierrors.IsUnavailable(err), apierrors.IsStorageInactive(err), apierrors.IsNoStorage(err) && !apierrors.IsNotFound(err):
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, volid, err)
 	case err != nil && !apierrors.IsNotFound(err):
 		explain.AddError(&resp.Diagnostics, "read "+volid, err)

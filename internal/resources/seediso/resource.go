@@ -87,7 +87,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	size, ctime := int64(found.Size), int64(found.CTime)
 	written := privateCTime.Get(ctx, req.Private, &resp.Diagnostics)
 	switch {
-	case apierrors.IsUnavailable(err):
+	case apierrors.IsUnavailable(err), apierrors.IsStorageInactive(err):
 		r.Data.WarnNotRefreshed(&resp.Diagnostics, "the seed "+stored.VolID, err)
 	case err != nil:
 		explain.AddError(&resp.Diagnostics, "read the seed "+stored.VolID, err)

@@ -85,6 +85,11 @@ func leavesCustomizeSeed(ctx context.Context, client *proxmox.Client, state sett
 		return false
 	}
 	seeds, err := customizeSeeds(ctx, client, guest, storage)
-	explain.AddError(diags, "look for the seed of "+vmmodel.TemplateKind.Describe(state), err)
+	action := "look for the seed of " + vmmodel.TemplateKind.Describe(state)
+	if apierrors.IsStorageInactive(err) {
+		explain.AddWarning(diags, action, err)
+	} else {
+		explain.AddError(diags, action, err)
+	}
 	return err != nil || len(seeds) > 0
 }

@@ -23,7 +23,10 @@ func orphanedSeeds(ctx context.Context, client *proxmox.Client, state settings.D
 	places := seedPlaces(ctx, state, known, diags)
 	for _, place := range places {
 		images, err := client.Storage.Content(ctx, place.Node, place.Storage, "iso")
-		isReported := slices.ContainsFunc(known, func(each vmmodel.SeedImage) bool { return each.Node == apierrors.OfflineNode(err) })
+		isReported := slices.ContainsFunc(known, func(each vmmodel.SeedImage) bool {
+			name, _ := records.ParseSeed(each.VolID)
+			return each.Node == apierrors.OfflineNode(err) || (name.Storage == place.Storage && apierrors.IsStorageInactive(err))
+		})
 		if err != nil && !apierrors.IsNoStorage(err) && !isReported {
 			explain.AddWarningAs(diags, "Cannot search for seeds that an interrupted run left behind", "search for seeds of "+vmmodel.Kind.Describe(state)+" that an interrupted run left behind", err)
 		}

@@ -46,7 +46,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	unmoved := saved.Node == f.Inspection.Node && saved.CTime != 0
 	switch {
 	case err != nil:
-		explain.AddWarningAs(f.Diags, "Cannot read the seed; its last known state is kept", "read the seed "+volid+"; its last known state is kept", err)
+		explain.AddWarningAs(f.Diags, "Cannot read the seed; its last known state is kept", "read the seed "+volid, err)
 	case size == 0 && saved.Node != "" && saved.Node != f.Inspection.Node:
 		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", saved.Node, f.Inspection.Node)
 	case size == 0:
@@ -203,7 +203,7 @@ func leavesSeeds(ctx context.Context, f *guests.Refresh) bool {
 		names = append(names, each.VolID+" on "+each.Node)
 	}
 	f.Diags.AddWarning("A VM was deleted, but its seed still exists",
-		vmmodel.Kind.Describe(f.State)+" was deleted, but its seed still exists: "+
+		vmmodel.Kind.Describe(f.State)+" was deleted, but its seed still exists, or is on a storage that cannot be read: "+
 			strings.Join(names, "; ")+".\n\nThe VM stays in the state with the status \"gone\" until an apply replaces or destroys it, which deletes the seed.")
 	return true
 }

@@ -361,7 +361,7 @@ func missing(err error) (explanation, bool) {
 	case apierrors.IsNoStorage(err):
 		return explanation{
 			cause:  "the node has no such storage",
-			remedy: "The storage does not exist, is disabled, or is not available on this node. `pvesm status` on the node lists its storages.",
+			remedy: "The storage does not exist, or is restricted to other nodes. `pvesm status` on the node lists its storages.",
 		}, true
 	case apierrors.IsNoBridge(err):
 		return explanation{

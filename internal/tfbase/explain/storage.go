@@ -7,7 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
-// storageFailure explains errors of a storage that is slow, dead or lacks its pool or a feature.
+// storageFailure explains errors of a storage that is slow, dead, inactive or lacks its pool or a feature.
 func storageFailure(err error) (explanation, bool) {
 	switch {
 	case apierrors.IsStorageTimeout(err), apierrors.IsStorageDead(err):
@@ -15,6 +15,13 @@ func storageFailure(err error) (explanation, bool) {
 			cause: "the storage did not respond in time",
 			remedy: "Check it on the node with `pvesm status`, and apply again once it responds. The node may also be waiting for another " +
 				"of its storages, or be overloaded.",
+		}, true
+	case apierrors.IsStorageDisabled(err):
+		return explanation{cause: "the storage is disabled", remedy: "Enable it under Datacenter, Storage, or with `pvesm set <storage> --disable 0`."}, true
+	case apierrors.IsStorageInactive(err):
+		return explanation{
+			cause:  "the storage is offline",
+			remedy: "Check the storage's server or mount, and the node's connection to it. `pvesm status` on the node shows when it is active again.",
 		}, true
 	case apierrors.IsUploadNotBuffered(err):
 		return explanation{
