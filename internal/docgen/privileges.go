@@ -159,6 +159,7 @@ var pages = map[string]page{
 	"actions/proxmox_guest_command":   runsCommand,
 	"actions/proxmox_migrate":         {capabilities: []string{"vm.migrate", "container.migrate"}, timeouts: "`timeout` limits the migration."},
 	"actions/proxmox_rollback":        {capabilities: []string{"snapshot.rollback"}, timeouts: "`timeout` limits the rollback."},
+	"actions/proxmox_snapshot":        {capabilities: []string{"snapshot"}, timeouts: "`timeout` limits the snapshot."},
 	"actions/proxmox_vm_power":        {capabilities: []string{"vm.start", "vm.stop"}},
 }
 

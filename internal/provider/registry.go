@@ -99,6 +99,7 @@ func (p *proxmoxProvider) Actions(context.Context) []func() action.Action {
 		guest.NewBackup,
 		guest.NewMigrate,
 		guest.NewRollback,
+		guest.NewSnapshot,
 		guestcommand.NewAction,
 		power.NewVM,
 	}

@@ -1,5 +1,5 @@
 // Package guest implements the actions on managed VMs and containers: proxmox_backup,
-// proxmox_migrate and proxmox_rollback.
+// proxmox_migrate, proxmox_rollback and proxmox_snapshot.
 package guest
 
 import (

@@ -63,7 +63,9 @@ func (d *Draft) recordOutcome() {
 	case d.Creates():
 		d.Data.Run().RecordNew(d.Plan.VMID())
 	default:
-		d.Data.Run().RecordUpdate(d.Plan.VMID(), d.updateForHA())
+		update := d.updateForHA()
+		update.IsReconfigured = d.UpdatesInPlace() && (d.RunsReinstall || len(d.After().Wanted.Changed(d.Before().Wanted)) > 0)
+		d.Data.Run().RecordUpdate(d.Plan.VMID(), update)
 	}
 }
 

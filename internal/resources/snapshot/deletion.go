@@ -23,6 +23,7 @@ func (r *Resource) checkReplacement(ctx context.Context, req resource.ModifyPlan
 	if plan.VMID.Equal(state.VMID) && plan.Name.Equal(state.Name) {
 		return
 	}
+	r.warnOfEarlierUpdate(plan, diags) // The CLI hides the warnings of a replacement's second plan.
 	// A successor that is taken first makes the old snapshot an older one, and the CLI does not tell the order.
 	err := r.checkDeletion(ctx, state, diags)
 	if !errors.Is(err, volumes.ErrNewestTPMSnapshot) || !plan.VMID.Equal(state.VMID) {

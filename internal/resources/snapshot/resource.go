@@ -23,7 +23,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 var _ tfbase.Importable = (*Resource)(nil)
@@ -79,36 +78,26 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !use.Check(ctx, r.Data.Client, diags) {
 		return
 	}
-	if guest.Kind == guestconfig.KindContainer && plan.IncludeRAM.ValueBool() {
-		diags.AddAttributeError(path.Root("include_ram"), "Cannot include RAM in the snapshot of a container", "Remove include_ram: Proxmox VE saves the memory of VMs only.")
-	}
+	clustercheck.CheckSnapshotMemory(guest, plan.IncludeRAM.ValueBool(), diags)
 	if !plan.Name.IsUnknown() {
 		r.checkName(ctx, guest, plan, diags)
 	}
-	checkStorages(ctx, r.Data.Client.Planned(), guest, diags)
+	clustercheck.CheckSnapshotStorages(ctx, r.Data.Client.Planned(), guest, diags)
+	r.warnOfEarlierUpdate(plan, diags)
 }
 
-// checkStorages rejects a guest whose volumes cannot have snapshots, once the run has updated it.
-func checkStorages(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, diags *diag.Diagnostics) {
-	summary := fmt.Sprintf("Cannot create a snapshot of %s: its storage does not support snapshots", guest)
-	switch volume, isChanged := clustercheck.LacksSnapshotsAfterUpdate(ctx, client, guest.VMID); {
-	case volume != "":
-		diags.AddAttributeError(path.Root("vmid"), summary, "After this apply it has "+volume+". "+explain.NoSnapshotsRemedy)
-	case !isChanged:
-		if able, err := client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, guest.VMID); err != nil || able {
-			return
-		}
-		config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
-		if err != nil {
-			return // The apply reports the cause.
-		}
-		switch hostPath := volumes.CheckNoHostPath(config); {
-		case hostPath == nil:
-			diags.AddAttributeError(path.Root("vmid"), summary, explain.NoSnapshotsRemedy)
-		case run.Of(client.Facts).Guest(guest.VMID).Update == nil: // An update may remove the path first.
-			explain.AddAttributeError(diags, path.Root("vmid"), "create a snapshot of "+guest.String(), hostPath)
-		}
+// warnOfEarlierUpdate warns of a snapshot that is taken after its guest's update. The CLI applies in the order in which
+// it plans, so a snapshot that the guest depends on finds no update here.
+func (r *Resource) warnOfEarlierUpdate(plan model, diags *diag.Diagnostics) {
+	vmid := int(plan.VMID.ValueInt64())
+	guest := r.Data.Run().Guest(vmid)
+	awaitsChange := guest.Update != nil && guest.Update.IsReconfigured && !guest.IsApplied
+	if !awaitsChange || r.IsReplaced(vmid) {
+		return
 	}
+	diags.AddAttributeWarning(path.Root("vmid"), "A snapshot is taken after its guest is changed",
+		fmt.Sprintf("To be able to roll the change back, apply the snapshot first and the change afterwards, or trigger the action proxmox_snapshot with before_update. "+
+			"This plan also changes guest %d, and Terraform creates a snapshot only after the update of a guest that it refers to.", vmid))
 }
 
 // Create takes the snapshot.

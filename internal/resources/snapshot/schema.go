@@ -21,7 +21,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -39,16 +38,14 @@ type model struct {
 	Timeouts    timeouts.Value `tfsdk:"timeouts"`
 }
 
-// maxNameLength is the maximum length of a snapshot's name.
-const maxNameLength = 40
-
 // Schema defines the resource's schema.
 func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a snapshot of one of the provider's VMs or containers.\n\n" +
 			"A snapshot saves the guest's volumes and configuration, and the action `proxmox_rollback` restores them. It requires a storage with snapshots, such " +
 			"as LVM-thin, ZFS or Ceph, or files in the format `qcow2`. A snapshot is not a backup: it is on the guest's own storage, and is deleted with the " +
-			"guest. When the guest is replaced, the same apply takes a snapshot of the new guest under this name.",
+			"guest. When the guest is replaced, the same apply takes a snapshot of the new guest under this name. An apply that also changes the guest takes the " +
+			"snapshot after that change; the action `proxmox_snapshot` can take one before it.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
 				Required: true, Validators: []validator.Int64{validators.VMID()}, PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
@@ -62,8 +59,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"name": schema.StringAttribute{
 				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
 				Validators: []validator.String{
-					validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9_-]+$`), "must begin with a letter, have at least two characters, and contain only letters, digits, hyphens and underscores"),
-					stringvalidator.LengthAtMost(maxNameLength), stringvalidator.NoneOf("current", "pending", "vzdump"),
+					validators.SnapshotName(validators.MaxSnapshotName), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
 				MarkdownDescription: "The snapshot's name, unique within the guest: the plan rejects a name that is taken. Changing this forces replacement.",
 			},

@@ -132,7 +132,10 @@ func guestRows() []row {
 			refresh: calls{once: 1, each: 2},
 			// The plan checks the guest. The apply has the gate, the task and the result.
 			create: calls{once: 4, each: 5}, change: calls{once: 1, each: 2}, destroy: calls{once: 1, each: 4},
-			actions: []use{{kind: "rollback", config: ofGuest(o{"snapshot": "before"}), fewest: calls{once: 4, each: 5}}}, // Also the snapshot.
+			actions: []use{
+				{kind: "rollback", config: ofGuest(o{"snapshot": "before"}), fewest: calls{once: 4, each: 5}}, // Also the snapshot.
+				{kind: "snapshot", config: ofGuest(o{}), fewest: calls{once: 4, each: 5}},
+			},
 		},
 		{
 			kind: "snapshot", variant: "one_guest", size: 3, prepare: func(w *world) { w.provide("vm", 1, stoppedVM) },

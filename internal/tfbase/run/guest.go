@@ -90,6 +90,8 @@ type Update struct {
 	// Node is "" if the apply chooses it. The guest migrates if the client's view has it on another one.
 	Node string
 	Runs bool
+	// IsReconfigured is set if the guest's configuration in PVE or its system changes, and not only the provider's settings.
+	IsReconfigured bool
 	// Failback is nil unless ha.failback is configured, and Group is "" unless ha.group is.
 	Failback *bool
 	Group    string
