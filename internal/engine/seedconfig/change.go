@@ -182,7 +182,7 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 			"Delete that file in the guest before its next boot, or change the network there.", c.Guest)
 	case stays != "" && c.changesNetwork() && !isNew:
 		c.warnNetworkStays(diags, "The network changes for %s, but %s. %s", c.Guest, stays, remedy)
-	case stays != "" || readsOnce:
+	case stays != "" || readsOnce, c.keepsUpdatingImage():
 	case !c.Config.hasNetwork() && !seed.SetsUpdates(files):
 		hasOutdatedNetwork := (c.OtherMAC || c.State.hasNetwork()) && c.changesNetwork()
 		if hasOutdatedNetwork && !isNew && !c.updatedNetwork(prior) {
@@ -193,6 +193,11 @@ func (c Change) Warn(ctx context.Context, diags *diag.Diagnostics) {
 	case c.changesNetwork() && !isNew && !c.updatedNetwork(prior):
 		c.warnOfLateNetwork(prior, diags)
 	}
+}
+
+// keepsUpdatingImage reports whether the guest keeps an image in an older format with which it follows a new MAC address.
+func (c Change) keepsUpdatingImage() bool {
+	return c.State.IsOpaque() && c.State.AlwaysUpdates && !c.Plan.VolumeID.IsUnknown()
 }
 
 // warnOfLateNetwork warns that a changed network does not arrive at the next boot, because of the previous seed image,

@@ -14,6 +14,9 @@ type Former struct {
 	Digest string
 	// HasGuest is set if the seed image belongs to a guest that may already have booted, with or without a seed image.
 	HasGuest bool
+	// AlwaysUpdates is set if an image in an older format is recorded to apply the network at each boot, even if it
+	// configures none. It says nothing about an image in the current format.
+	AlwaysUpdates bool
 	// FirstKeys are the SSH keys that the guest may have from a seed without [seed.FollowKeys], or nil until an apply has
 	// recorded them: see [Former.FirstKeysWith].
 	FirstKeys []string

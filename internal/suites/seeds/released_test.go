@@ -74,7 +74,7 @@ func (v *vm) adopt(t *testing.T, files seed.Files) {
 	v.State = with(t, v.State, o{"seed.volume_id": name.String(), "seed.sha256": name.Digest, "seed.size": image.Size()})
 	v.lab.NextRun(t)
 	v.Forget(t)
-	v.SetPrivate(t, "seed", o{"node": "pve1", "current": true})
+	v.SetPrivate(t, "seed", o{"node": "pve1", "current": files.VendorData == formerVendorData})
 	v.WantEmpty(t, v.config) // As with -refresh=false.
 	v.WantSettled(t, protocol.Step{Config: v.config})
 	v.Refresh(t)
@@ -119,6 +119,14 @@ func TestReleasedSeedStaysUntilItsInputsChange(t *testing.T) {
 	wantWarnings(t, v.change(t, o{"seed.interfaces": onNet0("10.0.0.13")}))
 	v.State.Want(t, o{"ipv4_address": "10.0.0.13"})
 	v.State.At(t, "seed").Want(t, o{"instance_id": released["instance_id"]})
+}
+
+func TestReleasedSeedWarnsOfANewMAC(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.change(t, o{"seed.user_data": countsRuns})
+	v.adopt(t, seed.Files{UserData: countsRuns})
+	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}), networkLost)
 }
 
 func TestReleasedSeedIsRebuiltWithoutARestartOrReplacement(t *testing.T) {

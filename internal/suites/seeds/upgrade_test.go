@@ -150,3 +150,14 @@ func TestFormerSeedWithoutARecordedMACStays(t *testing.T) {
 	v.SetPrivate(t, "seed", o{"node": "pve1", "built_for": "name=web,net0="})
 	v.WantEmpty(t, v.config)
 }
+
+func TestFormerSeedFollowsANewMAC(t *testing.T) {
+	t.Parallel()
+	v := newVM(t)
+	v.inheritLeased(t)
+	v.change(t, running)
+	wantWarnings(t, v.change(t, o{"network": o{"net0": device(secondMAC)}}))
+	if v.State["ipv4_address"] == nil {
+		t.Error("the guest has no address")
+	}
+}

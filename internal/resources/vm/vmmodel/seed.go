@@ -36,6 +36,8 @@ type SeedPrivate struct {
 	CTime int64 `json:"ctime,omitempty"`
 	// Given is set if the instance ID was configured.
 	Given bool `json:"instance_id_given,omitempty"`
+	// AlwaysUpdates is the [seedconfig.Former.AlwaysUpdates], which only stored states have.
+	AlwaysUpdates bool `json:"current,omitempty"`
 	// FirstKeys are the [seedconfig.Former.FirstKeys].
 	FirstKeys []string `json:"first_keys,omitzero"`
 	// BuiltFor is the [seedconfig.Model.BuiltFor] of an image whose name does not tell its inputs. The first refresh
@@ -83,12 +85,14 @@ func (n *SeedPrivate) Due() (names []string) {
 
 // IsEmpty reports whether there is nothing to save.
 func (n *SeedPrivate) IsEmpty() bool {
-	return n.Node == "" && n.CTime == 0 && !n.Given && n.BuiltFor == "" && n.FirstKeys == nil && n.LostDigest == "" && len(n.Outdated) == 0
+	return n.Node == "" && n.CTime == 0 && !n.Given && !n.AlwaysUpdates && n.BuiltFor == "" && n.FirstKeys == nil && n.LostDigest == "" && len(n.Outdated) == 0
 }
 
 // Former returns what a state and its private state tell of the seed. prior is the state's seed.
 func (n *SeedPrivate) Former(state settings.Document, prior SeedModel) seedconfig.Former {
-	return seedconfig.Former{Model: prior.Model, Digest: cmp.Or(prior.SHA256.ValueString(), n.LostDigest), HasGuest: state.Provisioned(), FirstKeys: n.FirstKeys}
+	return seedconfig.Former{
+		Model: prior.Model, Digest: cmp.Or(prior.SHA256.ValueString(), n.LostDigest), HasGuest: state.Provisioned(), AlwaysUpdates: n.AlwaysUpdates, FirstKeys: n.FirstKeys,
+	}
 }
 
 // IsDisplaced reports whether the VM has another of its seeds in place of the state's. It has booted with
