@@ -31,7 +31,9 @@ func TestCertificatesOfANewEFIDisk(t *testing.T) {
 				d.lab.UpdateFirmware()
 			}
 			for _, step := range steps {
-				d.apply(t, step)
+				if said := d.converge(t, step).Without("another firmware"); len(said) > 0 {
+					t.Error(said)
+				}
 			}
 			d.wantCertificates(t, true)
 		}

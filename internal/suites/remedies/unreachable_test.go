@@ -44,13 +44,13 @@ func TestALoginWithoutAnAddress(t *testing.T) {
 func TestARemovedSeed(t *testing.T) {
 	t.Parallel()
 	const (
-		nextBoot, waits = "Without its seed", "but the seed is removed"
-		disables        = "#cloud-config\nwrite_files: [{path: /etc/cloud/cloud-init.disabled, defer: true}]\n"
+		nextBoot = "Without its seed"
+		disables = "#cloud-config\nwrite_files: [{path: /etc/cloud/cloud-init.disabled, defer: true}]\n"
 	)
 	seeded := set("seed.storage", "local", "wait_for", "cloud-init")
-	story(t, vm, seeded, apply, omit("seed"), planSays(nextBoot, waits, "Clusters without shared storage"),
-		set("cloud_init.user", "ops"), isNotTold(nextBoot), isNotTold(waits))
-	story(t, vm, seeded, applied("seed.user_data", disables), omit("seed"), isNotTold(nextBoot), planSays(waits), set("wait_for", "agent"), isNotTold(waits),
+	story(t, vm, seeded, apply, omit("seed"), planSays(nextBoot, "Clusters without shared storage"),
+		set("cloud_init.user", "ops"), isNotTold(nextBoot))
+	story(t, vm, seeded, applied("seed.user_data", disables), omit("seed"), isNotTold(nextBoot),
 		ends, applied("power", "stopped"), set("power", "running"), ends)
 	compressed := base64.StdEncoding.EncodeToString(gzipped(t, []byte(disables)))
 	story(t, vm, seeded, applied("seed.user_data_base64", compressed), omit("seed"), isNotTold(nextBoot))

@@ -7,6 +7,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -59,6 +60,9 @@ func unmetCondition(ctx context.Context, client *proxmox.Client, config *guestco
 	case vmsettings.WaitAgent:
 		return "", client.VMs.AgentPing(ctx, config.Node, config.VMID)
 	case vmsettings.WaitCloudInit:
+		if !HasSeed(d) && !mayHaveCloudInitData(config.Current) && !mayHaveCloudInitData(config.Pending) {
+			return "", client.VMs.AgentPing(ctx, config.Node, config.VMID) // cloud-init does not run without a datasource.
+		}
 		if isDone, err := client.VMs.CloudInitDone(ctx, config.Node, config.VMID); isDone || err != nil {
 			return "", err
 		}
@@ -66,4 +70,19 @@ func unmetCondition(ctx context.Context, client *proxmox.Client, config *guestco
 	}
 	found, err := agentAddresses(ctx, client, config, d)
 	return found.Missing(), err
+}
+
+// mayHaveCloudInitData reports whether a VM's settings may give cloud-init a datasource. Besides Proxmox VE's drive, any
+// medium may be a seed, and the serial number or QEMU's arguments may name a server.
+func mayHaveCloudInitData(values map[string]string) bool {
+	for slot, value := range values {
+		drive, err := codec.ParseDisk(value)
+		isDrive := guestconfig.DiskSlots.Has(slot) && err == nil
+		hasMedium := drive.IsCDROM() && !HasNoMedium(value)
+		if isDrive && (drive.IsCloudInit() || hasMedium) {
+			return true
+		}
+	}
+	_, hasSerial := settings.Prop{Name: "serial"}.Get(values["smbios1"])
+	return hasSerial || values["args"] != ""
 }

@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -53,6 +54,25 @@ func (v *vmFacts) plannedText(c *guestplan.Change, name string) string {
 		return textIn(v.reinstalled.WantedValues(), name)
 	}
 	return settings.TextOf(c.Predicted(name))
+}
+
+// warnOfChangedFirmware warns if a VM keeps its disks and gets another firmware. guestcheck.Reverts warns of a removed line.
+func warnOfChangedFirmware(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	const bios = vmmodel.FirmwareKey
+	keepsSystem := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall
+	planned := c.Config.Text(bios)
+	if !keepsSystem || planned == "" || !c.Differs(bios) {
+		return
+	}
+	before := c.Before().Current
+	present := settings.TextOf(c.Kind.Table.PredictedAt(before, bios))
+	hasDisk := slices.ContainsFunc(before.Keys(guestconfig.DiskSlots), func(slot string) bool { return !before.Get(slot).IsCDROM() })
+	if present == "" || present == planned || !hasDisk {
+		return
+	}
+	f.AddAttributeWarning(settings.At(bios), c.Kind.Describe(c.State)+" may not boot with another firmware",
+		fmt.Sprintf("Keep bios = %q, unless the system on its disks also boots with %s. A system usually has a boot loader only for the firmware that it was installed with.",
+			present, planned))
 }
 
 // warnOfOtherFirmware warns if a reinstall puts a template's system under another firmware than the template has.

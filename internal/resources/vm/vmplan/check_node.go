@@ -27,7 +27,7 @@ func checkNode(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 		switch {
 		case s.Name == "mdev", s.Name == "mapping" && strings.HasPrefix(at.String(), "pci["):
 			checkMediated(ctx, c, f, at.ParentPath())
-		case s.Key == "cicustom":
+		case s.Key == "cicustom" && settings.TextOf(planned) != "":
 			checkSnippet(ctx, c, f, at, settings.TextOf(planned))
 		case s.Key == "hookscript" && lacksConfiguredSnippet(ctx, c, f, at, settings.TextOf(planned)):
 			guestcheck.WarnOfMissingHookScript(ctx, c, f, settings.TextOf(planned))
@@ -49,7 +49,7 @@ func warnOfInheritedSnippets(ctx context.Context, c *guestplan.Change, f *guestp
 		listed, err := c.Client.View.Files(ctx, c.Node, codec.Disk{Volume: volid}.Storage(), "snippets")
 		if !f.CouldNotCheck("whether the snippet "+volid+" exists", err) && guestcheck.LacksSnippet(ctx, c, f, listed, volid) {
 			f.MayNotRun(forecast.File.Finds(settings.At("cloud_init"), "A VM may not start: an inherited snippet is missing",
-				fmt.Sprintf("The VM %q cannot start without the snippet %s, which it inherits from %s. Put that file on node %s, or set cloud_init.custom.%s to another snippet.",
+				fmt.Sprintf("The VM %q cannot start without the snippet %s, which it inherits from %s. Put that file on node %s, or set cloud_init.custom.%s to another snippet, or to \"\" for none.",
 					c.Plan.Name(), volid, origin(c.Source), c.Node, part)))
 		}
 	}

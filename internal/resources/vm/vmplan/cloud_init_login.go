@@ -26,7 +26,9 @@ func isYAMLMapping(line string) bool {
 func (v *vmFacts) checkMisreadLogin(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	name := vmsettings.CloudInitGroup.Name
 	given, prior := settings.Fields(c.Config.Values[name]), settings.Fields(c.State.Values[name])
-	if given == nil || plansWindows(c) || !settings.IsNull(settings.Fields(given["custom"])["user"]) {
+	snippet := settings.Fields(given["custom"])["user"]
+	mayHaveSnippet := settings.IsUnknown(snippet) || settings.TextOf(snippet) != ""
+	if given == nil || plansWindows(c) || mayHaveSnippet {
 		return
 	}
 	keys := settings.KeyList.Items(given["ssh_keys"])

@@ -64,10 +64,6 @@ func warnOfRemovedSeed(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 				"cloud-init either stays off, or creates new host keys and the default user, and replaces a static address with DHCP. "+
 				"See "+failover.SeedRecipe+".")
 	}
-	if c.Plan.WaitFor() == vmsettings.WaitCloudInit {
-		f.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for cloud-init, but the seed is removed",
-			`Set wait_for = "agent", or remove it. Without a seed, cloud-init usually stays off, so an apply that starts `+guest+" would time out.")
-	}
 }
 
 func (v *vmFacts) seedChange(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) seedconfig.Change {

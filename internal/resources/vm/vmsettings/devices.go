@@ -151,7 +151,7 @@ var CloudInitGroup = &settings.Group{
 		{
 			Name: "custom",
 			Doc: "Custom snippets (`cicustom`) that replace the files that PVE generates, such as `local:snippets/user.yaml`. " +
-				"They must already be on the VM's node, because PVE's API cannot upload snippets. Since 9.2.22, PVE requires [a privilege](../guides/tokens-and-privileges.md#snippets) on their storage. `seed` works without them.",
+				"They must already be on the VM's node, because PVE's API cannot upload snippets. An empty string removes the snippet that the VM inherits from its template. Since 9.2.22, PVE requires [a privilege](../guides/tokens-and-privileges.md#snippets) on their storage. `seed` works without them.",
 			Settings: []settings.Setting{
 				snippetSetting("user", "The user data snippet. It overrides `user`, `password_wo` and `ssh_keys`."),
 				snippetSetting("network", "The network configuration snippet. It overrides `interfaces` and `dns`."),
@@ -194,12 +194,12 @@ var InterfaceSlots = &settings.Slots{Names: guestconfig.NetworkSlots, Key: "ipco
 func snippetSetting(name, doc string) settings.Setting {
 	return settings.Setting{
 		Name: name, Key: "cicustom", Place: settings.Prop{Name: name}, Doc: doc,
-		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml")}},
+		Form: settings.Text{Stored: settings.OneLine | settings.ASCII, Validators: []validator.String{validators.RegexMatches(snippetForm, "must be the volume id of a snippet, such as local:snippets/user.yaml, or empty for none")}},
 		Live: settings.AtCloudInit,
 	}
 }
 
-var snippetForm = lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:snippets/[^/,\s]+$`)
+var snippetForm = lazyregexp.New(`^([A-Za-z][A-Za-z0-9._-]*:snippets/[^/,\s]+)?$`)
 
 // The attributes of cloud_init that set the location of its drive.
 const (

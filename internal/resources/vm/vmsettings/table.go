@@ -131,7 +131,8 @@ var Table = &settings.Group{
 			Doc:  "The CPU architecture: `x86_64` or `aarch64`. Defaults to the node's. Another one is emulated, which is slow: see [ARM](../guides/arm.md).",
 		},
 		guestschema.WaitFor("VM", "`agent`, until the guest agent responds; or `cloud-init`, until cloud-init has finished in the guest. "+
-			"With `cloud-init`, an error of cloud-init fails the apply, `status` is `installing` during the wait, and the token needs `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`).", waitUses, WaitAgent, WaitCloudInit),
+			"With `cloud-init`, an error of cloud-init fails the apply, `status` is `installing` during the wait, and the token needs `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`). "+
+			"A VM that has no cloud-init drive, seed or other image in a CD-ROM drive waits only for its agent.", waitUses, WaitAgent, WaitCloudInit),
 		guestschema.OnWaitTimeout("VM"),
 		guestschema.DropInherited("VM", "slots such as `net1` or `scsi1`; `cloud_init` for the cloud-init drive; or the name of a map of devices other than `disks`, "+
 			"such as `network` or `cdrom`, for all of its slots that are not configured."),
