@@ -229,11 +229,14 @@ func (s scope) heldDisks(res *resource, first expr.Expr) []*node {
 }
 
 // readMountedVolume rewrites a reference to the volume of a container's mount point, or returns "".
-func (s scope) readMountedVolume(base expr.Expr, path []step) expr.Expr {
-	switch {
-	case len(path) != 3 || path[0].name != "mount_point" || path[2].name != "path_in_datastore" || !path[1].index:
+func (s scope) readMountedVolume(res *resource, base expr.Expr, path []step) expr.Expr {
+	isOfAMountPoint := len(path) == 3 && path[0].name == "mount_point" && path[1].index
+	if !isOfAMountPoint || path[2].name != "path_in_datastore" {
 		return ""
-	case path[1].key != nil:
+	}
+	s.report.add(res.block.DefRange(), Differs, "the container is no longer destroyed or replaced while another guest mounts one of its volumes: "+
+		"remove that mount point in an earlier apply")
+	if path[1].key != nil {
 		return base + ".mount_points[" + expr.Concat(`"mp"`, s.text(path[1].key)) + "].volume"
 	}
 	return base + expr.Expr(".mount_points.mp"+path[1].name+".volume")

@@ -71,7 +71,8 @@ func TestContainerMountsTheVolumeOfAnother(t *testing.T) {
 	files := tree{"main.tf": requiring("bpg/proxmox") + block("@container", "photos", `vm_id = 400; mount_point { volume = "local-lvm" }`) +
 		block("@container", "gallery", `vm_id = 401; mount_point { volume = @container.photos.mount_point[0].path_in_datastore }`)}
 	got := run(t, files, options(""))
-	expect(t, got.files["main.tf"]+got.report, "mp0 = { volume = proxmox_container.photos.mount_points.mp0.volume,", "!regex", "!to do")
+	expect(t, got.files["main.tf"]+got.report, "mp0 = { volume = proxmox_container.photos.mount_points.mp0.volume,", "!regex", "!to do",
+		"differs: the container is no longer destroyed or replaced while another guest mounts")
 
 	got = run(t, files, options(stateOf("bpg/proxmox", `@container.photos {"id": "400", "network_interface": []}`)))
 	expect(t, got.files["main.tf"], bpgText("volume = @container.photos.mount_point[0].path_in_datastore"), "!regex")

@@ -75,7 +75,7 @@ func (s scope) readByCode(node hclsyntax.Expression, res *resource, base expr.Ex
 	case res.held != nil && path[0].name == "disk":
 		return s.readHeldDisks(node, res, base, path)
 	case res.typ.From == "container":
-		return s.readMountedVolume(base, path)
+		return s.readMountedVolume(res, base, path)
 	case res.readsHAID(path):
 		prefix := map[string]expr.Expr{"proxmox_vm": `"vm:"`, "proxmox_container": `"ct:"`}[res.leader.typ.To]
 		return expr.Concat(prefix, base+".vmid")
