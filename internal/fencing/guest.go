@@ -190,8 +190,20 @@ func fenceStop(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if err != nil {
 		return Proof{}, Before{}, err
 	}
+	if marker, _ := permit.Config().Marker(); marker.IsReopened() {
+		f.cancelStart(ctx, c, permit, permit.Config())
+		permit = nil
+	}
 	proof, err := stopUntilProven(ctx, c, f, permit, a)
 	return proof, before, err
+}
+
+// cancelStart keeps later applies from starting a guest that an apply has left stopped. Its failure must not prevent
+// the fence, whose token may be unable to edit notes.
+func (f Request) cancelStart(ctx context.Context, c *proxmox.Client, permit proxmox.PowerPermission, config *guestconfig.Config) {
+	if err := c.Guests(config.Kind).CancelStart(ctx, permit, config); err != nil {
+		f.report("the next apply of %s may start it, because its marker cannot be closed: %v", proxmox.NameGuest(config.Kind, config.VMID, "", ""), err)
+	}
 }
 
 // beforeStop records whether the VM is running, and runs the checks specific to a stop.

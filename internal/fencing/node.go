@@ -38,6 +38,8 @@ type nodeFence struct {
 	c      *proxmox.Client
 	f      Request
 	permit *proxmox.FenceNode
+	// guests are the node's guests before the fence.
+	guests []nodeGuest
 	// skipped has the guests that a lapsed fence cannot stop, each with the reason.
 	skipped map[int]string
 
@@ -58,6 +60,7 @@ func fenceNode(ctx context.Context, c *proxmox.Client, f Request) (Proof, Before
 	if err := n.stopAll(ctx); err != nil {
 		return Proof{}, before, err
 	}
+	n.cancelStarts(ctx)
 	if len(n.skipped) > 0 {
 		return Proof{}, before, &UnverifiedError{Unmet: slices.Sorted(maps.Values(n.skipped))}
 	}
@@ -94,6 +97,7 @@ func (n *nodeFence) check(ctx context.Context) (Before, error) {
 	if err != nil {
 		return Before{}, err
 	}
+	n.guests = guests
 	if err := checkNodePrivileges(ctx, c, f, running(guests)); err != nil {
 		return Before{}, err
 	}
@@ -195,6 +199,21 @@ func (n *nodeFence) stopAll(ctx context.Context) error {
 			return &UnverifiedError{Unmet: left, Err: errors.Join(stopped, n.failures())}
 		}
 	}
+}
+
+// cancelStarts calls [Request.cancelStart] for each guest.
+func (n *nodeFence) cancelStarts(ctx context.Context) {
+	_ = forEachGuest(ctx, n.guests, fenceConcurrency(n.c), func(ctx context.Context, _ int, g nodeGuest) error {
+		config, err := n.c.Pending(ctx, g.kind, n.f.Node, g.VMID)
+		if err != nil {
+			return err
+		}
+		target, err := n.c.Gate.GuestOfNode(n.f.Node, g.kind, g.VMID)
+		if err == nil {
+			n.f.cancelStart(ctx, n.c, target, config)
+		}
+		return err
+	})
 }
 
 func (n *nodeFence) failures() error {

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -45,10 +44,20 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 		return before, err
 	}
 	if err := awaitRestart(ctx, c, guest, o); err != nil {
-		return before, fmt.Errorf("the guest was shut down for a reboot, but failed to start again and is stopped; fix the cause, then start it: %w", err)
+		return before, &NotRestartedError{Err: err}
 	}
 	return before, nil
 }
+
+// NotRestartedError reports a guest that has not started again in a reboot.
+type NotRestartedError struct{ Err error }
+
+func (e *NotRestartedError) Error() string {
+	return "the guest was shut down for a reboot, but failed to start again; fix the cause, then start it: " + e.Err.Error()
+}
+
+// Unwrap returns the error of the start.
+func (e *NotRestartedError) Unwrap() error { return e.Err }
 
 // Restart reboots a guest, and honors both o.ShutdownTimeout and o.ForceStop. If PVE's reboot call cannot honor them,
 // the guest is stopped and started instead: see [PowerOptions.RestartOperation].
@@ -71,7 +80,7 @@ func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Powe
 }
 
 // stopAndStart stops a guest and starts it again. It marks the guest as unfinished while it is down, so that the next
-// run starts it if this run is killed. It keeps the ownership marker of a guest that is unfinished for another reason.
+// run starts it if this run is killed. It keeps the ownership marker of a guest that is unfinished already.
 func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
 	own, _, err := AwaitState(ctx, c, guest, nil, o.Steps(gueststate.Restart))
 	if err != nil {
@@ -80,11 +89,11 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	reopened := false
 	_, err = Configure(ctx, c, guest, own, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker, _ := config.Marker()
-		reopened = !marker.Creating || marker.Progress == records.Reopened
-		if !reopened {
+		if marker.Creating {
 			return proxmox.ConfigUpdate{}, nil
 		}
-		return Reopen(guest, config)
+		reopened = true // A retry finds the marker that it has written.
+		return Reopen(guest, config, nil)
 	})
 	if err != nil {
 		return err
@@ -98,9 +107,9 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 }
 
 // Reopen returns the update that changes a finished guest's ownership marker to show the guest as unfinished again. The
-// marker gets the value [records.Reopened], which distinguishes the guest from a new guest.
-func Reopen(guest proxmox.Guest, config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: records.Reopened}
+// marker gets the progress [records.Reopened] with the values in earlier, which distinguishes the guest from a new one.
+func Reopen(guest proxmox.Guest, config *guestconfig.Config, earlier map[string]string) (proxmox.ConfigUpdate, error) {
+	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: records.Reopened(earlier)}
 	description, err := records.ReplaceMarker(config.Description(), marker)
 	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -167,6 +168,26 @@ func (s *VMService) SetLinks(ctx context.Context, p PowerPermission, config *gue
 	}
 	defer s.c.View.Drop(granted.node)
 	params = granted.params(params, withDigest)
+	return s.c.call(granted.guard(ctx, params), http.MethodPut, s.path(granted.node, granted.vmid, "config"), params, nil)
+}
+
+// CancelStart closes the marker of a guest whose restart an apply has not ended, so that no apply starts it. It does
+// nothing for any other guest. The permission and the configuration must come from the same read, or p must be that of
+// [Gate.GuestOfNode].
+func (s *GuestService) CancelStart(ctx context.Context, p PowerPermission, config *guestconfig.Config) error {
+	marker, _ := config.Marker()
+	if !marker.IsReopened() {
+		return nil
+	}
+	description, err := records.ReplaceMarker(config.Description(), records.Marker{UID: marker.UID, VMID: marker.VMID})
+	if err != nil {
+		return err
+	}
+	granted, err := s.grantOf(p)
+	if err != nil {
+		return err
+	}
+	params := url.Values{"description": {description}, "digest": {config.Digest}}
 	return s.c.call(granted.guard(ctx, params), http.MethodPut, s.path(granted.node, granted.vmid, "config"), params, nil)
 }
 

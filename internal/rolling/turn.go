@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"terraform-provider-proxmox/internal/lifecycle"
 )
 
 // pauseInterval is the interval between two runs of a guest's checks during its pause.
@@ -137,6 +139,7 @@ func (m *Member) poll(ctx context.Context) error {
 	var since time.Time
 	const unchecked = "its first check had not ended"
 	reason, logged := unchecked, unchecked
+	var watch lifecycle.StopWatch
 	for {
 		err, wait := m.Checks.run(ctx, m.client, m.guest), pollInterval
 		now := m.client.Clock.Now()
@@ -144,6 +147,9 @@ func (m *Member) poll(ctx context.Context) error {
 		switch {
 		case errors.As(err, &result):
 			since, reason = time.Time{}, result.reason
+			if err := watch.Check(ctx, m.client, m.guest); err != nil {
+				return &NotReadyError{Reason: reason, Err: err}
+			}
 		case err != nil:
 			return &NotReadyError{Reason: reason, Err: err}
 		default:

@@ -2,6 +2,7 @@ package guestapply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,13 +39,14 @@ type Apply struct {
 	Turn        *Turn
 	Readiness   *Readiness
 	DiskSwap    *DiskSwap
+	Undo        *Undo
 	response    *response
 }
 
 // New returns an apply that has not begun. Each part gets the parts that it uses, all of which are created before it.
 func New(s *Shared) *Apply {
 	a := &Apply{Shared: s}
-	a.Deadline = &Deadline{Job: s.Job}
+	a.Deadline = &Deadline{Shared: s}
 	a.Permission = &Permission{Shared: s}
 	a.Inheritance = &Inheritance{Shared: s}
 	a.Power = &Power{Shared: s, Permission: a.Permission}
@@ -58,6 +60,10 @@ func New(s *Shared) *Apply {
 	a.Turn = &Turn{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Config: a.Config, drift: a.drift}
 	a.Readiness = &Readiness{Shared: s, Permission: a.Permission, Power: a.Power, Turn: a.Turn}
 	a.DiskSwap = &DiskSwap{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Services: a.Services, Volumes: a.Volumes, Turn: a.Turn}
+	a.Undo = &Undo{
+		Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, NextBoot: a.NextBoot, Location: a.Location,
+		Config: a.Config, Volumes: a.Volumes, Turn: a.Turn, Readiness: a.Readiness,
+	}
 	a.response = &response{Job: s.Job}
 	return a
 }
@@ -138,9 +144,11 @@ func (a *Apply) Run(ctx context.Context, work func(context.Context) error) bool 
 		return true
 	}
 	a.Deadline.recordFailure(err)
-	a.Power.warnIfLeftDown(bounded)
+	if _, isUndone := errors.AsType[*undoneError](err); !isUndone {
+		a.Power.warnIfLeftDown(bounded)
+	}
 	a.Creation.releaseName(bounded, err)
-	return reporterOf(err).report(a.ending(ctx, err))
+	return reporterOf(err).report(a.ending(err))
 }
 
 // perform has the steps of every create and update. The function work has those of one kind of guest.
@@ -164,7 +172,11 @@ func (a *Apply) perform(ctx context.Context, work func(context.Context) error) (
 		return err
 	}
 	if err = a.Volumes.freeLeftoversFirst(ctx); err == nil {
-		err = work(ctx)
+		if err = work(ctx); err == nil {
+			err = a.Turn.AwaitReady(ctx)
+		}
+		err = a.Undo.settle(ctx, err)
+		err = a.deletePostponed(ctx, err)
 		err = a.Volumes.settleLeftovers(ctx, err)
 	}
 	a.Volumes.recordDetached(ctx)
@@ -175,12 +187,12 @@ func (a *Apply) perform(ctx context.Context, work func(context.Context) error) (
 }
 
 // ending collects from the parts what the report of an error depends on.
-func (a *Apply) ending(ctx context.Context, err error) ending {
+func (a *Apply) ending(err error) ending {
 	newGuest := slices.Concat(a.Creation.untaintAdvice(), a.Creation.predecessorAdvice(a.Turn.isLeftNotReady()))
 	return ending{
-		Shared: a.Shared, err: err, isInterrupted: ctx.Err() != nil, limit: a.Deadline.timeout, onlyWarns: a.Deadline.onlyWarns(),
+		Shared: a.Shared, err: err, isInterrupted: a.Deadline.isInterrupted(), limit: a.Deadline.timeout, onlyWarns: a.Deadline.onlyWarns(),
 		isNotReady: a.Turn.IsNotReady(), quorumRemedy: a.Turn.quorumRemedy(), mayReplace: a.Creation.hasNamesake,
-		newGuestAdvice: newGuest, advice: slices.Concat(a.Power.entrypointAdvice(err), a.Config.lostNICAdvice(), newGuest),
+		undoAdvice: a.Power.entrypointAdvice(err), newGuestAdvice: newGuest, advice: slices.Concat(a.Power.entrypointAdvice(err), a.Config.lostNICAdvice(), newGuest),
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Deadline is the part of an apply that limits its time, and gives a cleanup time of its own.
 type Deadline struct {
-	*Job
+	*Shared
 
 	// timeout limits the duration of the operation.
 	timeout time.Duration
@@ -39,9 +39,12 @@ func (d *Deadline) Extend(by time.Duration) { d.timeout += by }
 // FailOnTimeout sets whether a timeout fails the creation of a guest from now on, regardless of on_wait_timeout.
 func (d *Deadline) FailOnTimeout(fails bool) { d.failsOnTimeout = fails }
 
-// onlyWarns reports whether a timeout is no reason to fail.
+// onlyWarns reports whether a timeout is no reason to fail. By default that holds for a creation, which an error would
+// taint.
 func (d *Deadline) onlyWarns() bool {
-	return d.Plan.Text("on_wait_timeout") != guestschema.OnTimeoutFail && !d.failsOnTimeout
+	policy := d.Managed.Text(guestschema.OnWaitTimeoutName)
+	warns := policy == guestschema.OnTimeoutWarn || (policy == "" && d.isCreation())
+	return warns && !d.failsOnTimeout
 }
 
 // begin returns the apply's context, with its timeout. For a member of a rolling update group and for a VM's
@@ -54,6 +57,16 @@ func (d *Deadline) begin(ctx context.Context) (context.Context, context.CancelFu
 	deadline, cancel := rolling.WithTimeout(ctx, d.timeout)
 	d.suspendable = deadline
 	return deadline, cancel
+}
+
+// isInterrupted reports whether the user has interrupted the run.
+func (d *Deadline) isInterrupted() bool {
+	select {
+	case <-d.interrupted:
+		return true
+	default:
+		return false
+	}
 }
 
 // watchNodeOf makes each later cleanup end if the member's node goes down during its turn.

@@ -111,19 +111,28 @@ func (v *Volumes) recordDetached(ctx context.Context) {
 		former.Device = v.withCurrentID(former.Device)
 		detached[slot] = former
 	}
+	for slot, device := range v.undone {
+		image := settings.TextOf(settings.Field(v.Kind.DeviceIn(v.Plan, slot), "import_from"))
+		detached[slot], due = guests.Detached{Device: device, Image: image}, append(due, slot)
+	}
 	if len(due) > 0 {
 		v.readFingerprints(ctx, detached, due)
 	}
-	maps.DeleteFunc(detached, func(slot string, _ guests.Detached) bool { return v.Configured && v.Decided.TakenBack[slot] != "" })
+	maps.DeleteFunc(detached, func(slot string, _ guests.Detached) bool {
+		return v.Configured && v.Decided.TakenBack[slot] != "" && v.undone[slot] == ""
+	})
 	guests.PrivateDetached.SetOrDrop(ctx, v.Private, detached, v.Diags)
 }
 
 // hasDetached reports whether the update has removed a slot's device, and was to keep its volume.
 func (v *Volumes) hasDetached(slot, device string) bool {
 	hasVolume := v.Kind.IsOwnVolume(v.Guest.VMID, slot, device) && !codec.RequestsVolume(device)
-	isKept := v.givesUp(slot) && !slices.Contains(v.Decided.DeletedSlots, slot)
-	return hasVolume && isKept && slices.ContainsFunc(v.writes(), func(w proxmox.Write) bool { return slices.Contains(w.Update.Delete, slot) })
+	isKept := v.givesUp(slot) && (v.postpones || !slices.Contains(v.Decided.DeletedSlots, slot))
+	return hasVolume && isKept && v.hasSentRemoval(slot)
 }
+
+// recordUndo records the new devices that an undo has detached, so that the same edit gets their volumes again.
+func (v *Volumes) recordUndo(detached map[string]string) { v.undone = detached }
 
 // readFingerprints reads the fingerprints of the volumes from some slots. An error is not reported: the volume is then
 // unproven, and a plan that needs it says so.

@@ -31,6 +31,7 @@
 //	Turn         the group's tags                        the guest's turn and readiness in a rolling update
 //	Readiness    nothing                                 the addresses that the guest has reported
 //	DiskSwap     a VM's disks, and its power meanwhile   the staged disks and their room
+//	Undo         the marker; what an undo puts back      that a start is owed; what it has put back
 //	response     nothing                                 where the new state goes
 //
 // # Errors
@@ -52,10 +53,9 @@
 // # Adding a step
 //
 // Write the step as a method of the part for its subject, or of a new part at the end of [New], and call it from the
-// operation. If it needs a part that is created later, it is a method of the operation instead. A step that handles
-// a failed update belongs at the end of Apply.perform, where the guest still has its turn.
+// operation. If it needs a part that is created later, it is a method of the operation instead.
 //
-//   - Call [Turn.Take] before the step stops or disconnects the guest.
+//   - Call [Turn.Take] before the step stops or disconnects the guest, and Undo.begin before it restarts it.
 //   - Run a step that waits without changing the guest in [Permission.Wait], so that the next change reads
 //     the guest again.
 //   - If the step brings the guest back or cleans up, use [proxmox.Recovering], so that a change since
@@ -66,10 +66,18 @@
 // The step need not record its writes. The client's journal records them, and the state of a failed update is built
 // from that journal (failed.go).
 //
+// # Undo
+//
+// An update that restarts a running guest first reopens its marker, and closes it when the guest is back. If the guest is
+// down at the end of Apply.perform, where it still has its turn, [Undo] puts back what the journal shows as written or
+// pending, and starts it. The marker has these values too, for the apply after a kill. An undo changes no data: a grown
+// or moved volume stays, a new one is detached, and the deletion of a removed one waits for the guest. The pool, the
+// node, HA and replication stay as they are written. A reinstall has a rollback of its own (swap.go).
+//
 // # Protection
 //
 // An update that turns protection off does so before it deletes volumes. An update that turns protection on does so
-// afterwards (protection.go, remove.go).
+// afterwards, or lifts it for a deletion that has waited for a restart (protection.go, remove.go).
 //
 // # Network devices
 //

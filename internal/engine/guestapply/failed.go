@@ -35,6 +35,7 @@ type failedState struct {
 	Permission *Permission
 	Power      *Power
 	Services   *Services
+	Undo       *Undo
 
 	// saved is the state that is saved after the failed update.
 	saved settings.Document
@@ -52,6 +53,7 @@ type WriteSaver func(context.Context, settings.Document, *guestconfig.Config)
 // SaveFailed keeps the prior state after a failed update, and adds what the update has changed.
 func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 	state := a.State.Clone()
+	a.Undo.saveTo(state)
 	if a.Guest.Node != "" {
 		state.SetNode(a.Guest.Node)
 	}
@@ -66,7 +68,7 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 	a.SetConfigured(a.Configured && a.IsAsCopied())
 	a.saveApplied(state)
 	if len(a.writes()) > 0 {
-		failed := &failedState{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Services: a.Services, saved: state}
+		failed := &failedState{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Services: a.Services, Undo: a.Undo, saved: state}
 		failed.saveWrites(ctx, more)
 	}
 	if len(a.Config.lostNICs) > 0 {
@@ -124,9 +126,16 @@ func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 		if !isRead && w.Before == latest {
 			maps.Copy(f.after.Current, w.Update.Set)
 		}
-		for _, key := range slices.AppendSeq(slices.Concat(w.Update.Delete, w.Update.Revert), maps.Keys(w.Update.Set)) {
+		keys := slices.AppendSeq(slices.Concat(w.Update.Delete, w.Update.Revert), maps.Keys(w.Update.Set))
+		if w.Op == proxmox.OpCreate { // A container's reinstall deletes a key by leaving it out.
+			keys = slices.AppendSeq(keys, maps.Keys(w.Before.Current))
+		}
+		for _, key := range keys {
 			f.before.Current[key] = w.Before.Wanted(key)
 		}
+	}
+	for _, key := range f.Undo.undone.keys { // They count as never written, even if an earlier apply has written them.
+		f.before.Current[key] = f.after.Get(key)
 	}
 	if f.Deadline.stoppedWaiting {
 		maps.Copy(f.after.Current, outstandingValues(writes, latest))
@@ -280,7 +289,7 @@ func (f *failedState) saveVolumes() {
 // that device but could not read the result. If the device is still there, a destroy asks the user before it deletes
 // the volume, and the next removal only detaches the volume.
 func (f *failedState) disownDeleted() {
-	isGivenUp := func(slot string) bool { return f.hasDeleted(slot) && f.givesUp(slot) }
+	isGivenUp := func(slot string) bool { return f.hasSentRemoval(slot) && f.givesUp(slot) }
 	f.record.Known.Slots = slices.DeleteFunc(f.record.Known.Slots, isGivenUp)
 	for _, g := range f.Kind.Table.Groups {
 		if g.Volume == nil || g.Slots == nil {
@@ -296,11 +305,6 @@ func (f *failedState) disownDeleted() {
 			}
 		}
 	}
-}
-
-// hasDeleted reports whether one of the update's writes has asked to delete a key.
-func (f *failedState) hasDeleted(key string) bool {
-	return slices.ContainsFunc(f.writes(), func(w proxmox.Write) bool { return slices.Contains(w.Update.Delete, key) })
 }
 
 // savePassword records that the update has written a cloud-init password. No refresh can find that out, because PVE
@@ -325,7 +329,7 @@ func (f *failedState) savePassword() {
 	case isWritten && f.writes()[0].Before.Wanted(key) == "":
 		f.record.Applied.Take(f.Decided.Applied, at.String())
 		setVersion(settings.Fields(f.Plan.Values[object])[version])
-	case isWritten, isRemoved && f.hasDeleted(key) && !settings.IsNull(f.saved.Values[object]):
+	case isWritten, isRemoved && f.hasSentRemoval(key) && !settings.IsNull(f.saved.Values[object]):
 		setVersion(otherVersion(settings.Fields(f.State.Values[object])[version], settings.Fields(f.Plan.Values[object])[version]))
 	}
 }
@@ -385,7 +389,7 @@ func (f *failedState) saveServices(ctx context.Context) {
 func (f *failedState) releaseUnseenDeletions() {
 	for _, g := range f.Kind.Table.Groups {
 		for _, slot := range f.Decided.DeletedSlots {
-			if !g.Has(slot) || f.after.Get(slot) == "" || !f.hasDeleted(slot) {
+			if !g.Has(slot) || f.after.Get(slot) == "" || !f.hasSentRemoval(slot) {
 				continue
 			}
 			f.record.Applied.Forget(g.PathOf(slot))

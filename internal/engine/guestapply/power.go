@@ -130,7 +130,7 @@ func (p *Power) restartsFor(key string) bool {
 	if !p.Decided.Restarts {
 		return false
 	}
-	return p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(p.Decided.RestartsFor, key)
+	return p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(slices.Concat(p.Decided.RestartsFor, p.Decided.DeletedSlots), key)
 }
 
 // warnOfPending warns of pending changes that neither the plan nor the prior state has shown.
@@ -165,6 +165,17 @@ func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.
 	p.RecordLatest(before)
 	p.reached = string(want)
 	p.Started = want == lifecycle.PowerRunning && p.State.Status() != guests.PowerPaused
+	return nil
+}
+
+// forceOff stops a guest that may be too broken to shut down.
+func (p *Power) forceOff(ctx context.Context) error {
+	options := p.Options(ctx)
+	options.ForceStop, options.AsksTwice = true, false
+	if _, err := lifecycle.Power(ctx, p.Client, p.Guest, nil, lifecycle.PowerStopped, options); err != nil {
+		return fmt.Errorf("stop it: %w", err)
+	}
+	p.reached = guests.PowerStopped
 	return nil
 }
 

@@ -29,9 +29,9 @@ func (c *Config) turnsProtectionOff() bool {
 	return revertsToFalse || writesFalse
 }
 
-// WithoutInheritedProtection calls the function change, which changes a new guest's drives. If the guest has inherited
-// protection from the template, container or backup that it was copied from, protection is turned off during the call.
-func (c *Config) WithoutInheritedProtection(ctx context.Context, config *guestconfig.Config, change func() error) error {
+// WithoutProtection calls the function change, which changes drives, with protection turned off. It is for the
+// protection that a new guest has inherited, or that this apply has turned on.
+func (c *Config) WithoutProtection(ctx context.Context, config *guestconfig.Config, change func() error) error {
 	protected := config.Get("protection") == "1"
 	if protected {
 		if err := c.deleteKeys(ctx, func(key, _ string) bool { return key == "protection" }); err != nil {

@@ -14,9 +14,9 @@ import (
 )
 
 // Terraform saves the state only when Create returns, and taints the resource if Create returns an error. So a failed
-// wait produces only a warning, and so does a cancellation or timeout after the creation has started. The guest is then
-// saved in the state, and the next apply finishes provisioning it. With on_wait_timeout = "fail", each timeout is an
-// error.
+// wait for a new guest produces only a warning, and so does a cancellation or timeout after the creation has started.
+// The guest is then saved in the state, and the next apply finishes provisioning it, unless on_wait_timeout makes each
+// timeout an error.
 
 // A reporter is an error that adds itself to the apply's diagnostics. A new kind of error needs only this method.
 type reporter interface {
@@ -27,6 +27,9 @@ type reporter interface {
 
 // reporterOf returns the reporter for the error of an apply. The errors of lower packages get theirs here.
 func reporterOf(err error) reporter {
+	if undone, ok := errors.AsType[*undoneError](err); ok {
+		return undone
+	}
 	if rolling.Halts(err) {
 		return haltedError{err}
 	}
@@ -59,7 +62,8 @@ type ending struct {
 	// mayReplace is set if a new guest may be the replacement of another.
 	mayReplace bool
 	// advice has the paragraphs that follow an error, and newGuestAdvice those of them that are about a new guest.
-	advice, newGuestAdvice []string
+	// undoAdvice are those that still hold after an undo.
+	advice, newGuestAdvice, undoAdvice []string
 }
 
 // canResume reports whether the apply can end with a warning, and leave the rest of a creation to the next one. The plan

@@ -1,6 +1,10 @@
 package guestapply
 
 import (
+	"slices"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -18,6 +22,8 @@ type Shared struct {
 	// Configured is set once all planned settings have been written.
 	Configured bool
 
+	// earlierState is set by [Shared.expectEarlierState].
+	earlierState settings.Document
 	// journal records the API calls with which the apply has changed the guest. The client writes it.
 	journal proxmox.Journal
 }
@@ -55,12 +61,36 @@ func (s *Shared) recordIdentity(config *guestconfig.Config) {
 // writes returns the API calls with which the apply has changed the guest, or may have changed it.
 func (s *Shared) writes() proxmox.Writes { return s.journal.WritesTo(s.Guest.VMID) }
 
+// hasSentRemoval reports whether one of the apply's writes has asked to delete a key.
+func (s *Shared) hasSentRemoval(key string) bool {
+	return slices.ContainsFunc(s.writes(), func(w proxmox.Write) bool { return slices.Contains(w.Update.Delete, key) })
+}
+
 // lastRead returns the guest's configuration as read by the apply's latest ownership check, or nil if there was no such
 // check.
 func (s *Shared) lastRead() *guestconfig.Config { return s.journal.LastRead(s.Guest.VMID) }
 
 // AwaitsSettings reports whether this apply has yet to configure a new guest.
 func (s *Shared) AwaitsSettings() bool { return s.Unprovisioned && s.IsAsCopied() && !s.Configured }
+
+// isCreation reports whether the apply creates the guest, or goes on with its creation.
+func (s *Shared) isCreation() bool { return s.Unprovisioned && !s.State.Provisioned() }
+
+// expectEarlierState makes each later wait expect the guest of the prior state, with the settings that were last read.
+func (s *Shared) expectEarlierState() {
+	s.earlierState = s.State.Clone()
+	reader := &settings.Reader{Values: guests.EffectiveValues(s.Latest), Purpose: settings.Refreshing, Storages: s.Decided.DiskStorages}
+	reader.IsOnARMNode = s.Decided.IsARMNode(s.Guest.Node)
+	s.earlierState.Put(reader.Object(s.Kind.Table, "", s.State.Object()))
+}
+
+// expected returns the values of the guest that a wait expects: the planned ones, unless the update was undone.
+func (s *Shared) expected() settings.Document {
+	if s.earlierState.Values != nil {
+		return s.earlierState
+	}
+	return s.Plan
+}
 
 // Moves reports whether the apply migrates the guest: it is not on its planned node, and is either new
 // or was planned to move. A guest that has moved since the plan stays where it is.

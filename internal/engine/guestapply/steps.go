@@ -1,6 +1,7 @@
 package guestapply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -91,7 +92,8 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	a.Location.recordArrival()
 	marker, _ := config.Marker()
 	a.Power.recordMarker(marker)
-	a.SetUnprovisioned(a.Unprovisioned && marker.Progress != records.Reopened)
+	a.Undo.resume(marker)
+	a.SetUnprovisioned(a.Unprovisioned && !marker.IsReopened())
 	return config, a.Volumes.checkRestored(ctx, config)
 }
 
@@ -99,6 +101,11 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if a.restartsToMigrate() {
 		if err := a.Turn.Take(ctx); err != nil {
+			return err
+		}
+	}
+	if a.restartsToMigrate() && a.isServing() {
+		if err := a.Undo.begin(ctx); err != nil {
 			return err
 		}
 	}
@@ -125,6 +132,46 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 	}
 	// PVE may have reversed the direction of a replication job.
 	return errors.Join(err, a.Services.recordJobs(ctx, guests.ReplicaTargets(a.State)))
+}
+
+// isServing reports whether the apply changes a finished guest that is up, and keeps its system.
+func (a *Apply) isServing() bool {
+	return a.State.Provisioned() && !a.Decided.RunsReinstall && a.Power.Status() != guests.PowerStopped
+}
+
+// RemoveVolumes removes the devices whose volumes the plan deletes, before the guest's settings are written. If the guest
+// may restart, that write only detaches them, because it may not come up without them: see [Apply.deletePostponed].
+func (a *Apply) RemoveVolumes(ctx context.Context) error {
+	if err := a.Volumes.unprotect(ctx); err != nil {
+		return err
+	}
+	if mayRestart := a.Undo.owesStart || (a.Decided.Restarts && a.isServing()); mayRestart {
+		a.Volumes.postponeDeletions()
+		return nil
+	}
+	return a.Volumes.deleteRemoved(ctx)
+}
+
+// deletePostponed deletes the volumes that [Apply.RemoveVolumes] has kept, unless the update fails. It gets the update's
+// error, which may be nil, and returns it or its own.
+func (a *Apply) deletePostponed(update context.Context, cause error) error {
+	if !a.Volumes.hasPostponed() {
+		return cause
+	}
+	if cause != nil && !a.ending(cause).toleratesWait() {
+		a.Volumes.warnOfUndeleted(update)
+		return cause
+	}
+	ctx, cancel := a.Deadline.Afterwards(update)
+	defer cancel()
+	config, err := a.Permission.Obtain(ctx)
+	if err == nil {
+		err = a.Config.WithoutProtection(ctx, config, func() error { return a.Volumes.deleteRemoved(ctx) })
+	}
+	if err == nil {
+		err = a.Permission.readLatest(ctx)
+	}
+	return cmp.Or(err, cause)
 }
 
 // BeforeWrite runs before the guest's settings are written. It first frees the names of deleted volumes on the

@@ -1,7 +1,6 @@
 package guestapply
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
@@ -49,6 +47,9 @@ func (a *Apply) startNew(ctx context.Context) error {
 }
 
 func (a *Apply) startWithServices(ctx context.Context) error {
+	if err := a.Undo.clearHAError(ctx); err != nil {
+		return err
+	}
 	if err := a.Power.start(ctx); err != nil {
 		return err
 	}
@@ -113,16 +114,18 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 // the ownership marker and must not be overwritten.
 func (a *Apply) restart(ctx context.Context) error {
 	if len(a.Volumes.remainingSizes()) == 0 || !a.State.Provisioned() || a.Decided.RunsReinstall {
-		return lifecycle.Restart(ctx, a.Client, a.Guest, a.Power.Options(ctx))
+		return a.reboot(ctx)
 	}
-	err := a.whileStopped(ctx, a.Volumes.growRemaining, a.Power.boot)
-	a.Readiness.forgetAddresses() // The guest has no addresses yet.
-	if unwritten := new(lastWriteError); errors.As(err, &unwritten) {
-		// Return a plain error, because a lastWriteError would be reported as a warning only. That would leave the
-		// guest unprovisioned, although the plan has provisioned = true.
-		return errors.New(err.Error())
+	return a.whileStopped(ctx, a.Volumes.growRemaining, a.Power.boot)
+}
+
+func (a *Apply) reboot(ctx context.Context) error {
+	if a.isServing() {
+		if err := a.Undo.begin(ctx); err != nil {
+			return err
+		}
 	}
-	return err
+	return lifecycle.Restart(ctx, a.Client, a.Guest, a.Power.Options(ctx))
 }
 
 // stillPending returns an error if changes are still pending after a reboot. PVE only logs the pending changes that it
@@ -136,14 +139,9 @@ func stillPending(before []string, after *guestconfig.Config) error {
 }
 
 // ChangeStopped stops a running guest, calls the function change, and starts the guest again even if change fails or
-// times out. In the meantime the ownership marker shows the guest as unfinished, so that the next run starts the guest
-// if this run is killed.
+// times out.
 func (a *Apply) ChangeStopped(ctx context.Context, change func(context.Context) error) error {
-	err := a.whileStopped(ctx, change, a.startWithServices)
-	if guests.Waits(a.Plan) {
-		a.Readiness.forgetAddresses() // The guest reports its addresses only after the wait.
-	}
-	return err
+	return a.whileStopped(ctx, change, a.startWithServices)
 }
 
 func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Context) error) error {
@@ -156,9 +154,7 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 	if err := a.Permission.checkGuestState(ctx, a.Power.Options(ctx).Steps(gueststate.Restart)); err != nil {
 		return err
 	}
-	err := a.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		return lifecycle.Reopen(a.Guest, config)
-	})
+	err := a.Undo.begin(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,8 +169,5 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 		ctx, cancel = a.Deadline.Afterwards(ctx)
 		defer cancel()
 	}
-	if again := start(ctx); again != nil {
-		return errors.Join(err, again)
-	}
-	return cmp.Or(err, a.Complete(ctx))
+	return errors.Join(err, start(ctx))
 }

@@ -157,7 +157,7 @@ func (t *Turn) join(ctx context.Context) {
 	policy.Checks.Wait = func(ctx context.Context, config *guestconfig.Config) (string, error) {
 		own := settings.Document{} // The cloud-init seed image of another group member is unknown.
 		if config.VMID == t.Guest.VMID {
-			own = t.Plan
+			own = t.expected()
 		}
 		return t.Kind.Awaited(ctx, t.Client, config, own, policy.Checks.WaitFor)
 	}

@@ -46,6 +46,10 @@ type Volumes struct {
 	proven []string
 	// unfreed is why the leftovers of earlier applies could not be deleted before the update, or nil.
 	unfreed error
+	// postpones is set while the volumes of removed devices are only detached.
+	postpones bool
+	// undone has the new devices that an undo has detached, by slot.
+	undone map[string]string
 	// adoptedUID is kept for the attribute "applied": see [settings.Bookkeeping].
 	adoptedUID string
 }

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -41,9 +42,6 @@ func (r *Readiness) readAddressesNow(ctx context.Context) {
 	}
 }
 
-// forgetAddresses drops the addresses that were read, because the guest has other ones later.
-func (r *Readiness) forgetAddresses() { r.found = nil }
-
 // addresses returns the addresses that were read, or else reads them.
 func (r *Readiness) addresses(ctx context.Context) guestnet.FoundAddresses {
 	if r.found != nil {
@@ -52,10 +50,12 @@ func (r *Readiness) addresses(ctx context.Context) guestnet.FoundAddresses {
 	return r.findAddresses(ctx)
 }
 
-// Wait waits for the condition in wait_for, if the apply has started the guest. The argument what names the condition
-// in messages.
-func (r *Readiness) Wait(ctx context.Context, what string) error {
-	if !guests.Waits(r.Plan) || !r.Power.Started || r.Power.Status() != guests.PowerRunning {
+// awaited names what each value of wait_for waits for.
+var awaited = map[string]string{"agent": "the guest agent", "cloud-init": "cloud-init in the guest"}
+
+// Wait waits for the condition in wait_for, if the apply has started the guest.
+func (r *Readiness) Wait(ctx context.Context) error {
+	if !guests.Waits(r.expected()) || !r.Power.Started || r.Power.Status() != guests.PowerRunning {
 		return nil
 	}
 	if r.Latest == nil { // HA has started the guest.
@@ -65,23 +65,33 @@ func (r *Readiness) Wait(ctx context.Context, what string) error {
 	}
 	ctx, done := r.Turn.limitWait(ctx)
 	defer done()
-	config := *r.Latest
+	return r.Permission.Wait(func() error { return r.poll(ctx) })
+}
+
+// ask checks once whether the guest meets the condition in wait_for, on the node that it is on now.
+func (r *Readiness) ask(ctx context.Context) (unmet string, err error) {
+	config, expected := *r.Latest, r.expected()
 	config.Node = r.Guest.Node
-	ask := func() (string, error) { return r.Kind.Awaited(ctx, r.Client, &config, r.Plan, r.Plan.WaitFor()) }
-	return r.Permission.Wait(func() error { return r.poll(ctx, what, ask) })
+	unmet, err = r.Kind.Awaited(ctx, r.Client, &config, expected, expected.WaitFor())
+	if apierrors.IsNotFound(err) && r.Permission.readLatest(ctx) == nil && r.Guest.Node != config.Node {
+		return "it has moved to the node " + r.Guest.Node, nil
+	}
+	return unmet, err
 }
 
 // pollInterval is the polling interval while waiting for a guest.
 const pollInterval = time.Second
 
-// poll calls the function ask until it reports that the awaited condition is met, and keeps waiting while the guest or
-// its agent is unavailable. A missing privilege, or a command that the agent rejects, ends the wait with a [WaitError],
-// after which the guest is kept.
-func (r *Readiness) poll(ctx context.Context, what string, ask func() (string, error)) error {
+// poll asks the guest until the awaited condition is met, and keeps waiting while the guest or its agent is unavailable.
+// A missing privilege, a command that the agent rejects, or the guest's stop ends the wait with a [WaitError].
+func (r *Readiness) poll(ctx context.Context) error {
+	waitFor := r.expected().WaitFor()
+	what := cmp.Or(awaited[waitFor], fmt.Sprintf("the %s's addresses", r.Kind))
 	waited := &WaitError{What: what, IsSilent: true}
+	var watch lifecycle.StopWatch
 	var lastErr error
 	for waited.Err == nil {
-		unmet, err := ask()
+		unmet, err := r.ask(ctx)
 		switch {
 		case err == nil && unmet == "":
 			return nil
@@ -95,9 +105,12 @@ func (r *Readiness) poll(ctx context.Context, what string, ask func() (string, e
 		}
 		lastErr = err
 		waited.IsSilent = waited.IsSilent && err != nil
-		if result := rolling.WaitResult(r.Plan.WaitFor(), unmet, err); result != waited.last {
+		if result := rolling.WaitResult(waitFor, unmet, err); result != waited.last {
 			waited.last = result
 			tfbase.LogInfo(ctx, fmt.Sprintf("%s %d is not ready: %s", r.Kind, r.Guest.VMID, result))
+		}
+		if err := watch.Check(ctx, r.Client, r.Guest); err != nil {
+			return &WaitError{What: what, Err: err}
 		}
 		waited.Err = r.Client.Clock.Sleep(ctx, pollInterval)
 	}
@@ -139,20 +152,37 @@ func (e *WaitError) Unwrap() error { return e.Err }
 func (e *WaitError) report(end ending) bool {
 	failsIfNotReady := end.State.Exists() || (!end.onlyWarns && !end.isInterrupted)
 	switch {
+	case errors.Is(e.Err, lifecycle.ErrStopped):
+		detail := fmt.Sprintf("%s %d stopped while the provider waited for %s. Its task log and console in Proxmox VE may show why. "+
+			"If it is meant to power itself off, remove wait_for.", end.Kind.Title(), end.Guest.VMID, e.What)
+		end.fail("it has stopped", strings.Join(append([]string{detail}, end.newGuestAdvice...), "\n\n"))
 	case end.isNotReady && failsIfNotReady:
 		e.reportNotReady(end)
-	case end.leavesInterruptedCreation(), !end.onlyWarns:
-		return otherError{e}.report(end)
-	case end.Unprovisioned:
-		end.warnUnfinished(e.outcome(), fmt.Sprintf("The guest is running and is in the state with provisioned = false; the next apply continues to wait. "+
-			"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, end.Kind, e.cause()))
-	default:
+	case end.toleratesWait():
 		end.Diags.AddWarning("The guest was started, but the provider "+e.outcome(),
 			fmt.Sprintf("%s %d was started, but the provider %s. ", end.Kind.Title(), end.Guest.VMID, e.outcome())+
 				"All planned changes were applied. What the guest reports, such as its addresses, shows in the next plan.\n\n"+e.cause())
 		return true
+	case end.leavesInterruptedCreation(), end.isInterrupted, end.isCreation() && !end.onlyWarns:
+		return otherError{e}.report(end)
+	case end.onlyWarns:
+		end.warnUnfinished(e.outcome(), fmt.Sprintf("The guest is in the state with provisioned = false; the next apply continues to wait. "+
+			"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, end.Kind, e.cause()))
+	default:
+		end.fail(e.outcome(), fmt.Sprintf("The cause: %s.\n\nThe %s was started with its new settings. Check its console, and revert the configuration if they keep it from booting. "+
+			"If it only needs more time, raise timeouts.update. With on_wait_timeout = %q, the apply undoes a restart that ends like this.", e.cause(), end.Kind, guestschema.OnTimeoutRollback))
 	}
 	return false
+}
+
+// toleratesWait reports whether an update succeeds although its wait has failed.
+func (e ending) toleratesWait() bool {
+	waited, isWait := e.err.(*WaitError) //nolint:errorlint // An error that wraps it has more to report.
+	if !isWait || errors.Is(waited.Err, lifecycle.ErrStopped) {
+		return false
+	}
+	mustFail := e.isNotReady || e.isInterrupted
+	return e.onlyWarns && !e.Unprovisioned && !mustFail
 }
 
 // reportNotReady adds the error for a member of a rolling update group that did not become ready.
@@ -173,6 +203,9 @@ func (e *WaitError) reportNotReady(end ending) {
 func (e *WaitError) outcome() string {
 	if errors.Is(e.Err, context.DeadlineExceeded) {
 		return "timed out waiting for " + e.What
+	}
+	if errors.Is(e.Err, lifecycle.ErrStopped) {
+		return "stopped waiting for " + e.What
 	}
 	return "hit an error while waiting for " + e.What
 }

@@ -100,3 +100,7 @@ func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfb
 		SMBIOSUUID: born.SMBIOSUUID, CTime: born.CTime, MACs: born.MACs, Jobs: jobs,
 	}
 }
+
+// PrivateReopened is set while the guest is unprovisioned only because an apply has not ended its restart. A fence can
+// end that without an apply.
+const PrivateReopened tfbase.PrivateKey[bool] = "reopened"

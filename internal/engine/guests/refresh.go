@@ -263,6 +263,12 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	marked := f.Inspection.Ownership != proxmox.Damaged
 	state.Values["marked"] = types.BoolValue(marked)
+	marker, _ := f.Inspection.Config.Marker()
+	wasClosed := f.Inspection.Ownership == proxmox.Ours && PrivateReopened.Get(ctx, f.Private, f.Diags)
+	if marker.IsReopened() || wasClosed {
+		state.Values["provisioned"] = types.BoolValue(wasClosed)
+	}
+	PrivateReopened.SetOrDrop(ctx, f.Private, marker.IsReopened(), f.Diags)
 	if marked && settings.IsNull(state.Values["uid"]) {
 		// The apply that adopted the guest was killed right after it wrote the ownership marker.
 		state.Values["uid"] = types.StringValue(f.Guest.UID)

@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -35,7 +34,7 @@ func (k *Kind) CheckVolumes(guest run.ManagedGuest, config *guestconfig.Config) 
 		return nil
 	}
 	known := guest.Known.Slots
-	if marker, _ := config.Marker(); guest.Unfinished && marker.Progress != records.Reopened {
+	if marker, _ := config.Marker(); guest.Unfinished && !marker.IsReopened() {
 		attached, isAdded := k.Attached(AllValues(config)), CreationSlots(guest.CreationSlots).Excludes
 		if k.Kind == guestconfig.KindContainer && !slices.ContainsFunc(attached, isAdded) {
 			return nil

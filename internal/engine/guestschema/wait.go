@@ -14,13 +14,15 @@ const (
 	WaitAddresses = "addresses"
 )
 
-// onTimeoutWarn is the value of on_wait_timeout that keeps a guest when the wait
-// times out.
-const onTimeoutWarn = "warn"
+// OnWaitTimeoutName is the name of the attribute of [OnWaitTimeout].
+const OnWaitTimeoutName = "on_wait_timeout"
 
-// OnTimeoutFail is the value of on_wait_timeout that makes a failed wait an
-// error.
-const OnTimeoutFail = "fail"
+// These are the values of on_wait_timeout.
+const (
+	OnTimeoutWarn     = "warn"
+	OnTimeoutFail     = "fail"
+	OnTimeoutRollback = "rollback"
+)
 
 // WaitFor returns the wait_for setting. The argument words has the values that this kind of guest accepts in addition
 // to the shared values, and doc describes them. The argument uses lists the operations for which waiting needs
@@ -31,16 +33,20 @@ func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Se
 		Form: settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
 		Uses: uses,
 		Doc: fmt.Sprintf("What an apply waits for after it starts the %s: `none`; `addresses`, "+
-			"until each network device has its configured addresses, whether static or from DHCP, DHCPv6 or SLAAC, or, if none are configured, until one device has an IPv4 address; %s A refresh never waits.", kind, doc),
+			"until each network device has its configured addresses, whether static or from DHCP, DHCPv6 or SLAAC, or, if none are configured, until one device has an IPv4 address; %s The wait fails if the %[1]s stops. A refresh never waits.", kind, doc),
 	}
 }
 
-// OnWaitTimeout returns the on_wait_timeout setting.
+// OnWaitTimeout returns the on_wait_timeout setting. A state may have "warn" although it is not configured, so an apply
+// asks the configured value.
 func OnWaitTimeout(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "on_wait_timeout", Source: settings.Local, Absent: types.StringValue(onTimeoutWarn), Form: settings.Choice(onTimeoutWarn, OnTimeoutFail),
-		Doc: fmt.Sprintf("What happens when the creation, `wait_for` or the ready checks of a new member reach the timeout. "+
-			"`warn` keeps the %[1]s with `provisioned = false`, and the next apply continues to wait. `fail` fails the apply; if that apply created the %[1]s, the next one destroys and recreates it. The update of a `rolling_update` member fails with either value. "+
-			"With `create_before_destroy`, the old %[1]s stays in both cases.", kind),
+		Name: OnWaitTimeoutName, Source: settings.Local, Form: settings.Choice(OnTimeoutWarn, OnTimeoutFail, OnTimeoutRollback),
+		Absent: types.StringValue(OnTimeoutWarn), Default: "`warn` for a creation, and `fail` for an update",
+		Doc: fmt.Sprintf("What happens when the creation, `wait_for` or the ready checks of `rolling_update` reach the timeout. "+
+			"`warn` lets the apply succeed, and a new %[1]s keeps `provisioned = false` until a later apply sees it ready. "+
+			"`fail` fails the apply; if that apply created the %[1]s, the next one destroys and recreates it. "+
+			"`rollback` also stops a %[1]s that an update has restarted, by force if necessary, and starts it with its earlier settings; in a creation or a reinstall it means `fail`. "+
+			"The update of a `rolling_update` member fails with each value, and with `create_before_destroy` the old %[1]s stays.", kind),
 	}
 }

@@ -35,8 +35,8 @@ const (
 	markerCreating = " creating"
 	// markerStopped marks an unfinished guest that is not to be started.
 	markerStopped = " stopped"
-	// Reopened is the [Marker.Progress] of a finished guest that package lifecycle has stopped for a change.
-	Reopened = "changing"
+	// reopenedWord starts the progress of a finished guest that package lifecycle restarts for a change.
+	reopenedWord = "changing"
 	// swapPrefix starts the progress of a VM's reinstall by lifecycle/vmreinstall.
 	swapPrefix = "reinstall:"
 	// containerRestorePrefix starts the progress of a container that lifecycle/ctreinstall has restored.

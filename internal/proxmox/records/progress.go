@@ -12,7 +12,7 @@ import (
 // WasFinished reports whether a guest whose marker contains "creating" was already finished once,
 // and is now being changed or reinstalled.
 func (m Marker) WasFinished() bool {
-	return m.Progress == Reopened || strings.HasPrefix(m.Progress, swapPrefix)
+	return m.IsReopened() || strings.HasPrefix(m.Progress, swapPrefix)
 }
 
 // Leftovers returns the progress of the holder of a destroyed guest's volumes. uid is that guest's.

@@ -77,7 +77,7 @@ func TestReleasedMarkers(t *testing.T) {
 		marked:                           {"", Marker{UID: uid, VMID: 20001}},
 		"web\n\n" + marked + " creating": {"web", creating("", false)},
 		marked + " creating 0123456789abcdef stopped":      {"", creating(source, true)},
-		marked + " creating changing":                      {"", creating(Reopened, false)},
+		marked + " creating changing":                      {"", creating(Reopened(nil), false)},
 		marked + " creating leftovers:" + uid:              {"", creating(Leftovers(uid), false)},
 		"web\n\nterraform-proxmox-reinstalls=2\n" + marked: {"web", Marker{UID: uid, VMID: 20001, Reinstalls: 2}},
 
@@ -307,7 +307,7 @@ func TestReleasedSetups(t *testing.T) {
 		"setup:failed:keeps:0a1b2c3d4e5f6a7b": {HasFailed: true, KeepsVolumes: true, Source: "0a1b2c3d4e5f6a7b"},
 	})
 	for progress, want := range map[string]string{
-		"0a": "0a", "setup:due:new:0a": "0a", "setup:failed:new:0a": "setup:failed:new:0a", Reopened: Reopened, "": "",
+		"0a": "0a", "setup:due:new:0a": "0a", "setup:failed:new:0a": "setup:failed:new:0a", Reopened(nil): Reopened(nil), "": "",
 	} {
 		if got := SourceIn(progress); got != want {
 			t.Errorf("the source in %q is %q, want %q", progress, got, want)

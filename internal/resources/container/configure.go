@@ -40,7 +40,7 @@ func (a *containerApply) configureOnNode(ctx context.Context, config *guestconfi
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
-	if err := a.Volumes.Remove(ctx); err != nil {
+	if err := a.RemoveVolumes(ctx); err != nil {
 		return err
 	}
 	if err := a.BeforeWrite(ctx); err != nil {

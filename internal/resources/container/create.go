@@ -119,7 +119,7 @@ func (a *containerApply) finish(ctx context.Context) error {
 	if err := a.StartConfigured(ctx); err != nil {
 		return err
 	}
-	if err := a.wait(ctx); err != nil {
+	if err := a.Readiness.Wait(ctx); err != nil {
 		return err
 	}
 	// Until it is complete, the marker tells a later plan what a member was reinstalled from.
@@ -127,9 +127,4 @@ func (a *containerApply) finish(ctx context.Context) error {
 		return err
 	}
 	return a.Complete(ctx)
-}
-
-// wait waits for the container's addresses if wait_for is set and the apply started it.
-func (a *containerApply) wait(ctx context.Context) error {
-	return a.Readiness.Wait(ctx, "the container's addresses")
 }

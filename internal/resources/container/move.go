@@ -33,7 +33,7 @@ func (a *containerApply) moveVolumes(ctx context.Context, config *guestconfig.Co
 	}
 	// PVE 9.3 moves no volume of a protected container.
 	if a.AwaitsSettings() {
-		return a.Config.WithoutInheritedProtection(ctx, config, move)
+		return a.Config.WithoutProtection(ctx, config, move)
 	}
 	if err := a.Config.Unprotect(ctx); err != nil {
 		return err

@@ -45,7 +45,7 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 	if _, err := a.BringUp(ctx); err != nil {
 		return err
 	}
-	return a.wait(ctx)
+	return a.Readiness.Wait(ctx)
 }
 
 // beginUndo gives the old container its volumes back.

@@ -96,5 +96,5 @@ func (a *containerApply) change(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return a.wait(ctx)
+	return a.Readiness.Wait(ctx)
 }

@@ -11,11 +11,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
-	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
@@ -42,7 +40,7 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.moveVolumes(ctx, config); err != nil {
 		return err
 	}
-	if err := a.removeVolumes(ctx); err != nil {
+	if err := a.RemoveVolumes(ctx); err != nil {
 		return err
 	}
 	if err := a.drive.removeMisplaced(ctx, config); err != nil {
@@ -63,17 +61,6 @@ func (a *vmApply) configure(ctx context.Context) error {
 		return err
 	}
 	return a.recordVolumeUser(ctx)
-}
-
-// removeVolumes deletes the planned volumes. If the guest does not release one and the plan allows a
-// restart, it does so while the VM is stopped: a deletion is never left pending.
-func (a *vmApply) removeVolumes(ctx context.Context) error {
-	err := a.Volumes.Remove(ctx)
-	startsAgain := a.Plan.Power() != guests.PowerStopped && !a.Unprovisioned
-	if a.Decided.Restarts && startsAgain && apierrors.NeedsRestart(err) {
-		return a.ChangeStopped(ctx, a.Volumes.Remove)
-	}
-	return err
 }
 
 // write writes the configuration, omitting what the node does not support. PVE appends each written
@@ -131,8 +118,8 @@ func (a *vmApply) compare(config *guestconfig.Config) (proxmox.ConfigUpdate, err
 	marker := records.Marker{UID: a.Guest.UID, VMID: a.Guest.VMID, Creating: a.Unprovisioned}
 	if swap, inProgress := vmreinstall.SwapOf(config); inProgress {
 		marker = swap.Marker(a.Guest)
-	} else if a.Decided.StopsToMove { // It tells the next run to start the VM.
-		marker, _ = config.Marker()
+	} else if current, _ := config.Marker(); current.IsReopened() { // It tells the next run to start the VM.
+		marker = current
 	}
 	update, err := a.ConfigUpdate(w, config, marker)
 	if err != nil {

@@ -4,12 +4,10 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -29,9 +27,6 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	state := f.Read(ctx)
 	if f.Importing {
 		fillImported(state, f.Inspection.Config)
-	}
-	if marker, _ := f.Inspection.Config.Marker(); marker.Creating && marker.Progress == records.Reopened {
-		state.Values["provisioned"] = types.BoolValue(false) // A run was killed while it restarted the VM.
 	}
 	state.SetStatus(shownStatus(state.Status(), state))
 	unproven := warnOfUnprovenOldDisks(ctx, f)

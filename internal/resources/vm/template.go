@@ -197,7 +197,7 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err := lifecycle.MakeTemplate(ctx, a.Client, a.Guest, a.Permission.Take(), a.Progress(ctx)); err != nil {
 		return err
 	}
-	if err := a.Volumes.Remove(ctx); err != nil {
+	if err := a.RemoveVolumes(ctx); err != nil {
 		return err
 	}
 	compare := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {

@@ -8,10 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
 // Update changes the VM in place, reinstalls it, or finishes one that an earlier run left incomplete.
@@ -88,14 +86,9 @@ func (a *vmApply) bringUp(ctx context.Context) error {
 	return a.drive.regenerate(ctx)
 }
 
-// awaited names what each value of wait_for waits for.
-var awaited = map[string]string{
-	vmsettings.WaitAgent: "the guest agent", vmsettings.WaitCloudInit: "cloud-init in the guest", guestschema.WaitAddresses: "the VM's addresses",
-}
-
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
-	err := a.Readiness.Wait(ctx, awaited[a.Plan.WaitFor()])
+	err := a.Readiness.Wait(ctx)
 	var waited *guestapply.WaitError
 	mayNotHaveBooted := errors.As(err, &waited) && waited.IsSilent && errors.Is(err, context.DeadlineExceeded)
 	if mayNotHaveBooted && !isARM(a.Job, a.Latest) && isOldCPU(cpuTypeOf(a.Latest)) {

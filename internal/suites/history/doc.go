@@ -16,7 +16,8 @@
 //     replacement also need a reason in the configuration.
 //   - With create_before_destroy, a guest goes only for a successor that works. In a rolling update group,
 //     a disconnected network device counts as a stop.
-//   - A guest that could start still can.
+//   - A guest that could start still can. One that was running and is meant to run does so after a failed update too,
+//     unless it does not start with its earlier settings either.
 //   - A setup script runs once on each new root volume, and a container is finished only after its success.
 //   - After a successful apply without drift the lab has what is configured, and nothing that an update
 //     has added and that is no longer configured. The plan is empty, and no volume is unreferenced.

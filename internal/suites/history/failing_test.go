@@ -11,6 +11,7 @@ import (
 // lastingTroubles are those that a provider cannot get over within its apply.
 var lastingTroubles = []troubleKind{
 	callFails, callFails, callFails, callFailsLate, callFailsLate, callDenied, callDenied, outage, outage, taskFails, taskHangs, guestResists,
+	startsFail, startsFail,
 }
 
 // failing is a generator of such histories.
@@ -88,8 +89,23 @@ func (f *failing) attempt(address string) (s step) {
 	if slices.ContainsFunc(s.Edits, func(e edit) bool { return e.Path == "ha" || e.Path == "replication" }) && f.chance(0.5) {
 		t = trouble{Is: lateOutage}
 	}
+	switch mayMove := f.draft[address]["ha"] != nil || f.config[address]["ha"] != nil; {
+	case t.Is == startsFail && mayMove: // HA would try another node, which no plan announces.
+		t.Is = taskFails
+	case t.Is == startsFail: // Only a restart gets there.
+		t.After, s.Edits = 0, append(s.Edits, f.restartingEdits(address)...)
+	}
 	s.Troubles, f.tried, f.isAnswered = []trouble{t}, append(f.tried, s.Edits...), false
 	return s
+}
+
+// restartingEdits returns edits for which a running guest is rebooted.
+func (f *failing) restartingEdits(address string) []edit {
+	change := set(address, "features.nesting", get(f.draft[address], "features.nesting") == false)
+	if typeOf(address) == vmType {
+		change = set(address, "cpu.sockets", number(f.draft[address], "cpu.sockets")%2+1)
+	}
+	return []edit{change, set(address, "reboot", "auto")}
 }
 
 // answer draws what operators and the user do about a failure.

@@ -60,7 +60,7 @@ const (
 // checkReach fails if the fixed seeds no longer reach what they are meant to test.
 func checkReach(t *testing.T, counted counts) {
 	t.Helper()
-	least := counts{updates: 1300, reinstalls: 190, meddled: 120, turnsWithURL: 80, succeededGuests: 20, failedUpdates: 100, reverts: 45, otherSize: 1, trueForecasts: 20, withoutForecasts: 20}
+	least := counts{updates: 1300, reinstalls: 190, meddled: 120, turnsWithURL: 80, succeededGuests: 20, failedUpdates: 100, reverts: 45, undoneUpdates: 10, otherSize: 1, trueForecasts: 20, withoutForecasts: 20}
 	for name := range guards {
 		least[name] = 1
 	}

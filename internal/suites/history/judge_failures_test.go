@@ -18,6 +18,9 @@ import (
 const (
 	failedUpdates = "updates of a guest that failed after a change"
 	reverts       = "reverts of a failed update that were judged"
+	undoneUpdates = "updates that were rolled back"
+	// failsEitherWay is in the error of an undo whose start has failed too.
+	failsEitherWay = "does not start with its earlier settings either"
 )
 
 // facts is all that a guest has, by name: settings, devices and their options such as scsi1.discard, single
@@ -112,9 +115,15 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 	if len(changed) > 0 {
 		r.counts[failedUpdates]++
 	}
-	mayStayDown := s.Applying.Warnings().Contains("left stopped") || !s.isMeantToRun() && !s.changes("power")
+	mayStayDown := s.Applying.Warnings().Contains("left stopped") || s.Applying.Contains(failsEitherWay) || !s.isMeantToRun() && !s.changes("power")
 	if before.running && !after.running && !s.leavesStopped() && !mayStayDown {
 		r.failGravely("a failed update leaves a "+typeOf(s.address)+" stopped, and does not say so", "%s", s.address)
+	}
+	if before.running && !after.running && s.isMeantToRun() {
+		r.checkMayStayDown(s)
+	}
+	if s.Applying.Contains("was rolled back") && !s.touchesReinstall() {
+		r.counts[undoneUpdates]++
 	}
 	o := r.origins[after.uid()]
 	if o == nil {
@@ -140,6 +149,15 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 			addsCloudInitDrive(name, before, after) && r.accepts(addedDrive):
 			o.excused[name] = append(o.excused[name], after.facts[name])
 		}
+	}
+}
+
+// checkMayStayDown checks that a failed update leaves a guest down only if it does not start with its earlier settings
+// either, or if the provider could not reach it. A reinstall has a rollback of its own.
+func (r *run) checkMayStayDown(s said) {
+	wasOutOfReach := slices.ContainsFunc(r.network.troubles, func(t trouble) bool { return t.Is == outage || t.Is == lateOutage || t.Is == taskHangs })
+	if !wasOutOfReach && !s.touchesReinstall() && !s.Applying.Contains(failsEitherWay) {
+		r.fail("a failed update leaves a "+typeOf(s.address)+" down that starts with its earlier settings", "%s", s.address)
 	}
 }
 

@@ -29,6 +29,7 @@ const (
 	guestLocked   troubleKind = "a guest's lock times out"
 	readsFail     troubleKind = "reads fail"
 	taskFails     troubleKind = "a task fails"
+	startsFail    troubleKind = "a restart fails"
 	taskHangs     troubleKind = "a task outlasts the timeout"
 	storageLocked troubleKind = "a storage's lock times out"
 	freeLocked    troubleKind = "deletions time out on the storage's lock"
@@ -94,6 +95,9 @@ func (w *world) newNetwork(troubles []trouble) *network {
 		switch each.Is {
 		case taskFails:
 			add(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Exit: "No space left on device"}))
+		case startsFail: // After a VM's reboot, the first start is PVE's and the second the provider's.
+			add(faults.AddTask(pvelab.TaskFault{Type: "qmstart", Times: 2, Exit: "No space left on device"}))
+			add(faults.AddTask(pvelab.TaskFault{Type: "vzstart", Exit: "No space left on device"}))
 		case taskHangs:
 			add(faults.AddTask(pvelab.TaskFault{Type: guestTasks, Skip: each.After, Hold: true}))
 		case storageLocked:
@@ -247,7 +251,7 @@ func (n *network) troubleOfNextChange(req *http.Request) trouble {
 func (k troubleKind) kills() bool { return strings.HasPrefix(string(k), "killed") }
 
 func (k troubleKind) hitsCalls() bool {
-	return !slices.Contains([]troubleKind{taskFails, taskHangs, storageLocked, freeLocked, guestResists, lateOutage, killedBeforeHook, killedInHook}, k)
+	return !slices.Contains([]troubleKind{taskFails, startsFail, taskHangs, storageLocked, freeLocked, guestResists, lateOutage, killedBeforeHook, killedInHook}, k)
 }
 
 var (

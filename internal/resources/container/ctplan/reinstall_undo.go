@@ -186,7 +186,8 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 		return // The apply reports it.
 	}
 	marker, _ := config.Marker()
-	if marker.Creating && !marker.IsRestoredContainer() && !slices.Contains([]string{"", records.Reopened, ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
+	namesSource := marker.Creating && !marker.IsRestoredContainer() && !marker.IsReopened()
+	if namesSource && !slices.Contains([]string{"", ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
 		d.Decided.ReplacesVolumes = true
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "An unfinished reinstall has created it from another template or trigger. " +
 			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}

@@ -1,0 +1,217 @@
+package guestapply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// Undo is the part of an update that answers for a running guest which the update takes down. Until the guest is back,
+// its marker is reopened, and has the values that it ran with. So a later apply starts the guest, and can still undo
+// the update, if this one is killed or leaves it stopped.
+type Undo struct {
+	*Shared
+	Deadline   *Deadline
+	Permission *Permission
+	Power      *Power
+	NextBoot   *NextBoot
+	Location   *Location
+	Config     *Config
+	Volumes    *Volumes
+	Turn       *Turn
+	Readiness  *Readiness
+
+	// owesStart is set once this apply or an earlier one has begun to take the guest down.
+	owesStart bool
+	// isMarked is set if the marker says so.
+	isMarked bool
+	// hasEnded is set once the marker is closed again.
+	hasEnded bool
+	// undone is what the undo has changed.
+	undone putBackResult
+}
+
+// findOutTimeout limits the reads that tell whether a failed update has left its guest down.
+const findOutTimeout = 30 * time.Second
+
+// begin is called before a running guest goes down.
+func (u *Undo) begin(ctx context.Context) error {
+	isWritten := false
+	err := u.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		marker, _ := config.Marker()
+		if recordsReinstall := marker.WasFinished() && !marker.IsReopened(); recordsReinstall {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		isWritten = true
+		update, err := lifecycle.Reopen(u.Guest, config, u.withoutSecrets(u.earlierValues(config)))
+		if err != nil { // The notes have no room for the values.
+			return lifecycle.Reopen(u.Guest, config, nil)
+		}
+		return update, nil
+	})
+	if apierrors.IsPermission(err) { // A token may reboot a guest whose notes it may not edit.
+		err = u.Permission.readLatest(ctx)
+		isWritten = err == nil && u.isReopened()
+	}
+	u.owesStart, u.isMarked = u.owesStart || err == nil, u.isMarked || isWritten
+	return err
+}
+
+// resume takes over the restart that an earlier apply has begun, if the marker shows one.
+func (u *Undo) resume(marker records.Marker) {
+	if u.Unprovisioned && marker.IsReopened() && !u.Decided.RunsReinstall {
+		u.owesStart, u.isMarked = true, true
+	}
+}
+
+// clearHAError lets HA start a guest that an earlier apply has left stopped.
+func (u *Undo) clearHAError(ctx context.Context) error {
+	if !u.owesStart || !guests.ShouldRun(u.Plan) || !guests.HasServices(u.State) {
+		return nil
+	}
+	return lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx))
+}
+
+// settle ends the restart. It gets the update's error, which may be nil, and undoes an update that has broken the guest.
+func (u *Undo) settle(update context.Context, cause error) error {
+	switch {
+	case !u.owesStart:
+		return cause
+	case cause == nil:
+		return u.end(update)
+	case u.Deadline.isInterrupted():
+		return cause
+	}
+	ctx, cancel := u.Deadline.Afterwards(update)
+	defer cancel()
+	isUp, err := u.isUp(ctx)
+	mayStillStop := update.Err() != nil && !u.Power.Started
+	switch {
+	case err != nil, isUp && mayStillStop, u.isCalledOff():
+		return cause
+	case !isUp, u.rollsBack(cause):
+		return u.undo(update, cause, isUp)
+	}
+	return cmp.Or(u.end(ctx), cause)
+}
+
+// isUp reads whether the guest is up, once no start is under way.
+func (u *Undo) isUp(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, findOutTimeout)
+	defer cancel()
+	u.Permission.Forget()
+	if err := u.Permission.readLatest(ctx); err != nil {
+		return false, err
+	}
+	status, err := lifecycle.AwaitStart(ctx, u.Client, u.Guest)
+	return status.IsUp(), err
+}
+
+// isReopened reports whether the marker was reopened when the guest was last read.
+func (u *Undo) isReopened() bool {
+	marker, _ := u.Latest.Marker()
+	return marker.IsReopened()
+}
+
+// isCalledOff reports whether the guest is to stay down: the plan says so, or a fence has closed its marker.
+func (u *Undo) isCalledOff() bool {
+	isFenced := u.isMarked && !u.isReopened()
+	stops := guests.Stops(u.Plan, u.State) || guests.HAPower(u.Plan) == guests.PowerStopped
+	return isFenced || stops
+}
+
+// rollsBack reports whether on_wait_timeout asks for the undo of an update whose guest runs.
+func (u *Undo) rollsBack(cause error) bool {
+	_, isNotReady := errors.AsType[*WaitError](cause)
+	return isNotReady && u.Plan.Text(guestschema.OnWaitTimeoutName) == guestschema.OnTimeoutRollback
+}
+
+// end closes the marker of a guest that is back.
+func (u *Undo) end(ctx context.Context) error {
+	if !u.isMarked {
+		return nil
+	}
+	before, err := u.Client.Complete(ctx, u.Guest, nil)
+	if err != nil {
+		return fmt.Errorf("record in its marker that it runs again: %w", err)
+	}
+	u.RecordLatest(before)
+	u.hasEnded = true
+	return nil
+}
+
+// undo starts the guest with the values that it ran with. The update may have timed out, and so may the wait for the
+// guest, so each step has a timeout of its own.
+func (u *Undo) undo(update context.Context, cause error, isUp bool) error {
+	u.Turn.HaltGroup("its update failed, and was rolled back")
+	result := &undoneError{cause: cause, wasUp: isUp, isMarked: u.isMarked}
+	ctx, cancel := u.Deadline.Afterwards(update)
+	defer cancel()
+	if result.notStarted = u.restart(ctx, result); result.notStarted != nil {
+		return result
+	}
+	result.notReady = u.awaitReady(ctx)
+	ctx, cancel = u.Deadline.Afterwards(update)
+	defer cancel()
+	result.unfinished = errors.Join(result.unfinished, u.Turn.TagReady(ctx, ""), u.end(ctx))
+	return result
+}
+
+// restart stops the guest, puts its values back, and starts it.
+func (u *Undo) restart(ctx context.Context, result *undoneError) error {
+	if result.wasUp {
+		if err := u.Power.forceOff(ctx); err != nil {
+			return err
+		}
+	}
+	u.NextBoot.forget()
+	u.undone, result.unfinished = u.putBack(ctx)
+	result.putBack = u.undone
+	u.Volumes.recordUndo(u.undone.detached)
+	if err := lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx)); err != nil {
+		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
+	}
+	if err := u.Power.Set(ctx, lifecycle.PowerRunning); err != nil {
+		return err
+	}
+	result.unfinished = errors.Join(result.unfinished, u.Location.returnToNode(ctx))
+	return nil
+}
+
+// awaitReady waits for the guest as it is with its earlier values, which may lack the planned addresses or agent.
+func (u *Undo) awaitReady(ctx context.Context) error {
+	if err := u.Permission.readLatest(ctx); err != nil {
+		return err
+	}
+	u.expectEarlierState()
+	if err := u.Readiness.Wait(ctx); err != nil {
+		return err
+	}
+	return u.Turn.AwaitReady(ctx)
+}
+
+// saveTo writes the result of the restart into the state of a failed update, because the next plan may have no refresh.
+func (u *Undo) saveTo(state settings.Document) {
+	if u.earlierState.Values != nil {
+		maps.Copy(state.Values, u.earlierState.Values)
+		u.Kind.Report(state, u.Latest, nil, false)
+		state.SetStatus(u.Power.Status())
+	}
+	if u.hasEnded {
+		state.Values["provisioned"] = types.BoolValue(true)
+	}
+}

@@ -1,0 +1,215 @@
+package guestapply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+const (
+	notesKey    = "description"
+	passwordKey = "cipassword"
+)
+
+// earlierValues returns the values that the guest ran with, for each key that the apply has written or found pending.
+// They come from the journal, and from the marker in config, the guest's configuration as it is now.
+func (u *Undo) earlierValues(config *guestconfig.Config) map[string]string {
+	earlier, staying := map[string]string{}, map[string]bool{}
+	note := func(from *guestconfig.Config, keys ...string) {
+		for _, key := range slices.Concat(keys, from.PendingKeys()) {
+			if _, isNoted := earlier[key]; !isNoted && !staying[key] {
+				earlier[key] = from.Get(key)
+			}
+		}
+	}
+	for _, w := range u.writes() {
+		switch w.Op {
+		case proxmox.OpConfigure:
+			note(w.Before, slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set))...)
+			if w.Before.Get(guests.BootKey) != "" { // PVE changes the boot order with the devices.
+				note(w.Before, guests.BootKey)
+			}
+		case proxmox.OpMove: // The earlier value names a volume that is gone.
+			delete(earlier, w.Slot)
+		case proxmox.OpRename: // What was removed for a migration exists only on the old node.
+			for key := range earlier {
+				staying[key] = u.Kind.IsDevice(key) && !slices.Contains(w.Before.PendingKeys(), key)
+			}
+			maps.DeleteFunc(earlier, func(key, _ string) bool { return staying[key] || guestconfig.IsDrive(key) })
+		default:
+			note(w.Before)
+		}
+	}
+	note(config)
+	if !u.State.Provisioned() { // An earlier apply has taken the guest down.
+		marker, _ := config.Marker()
+		maps.Copy(earlier, marker.EarlierValues())
+	}
+	maps.DeleteFunc(earlier, func(key, value string) bool {
+		isMasked := key == passwordKey && value != ""
+		return isMasked || guests.IsDetached(key)
+	})
+	return earlier
+}
+
+// withoutSecrets returns the values that the marker may have. It cannot have the notes, of which it is a part.
+func (u *Undo) withoutSecrets(values map[string]string) map[string]string {
+	maps.DeleteFunc(values, func(key, value string) bool {
+		isSecret := value != "" && slices.ContainsFunc(u.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.IsConfidential() })
+		return isSecret || key == notesKey
+	})
+	return values
+}
+
+// putBackResult is what an undo has changed.
+type putBackResult struct {
+	// keys are the sorted keys that have their earlier values again. withdrawn are those of them that were pending
+	// before the apply.
+	keys, withdrawn []string
+	// detached has the devices whose new volumes were detached, by slot.
+	detached map[string]string
+}
+
+// putBack writes the earlier values to the stopped guest. If PVE rejects them, it writes them one by one, because the
+// guest may start without the rejected one.
+func (u *Undo) putBack(ctx context.Context) (result putBackResult, _ error) {
+	before, err := u.Permission.Obtain(ctx)
+	if err != nil {
+		return result, err
+	}
+	earlier := u.earlierValues(before)
+	wanted := u.valuesToPutBack(before, earlier)
+	if before.Get(guests.ProtectionName) == "1" && slices.ContainsFunc(differingKeys(before, wanted), guestconfig.IsDrive) {
+		if _, isNoted := wanted[guests.ProtectionName]; !isNoted {
+			wanted[guests.ProtectionName] = "1"
+		}
+		err = u.write(ctx, map[string]string{guests.ProtectionName: ""})
+	}
+	last := takeKeys(wanted, guests.BootKey, guests.ProtectionName) // PVE adapts the boot order to the drives.
+	if u.write(ctx, wanted) != nil {
+		for _, key := range differingKeys(before, wanted) {
+			err = errors.Join(err, u.write(ctx, map[string]string{key: wanted[key]}))
+		}
+	}
+	err = errors.Join(err, u.write(ctx, last))
+	after, unread := u.Permission.Obtain(ctx)
+	u.Permission.Take()
+	if unread != nil {
+		return result, errors.Join(err, unread)
+	}
+	return u.describePutBack(before, after, earlier), err
+}
+
+// takeKeys moves some entries of a map into a new one.
+func takeKeys(values map[string]string, keys ...string) map[string]string {
+	taken := map[string]string{}
+	for _, key := range keys {
+		if value, has := values[key]; has {
+			taken[key] = value
+			delete(values, key)
+		}
+	}
+	return taken
+}
+
+// write gives the guest some values, of which "" deletes its key.
+func (u *Undo) write(ctx context.Context, values map[string]string) error {
+	err := u.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		update := proxmox.ConfigUpdate{Set: map[string]string{}}
+		for _, key := range differingKeys(config, values) {
+			if values[key] == "" {
+				update.Delete = append(update.Delete, key)
+			} else {
+				update.Set[key] = values[key]
+			}
+		}
+		return update, nil
+	})
+	if err != nil {
+		return fmt.Errorf("put back %s: %w", strings.Join(slices.Sorted(maps.Keys(values)), ", "), err)
+	}
+	return nil
+}
+
+// differingKeys returns the sorted keys whose values the guest does not have at its next start.
+func differingKeys(config *guestconfig.Config, values map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(key string) bool {
+		return strings.TrimRight(config.Wanted(key), "\n") == strings.TrimRight(values[key], "\n")
+	})
+}
+
+// valuesToPutBack adapts the earlier values to what is not undone: the volumes, and the provider's own records.
+func (u *Undo) valuesToPutBack(config *guestconfig.Config, earlier map[string]string) map[string]string {
+	wanted := maps.Clone(earlier)
+	maps.DeleteFunc(wanted, func(slot, _ string) bool { return !u.canPutBack(config, earlier, slot) })
+	for slot, device := range wanted {
+		volid, size := codec.VolumeIn(device), guestconfig.SizeIn(config.Wanted(slot))
+		if hasGrown := volid == codec.VolumeIn(config.Wanted(slot)) && size > guestconfig.SizeIn(device); hasGrown && guestconfig.IsDrive(slot) {
+			wanted[slot], _ = settings.Prop{Name: "size"}.Put(device, size.String())
+		}
+	}
+	if order := (&guestconfig.Config{Current: earlier}).BootOrder(); len(order) > 0 {
+		values := config.WantedValues()
+		maps.Copy(values, wanted)
+		if present := slices.DeleteFunc(slices.Clone(order), func(slot string) bool { return values[slot] == "" }); len(present) < len(order) {
+			wanted[guests.BootKey] = "order=" + strings.Join(present, ";")
+		}
+	}
+	if tags, isNoted := earlier[guests.TagsName]; isNoted {
+		user, _ := records.SplitTags(tags)
+		_, groups := records.SplitTags(config.Wanted(guests.TagsName))
+		wanted[guests.TagsName] = groups.Join(user)
+	}
+	if notes, isNoted := earlier[notesKey]; isNoted {
+		marker, _ := config.Marker()
+		var err error
+		if wanted[notesKey], err = records.JoinDescription(records.SplitDescription(notes), marker.Succeeding(config.Description())); err != nil {
+			delete(wanted, notesKey)
+		}
+	}
+	return wanted
+}
+
+// canPutBack reports whether a key can get its earlier value. A slot keeps its device if its earlier volume was moved
+// or deleted, and so does the slot that a cloud-init drive has moved to.
+func (u *Undo) canPutBack(config *guestconfig.Config, earlier map[string]string, slot string) bool {
+	isCloudInit := func(device string) bool { return codec.Disk{Volume: codec.VolumeIn(device)}.IsCloudInit() }
+	switch device := earlier[slot]; {
+	case !guestconfig.IsDrive(slot):
+		return true
+	case isCloudInit(device), isCloudInit(config.Wanted(slot)) && slices.ContainsFunc(slices.Collect(maps.Values(earlier)), isCloudInit):
+		return false
+	default:
+		return !u.Kind.IsOwnVolume(config.VMID, slot, device) || config.RefersTo(codec.VolumeIn(device))
+	}
+}
+
+// describePutBack compares the guest before and after its earlier values were written.
+func (u *Undo) describePutBack(before, after *guestconfig.Config, earlier map[string]string) putBackResult {
+	result := putBackResult{detached: map[string]string{}}
+	had, has := guests.EffectiveValues(before), guests.EffectiveValues(after)
+	for _, key := range slices.Sorted(maps.Keys(earlier)) {
+		if had[key] == has[key] {
+			continue
+		}
+		result.keys = append(result.keys, key)
+		if key != guests.BootKey && slices.Contains(u.State.RebootRequired(), key) {
+			result.withdrawn = append(result.withdrawn, key)
+		}
+		if u.Kind.IsOwnVolume(after.VMID, key, had[key]) && len(lifecycle.UnusedSlotsOf(codec.VolumeIn(had[key]))(after)) > 0 {
+			result.detached[key] = had[key]
+		}
+	}
+	return result
+}
