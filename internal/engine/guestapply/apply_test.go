@@ -58,7 +58,7 @@ func TestApplyOutcomes(t *testing.T) {
 			defer cancel()
 			var diags diag.Diagnostics
 			plan := settings.Document{Values: map[string]attr.Value{"on_wait_timeout": types.StringValue(test.onTimeout)}}
-			job := &Job{Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store), Plan: plan, action: "create it"}
+			job := &Job{Kind: &guests.Kind{Kind: guestconfig.KindVM}, Diags: &diags, facts: new(runfacts.Store), Plan: plan, Managed: plan, action: "create it"}
 			a := New(&Shared{Job: job, Guest: test.guest, Unprovisioned: test.first})
 			a.Deadline.Extend(time.Minute)
 			finished := a.Run(ctx, func(context.Context) error {

@@ -180,7 +180,7 @@ func TestRebootHonorsStop(t *testing.T) {
 	}
 }
 
-// TestInterruptedRestartIsFinished fails the start after a forced stop. The next apply must start the VM.
+// TestInterruptedRestartIsFinished fails each start after a forced stop. The next apply must start the VM.
 func TestInterruptedRestartIsFinished(t *testing.T) {
 	t.Parallel()
 	d := newDevice(t, "9.2")
@@ -188,7 +188,7 @@ func TestInterruptedRestartIsFinished(t *testing.T) {
 		return config(block{"power": nil, "reboot": "auto", "stop": block{"shutdown_timeout": "0s"}, "cpu": block{"cores": cores}})
 	}
 	d.apply(t, given(1))
-	removeFault := d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/qemu/20000/status/start", Status: http.StatusForbidden})
+	removeFault := d.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/qemu/20000/status/start", Status: http.StatusForbidden, Times: -1})
 	if diagnostics := d.try(t, given(2)); len(diagnostics.Errors()) == 0 {
 		t.Fatalf("the apply succeeded: %s", diagnostics)
 	}

@@ -117,7 +117,7 @@ func (d *device) writeReleasedRecord(t *testing.T) {
 
 func TestNewDiskWithTheNameOfADeletedOldDiskIsKept(t *testing.T) {
 	t.Parallel()
-	data := block{"disks": block{"scsi1": block{"size_gib": 1}}}
+	data := block{"disks": block{"scsi1": block{"size_gib": 1}}, "on_wait_timeout": "warn"} // A failed apply would leave a disk unmanaged.
 	for _, how := range []string{"configured", "by hand", "released record"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
