@@ -87,7 +87,7 @@ func leavesCustomizeSeed(ctx context.Context, client *proxmox.Client, state sett
 	seeds, err := customizeSeeds(ctx, client, guest, storage)
 	action := "look for the seed of " + vmmodel.TemplateKind.Describe(state)
 	if apierrors.IsStorageInactive(err) {
-		explain.AddWarning(diags, action, err)
+		explain.AddWarningAs(diags, "Cannot look for the seed of a deleted template", action, err)
 	} else {
 		explain.AddError(diags, action, err)
 	}

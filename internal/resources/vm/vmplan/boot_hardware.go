@@ -70,9 +70,9 @@ func warnOfChangedFirmware(_ context.Context, c *guestplan.Change, f *guestplan.
 	if present == "" || present == planned || !hasDisk {
 		return
 	}
-	f.AddAttributeWarning(settings.At(bios), c.Kind.Describe(c.State)+" may not boot with another firmware",
-		fmt.Sprintf("Keep bios = %q, unless the system on its disks also boots with %s. A system usually has a boot loader only for the firmware that it was installed with.",
-			present, planned))
+	f.AddAttributeWarning(settings.At(bios), "A VM may not boot with another firmware",
+		fmt.Sprintf("Keep bios = %q, unless the system of %s also boots with %s. A system usually has a boot loader only for the firmware that it was installed with.",
+			present, c.Kind.Describe(c.State), planned))
 }
 
 // warnOfOtherFirmware warns if a reinstall puts a template's system under another firmware than the template has.
