@@ -110,7 +110,12 @@ func TestAccVM_tokenRotated(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
-	const path = "/access/users/root@pam/token/rotated"
+	// Since PVE 9.3, no token may manage the tokens of root.
+	const user = "acc-rotated@pve"
+	const path = "/access/users/" + user + "/token/rotated"
+	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/access/users", byhand.Params{"userid": user}, nil))
+	t.Cleanup(func() { acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, "/access/users/"+user, nil, nil)) })
+	acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/access/acl", byhand.Params{"path": "/", "roles": "Administrator", "users": user}, nil))
 	file := filepath.Join(t.TempDir(), "secret")
 	issue := func() {
 		t.Helper()
@@ -121,10 +126,9 @@ func TestAccVM_tokenRotated(t *testing.T) {
 		acctest.Must(t, os.WriteFile(file, []byte(response.Value), 0o600))
 	}
 	revoke := func() { acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, path, nil, nil)) }
-	connection := fmt.Sprintf("endpoint = %q\ntoken_id = \"root@pam!rotated\"\ntoken_secret_file = %q", target.Endpoint, file)
+	connection := fmt.Sprintf("endpoint = %q\ntoken_id = %q\ntoken_secret_file = %q", target.Endpoint, user+"!rotated", file)
 
 	issue()
-	t.Cleanup(revoke)
 	a := startTwenty(t, target, connection)
 	// Pause, so that no call arrives while there is no token.
 	target.Proxy.Paused(func() {

@@ -187,12 +187,19 @@ func TestAccVM_removedSettingIsReset(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	name := "acc-removed"
-	var inherited string
-	remembered := func(value string, _ bool) error {
-		inherited = value
-		return nil
+	// The template may have any of these settings, or lack them.
+	remembered, asInherited := map[string]acctest.Want{}, map[string]acctest.Want{}
+	for _, key := range []string{"tags", "onboot", "cores", "description"} {
+		var inherited acctest.Want
+		remembered[key] = func(value string, isSet bool) error {
+			inherited = acctest.Absent
+			if isSet {
+				inherited = acctest.Equal(value)
+			}
+			return nil
+		}
+		asInherited[key] = func(value string, isSet bool) error { return inherited(value, isSet) }
 	}
-	asInherited := func(value string, _ bool) error { return acctest.Equal(inherited)(value, true) }
 	config := func(body string) string {
 		return target.Provider() + fmt.Sprintf(`
 resource "proxmox_vm" "test" {
@@ -208,7 +215,7 @@ resource "proxmox_vm" "test" {
 		ProtoV6ProviderFactories: target.Factories(t, "proxmox_vm"),
 		CheckDestroy:             target.CheckGone(name),
 		Steps: []resource.TestStep{
-			{Config: config(""), Check: target.CheckConfig(address, map[string]acctest.Want{"cores": remembered})},
+			{Config: config(""), Check: target.CheckConfig(address, remembered)},
 			{
 				Config: config(`tags = ["one"]
   description = "words"
@@ -219,13 +226,7 @@ resource "proxmox_vm" "test" {
 					"description": acctest.HasPrefix("words\n"),
 				}),
 			},
-			{
-				Config: config(""),
-				Check: target.CheckConfig(address, map[string]acctest.Want{
-					"tags": acctest.Absent, "onboot": acctest.Absent, "cores": asInherited,
-					"description": acctest.HasPrefix("terraform-proxmox-uid="),
-				}),
-			},
+			{Config: config(""), Check: target.CheckConfig(address, asInherited)},
 		},
 	})
 }
