@@ -183,17 +183,22 @@ func roleDelete(c *call) (any, error) {
 func (l *Lab) dropACL(gone func(aclEntry) bool) { l.access.acl = slices.DeleteFunc(l.access.acl, gone) }
 
 // permModify reports whether the caller may change permissions on a path.
-func (c *call) permModify(path string) bool {
+func (c *call) permModify(path string) bool { return c.canAny(path, c.lab.aclPrivileges(path)...) }
+
+// aclPrivileges returns the privileges of which one is needed to change the permissions on a path.
+func (l *Lab) aclPrivileges(path string) []string {
 	privs := []string{"Permissions.Modify"}
 	switch {
 	case strings.HasPrefix(path, "/storage/"):
 		privs = append(privs, "Datastore.Allocate")
 	case strings.HasPrefix(path, "/vms/"):
 		privs = append(privs, "VM.Allocate")
+	case strings.HasPrefix(path, "/sdn/") && l.has(sdnDelegation):
+		privs = append(privs, "SDN.Allocate")
 	case strings.HasPrefix(path, "/pool/"):
 		privs = append(privs, "Pool.Allocate")
 	}
-	return c.canAny(path, privs...)
+	return privs
 }
 
 func aclList(c *call) (any, error) {

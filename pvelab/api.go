@@ -283,6 +283,9 @@ func (l *Lab) dispatch(c *call, rt *route, values map[string]string, raw map[str
 	if err := l.proxy(c, m, raw); err != nil {
 		return nil, nil, err
 	}
+	if err := l.resolveStorageType(rt, raw); err != nil {
+		return nil, nil, err
+	}
 	var failed map[string]string
 	if c.params, failed = m.Verify(raw); failed != nil {
 		return nil, nil, badParams(failed)

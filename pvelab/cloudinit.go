@@ -179,6 +179,11 @@ func cloudInitDump(c *call) (any, error) {
 	case "network":
 		return network, nil
 	}
+	if g.conf["cipassword"] != "" && c.lab.has(guardedMetaData) {
+		if err := c.require(guestPath(g.vmid), "VM.Config.Cloudinit"); err != nil {
+			return nil, err
+		}
+	}
 	sum := sha1.Sum([]byte(g.userData(false) + network))
 	id := hex.EncodeToString(sum[:])
 	if g.imageFormat() == "nocloud" {

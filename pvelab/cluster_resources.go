@@ -6,6 +6,8 @@ import (
 	"maps"
 	"strconv"
 	"time"
+
+	"terraform-provider-proxmox/pvelab/internal/apischema"
 )
 
 const (
@@ -99,12 +101,23 @@ func (l *Lab) lastBroadcast(id string) map[string]any {
 
 func (g *guest) resourceID() string { return fmt.Sprintf("%s/%d", g.kind, g.vmid) }
 
+// asNumber converts a text that Perl uses as a number, such as a container's cpulimit.
+func asNumber(value any) any {
+	if text, ok := value.(string); ok {
+		return asType(&apischema.Property{Type: "number"}, text)
+	}
+	return value
+}
+
 // guestMetrics returns a guest's values for a broadcast.
 func (l *Lab) guestMetrics(g *guest) map[string]any {
 	s := l.guestStatus(g)
 	out := map[string]any{
-		"name": s["name"], "status": s["status"], "template": boolInt(g.isTemplate()), "maxcpu": s["cpus"],
+		"name": s["name"], "status": s["status"], "template": boolInt(g.isTemplate()), "maxcpu": asNumber(s["cpus"]),
 		"diskread": 0, "diskwrite": 0,
+	}
+	if l.has(hostMemory) {
+		out["memhost"] = 0 // A container's status lacks it.
 	}
 	if g.inPrelaunch() || g.isHalted() || g.countsAsPaused() {
 		out["status"] = g.qmpStatus()

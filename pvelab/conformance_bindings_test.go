@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// tokens matches the values that PVE generates: task IDs, digests, addresses, UUIDs, random file
-// names and timestamps inside strings.
+// tokens matches the values that PVE generates: task IDs, digests, addresses, UUIDs, uids, random
+// file names and timestamps inside strings.
 var tokens = regexp.MustCompile(strings.Join([]string{
 	`UPID:[^:\s]*:[0-9A-F]{8}:[0-9A-F]{8,9}:[0-9A-F]{8}:[^:\s]*:[^:\s]*:[^:\s]*:`,
 	`\b(?:[0-9A-F]{2}:){31}[0-9A-F]{2}\b`,
@@ -19,7 +19,8 @@ var tokens = regexp.MustCompile(strings.Join([]string{
 	`\b[0-9a-f]{64}\b`,
 	`\b[0-9a-f]{40}\b`,
 	`\bpveupload-[0-9a-f]{32}\b`,
-	`\bctime=[0-9]+\b`,
+	`\b[cr]time=[0-9]+\b`,
+	`\b[a-z2-7]{20}\b`,
 	`\bfe80::[0-9a-f:]+\b`,
 	`\$5\$[^$]+\$[./0-9A-Za-z]+`,
 }, "|"))
@@ -66,8 +67,8 @@ func (b *bindings) same(want, got string) bool {
 }
 
 func (b *bindings) bind(want, got string) bool {
-	if strings.HasPrefix(want, "ctime=") {
-		return strings.HasPrefix(got, "ctime=")
+	if isTime(want) {
+		return isTime(got) && want[0] == got[0]
 	}
 	if want == emptySHA1 || got == emptySHA1 {
 		return want == got
@@ -87,6 +88,9 @@ func (b *bindings) bind(want, got string) bool {
 	}
 	return true
 }
+
+// isTime reports whether a token is the creation or registration time of a guest.
+func isTime(token string) bool { return strings.HasPrefix(token[1:], "time=") }
 
 // sameShape reports whether two tokens are of the same kind. Task IDs must also name the same node,
 // type, object and user.
@@ -119,7 +123,7 @@ func (b *bindings) translate(recorded string) string {
 		if lab, ok := b.toLab[tok]; ok {
 			return lab
 		}
-		if !strings.HasPrefix(tok, "UPID:") && !strings.HasPrefix(tok, "ctime=") {
+		if !strings.HasPrefix(tok, "UPID:") && !isTime(tok) {
 			b.toLab[tok], b.toRecord[tok] = tok, tok
 		}
 		return tok

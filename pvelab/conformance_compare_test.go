@@ -41,7 +41,7 @@ var tolerances = []tolerance{
 	// The ACME stub of the recorded node did not decode a plugin's credentials.
 	tolerate(sameType, `^GET /cluster/acme/plugins`, `.*\.data`),
 	// Timestamps and process IDs.
-	tolerate(sameType, ``, `.*\.(starttime|endtime|pstart|pid|ctime|time|localtime|snaptime|next-run)`),
+	tolerate(sameType, ``, `.*\.(starttime|endtime|pstart|pid|ctime|rtime|time|localtime|snaptime|next-run)`),
 	// Resource usage of the recorded host and its guests.
 	tolerate(sameType, `^GET /(cluster/resources|pools|nodes/[^/]+/(qemu|lxc))`, `.*\.(cpu|mem|memhost|disk|diskread|diskwrite|netin|netout|uptime|freemem|pressure\w+)`),
 	tolerate(sameType, `^GET /(cluster/resources|pools|nodes)`, `.*\[(node|storage)/[^]]+\]\.(uptime|cpu|mem|disk|maxcpu|maxmem|maxdisk)`),
@@ -54,7 +54,7 @@ var tolerances = []tolerance{
 	// Hash order.
 	tolerate(anyOrder, `storage|^GET /(cluster/resources|pools)`, `.*\.content`),
 	// Secrets.
-	tolerate(sameType, `^POST /access/(users/.*/token|ticket)`, `data\.(value|ticket|CSRFPreventionToken)`),
+	tolerate(sameType, `^(POST|PUT) /access/(users/.*/token|ticket)`, `data\.(value|ticket|CSRFPreventionToken)`),
 	tolerate(sameType, `^GET /nodes`, `.*\.ssl_fingerprint`),
 	tolerate(sameType, `/certificates/info$`, `data\[\w+\]\.(issuer|subject|san|pem|fingerprint|notafter|notbefore|public-key-(type|bits))`),
 	// Tasks.

@@ -7,7 +7,7 @@ import (
 
 // deviation is a group of recorded exchanges to which the lab deliberately responds differently.
 type deviation struct {
-	// version is "" for both versions.
+	// version is "" for all versions that have the topic.
 	version, topic string
 	numbers        []int
 	why            string
@@ -43,7 +43,7 @@ func omit(endpoint, why string) omission {
 
 // The first matching omission applies.
 var omissions = []omission{
-	omit(`/(cluster/backup|.*/prunebackups$)`, "backup previews, which the provider does not use"),
+	omit(`/cluster/backup`, "backup previews, which the provider does not use"),
 	omit(`.*/import-metadata$`, "the lab does not parse appliances"),
 	omit(`.*/(vncproxy|monitor|sendkey|vncwebsocket|spiceproxy|termproxy)$`, "the lab's guests have no console"),
 	omit(`.*/rrddata$`, "the lab keeps no performance history"),

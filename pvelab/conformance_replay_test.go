@@ -105,9 +105,9 @@ func (r *replay) run() []result {
 	return results
 }
 
-// newGuestOf returns the VMID that a successful call creates, or 0.
+// newGuestOf returns the VMID that a successful call creates, or 0. One with force may overwrite a guest.
 func newGuestOf(e *exchange) int {
-	if e.Method != http.MethodPost || e.Status != http.StatusOK {
+	if e.Method != http.MethodPost || e.Status != http.StatusOK || e.Params["force"] != nil {
 		return 0
 	}
 	key := ""

@@ -45,15 +45,21 @@ These rules of the lab follow neither a recording nor PVE's source:
 `
 
 func topicTable(b *strings.Builder, runs []*versionRun) {
-	b.WriteString("\n## Topics\n\nIdentical responses, among the recordings of endpoints that the lab serves.\n\n| topic | recordings |")
+	b.WriteString("\n## Topics\n\nIdentical responses, among the recordings of endpoints that the lab serves.\n\n| topic |")
 	for _, v := range runs {
 		fmt.Fprintf(b, " %s |", v.version)
 	}
-	b.WriteString("\n|---|---|" + strings.Repeat("---|", len(runs)) + "\n")
-	for _, tp := range runs[0].topics {
-		fmt.Fprintf(b, "| %s | %d |", tp.name, len(tp.exchanges))
+	b.WriteString("\n|---|" + strings.Repeat("---|", len(runs)) + "\n")
+	names := map[string]string{}
+	for _, v := range runs {
+		for _, tp := range v.topics {
+			names[tp.id] = tp.name
+		}
+	}
+	for _, id := range sortedKeys(names) {
+		fmt.Fprintf(b, "| %s |", names[id])
 		for _, v := range runs {
-			fmt.Fprintf(b, " %s |", v.count(tp.id))
+			fmt.Fprintf(b, " %s |", v.count(id))
 		}
 		b.WriteString("\n")
 	}
@@ -72,7 +78,7 @@ func deviationTable(b *strings.Builder, runs []*versionRun) {
 		}
 		version := d.version
 		if version == "" {
-			version = "both"
+			version = "all"
 		}
 		if len(requests) > 0 {
 			lines = append(lines, fmt.Sprintf("| %s | %s | %s | %s |\n", version, numbers(d.topic, d.numbers), strings.Join(requests, "<br>"), d.why))

@@ -15,7 +15,7 @@ func init() {
 		27: {removeCT(211)}, 38: {removeCT(211)},
 		// The recorder did not wait for the worker that creates a template.
 		98: {stop}, 100: {pause(4 * time.Second)},
-		109: {recordedBackup},
+		109: {recordedBackup(109)},
 		124: {changeCT(210, "protection", "1")},
 		125: {changeCT(210, "protection", "0"), lockVM(210, "backup")},
 		130: {lockVM(210, "")},
@@ -61,30 +61,35 @@ func merge(topic string, steps map[int][]step) {
 	}
 }
 
-// recordedBackup gives the lab's backup of container 210 the recorded name, size and time, which
-// later requests refer to.
-func recordedBackup(r *replay) {
-	i := slices.IndexFunc(r.topic.exchanges, func(e *exchange) bool { return e.N == 109 })
-	body, _ := r.topic.exchanges[i].Body.(map[string]any)
-	list, _ := body["data"].([]any)
-	recorded, _ := list[0].(map[string]any)
+// recordedBackup gives the lab's only backup the name, size and time that exchange n lists, because
+// later requests refer to them.
+func recordedBackup(n int) step {
+	return func(r *replay) {
+		i := slices.IndexFunc(r.topic.exchanges, func(e *exchange) bool { return e.N == n })
+		body, _ := r.topic.exchanges[i].Body.(map[string]any)
+		list, _ := body["data"].([]any)
+		recorded, _ := list[0].(map[string]any)
+		r.lab.locked(func() { renameToRecorded(r, recorded) })
+	}
+}
+
+func renameToRecorded(r *replay, recorded map[string]any) {
 	volid, _ := recorded["volid"].(string)
-	r.lab.locked(func() {
-		local := r.lab.storages["local"]
-		for old, v := range local.at("pve1") {
-			if v.content != "backup" {
-				continue
-			}
-			delete(local.at("pve1"), old)
-			parsed, err := r.lab.parseVolume(volid)
-			if err != nil {
-				r.t.Error(err)
-			}
-			v.volumeName, v.volid, v.size, v.ctime = parsed, volid, int64(number(fmt.Sprint(recorded["size"]))), int64(number(fmt.Sprint(recorded["ctime"])))
-			v.used = blocks(v.size)
-			local.at("pve1")[v.volid] = v
+	parsed, err := r.lab.parseVolume(volid)
+	if err != nil {
+		r.t.Error(err)
+		return
+	}
+	files := r.lab.storages[parsed.storageID].at("pve1")
+	for old, v := range files {
+		if v.content != "backup" {
+			continue
 		}
-	})
+		delete(files, old)
+		v.volumeName, v.volid, v.size, v.ctime = parsed, volid, int64(number(fmt.Sprint(recorded["size"]))), int64(number(fmt.Sprint(recorded["ctime"])))
+		v.used = blocks(v.size)
+		files[v.volid] = v
+	}
 }
 
 func createTestCT(query string) step {

@@ -17,7 +17,7 @@ var (
 
 // floors is the minimum number of recordings per version that the lab must match. The numbers may
 // only increase.
-var floors = map[string]int{"9.2": 3180, "8.4": 1760}
+var floors = map[string]int{"9.3": 1700, "9.2": 3180, "8.4": 1760}
 
 // TestConformance replays exchanges recorded on a real PVE against the lab.
 //
@@ -28,7 +28,7 @@ func TestConformance(t *testing.T) {
 		t.Skip("-short skips this long test")
 	}
 	var runs []*versionRun
-	for _, version := range []string{"9.2", "8.4"} {
+	for _, version := range []string{"9.3", "9.2", "8.4"} {
 		if *onlyVersion != "" && *onlyVersion != version {
 			continue
 		}
@@ -158,5 +158,8 @@ func (v *versionRun) count(topicID string) tally {
 }
 
 func (n tally) String() string {
+	if n.all == 0 {
+		return "none"
+	}
 	return fmt.Sprintf("%d of %d", n.alike, n.served())
 }

@@ -53,16 +53,22 @@ func (l *Lab) routeRuleList(path string, at rulesAt) {
 	l.handle("DELETE", path+"/{pos}", on((*ruleList).remove))
 }
 
-func (r *ruleList) show(*call) (any, error) {
+func (r *ruleList) show(c *call) (any, error) {
 	out := entriesAsAPI(*r.rules)
 	for i, shown := range out {
 		shown["pos"] = i
+		if rule := (*r.rules)[i]; c.lab.has(textIPVersions) && rule.hasAddresses() {
+			shown["ipversion"] = rule["ipversion"]
+		}
 		if wrong := r.scope.check((*r.rules)[i]); len(wrong) > 0 {
 			shown["errors"] = wrong
 		}
 	}
 	return out, nil
 }
+
+// hasAddresses reports whether a rule's source or destination is written out, instead of named.
+func (e firewallEntry) hasAddresses() bool { return strings.ContainsAny(e["source"]+e["dest"], ".:") }
 
 func (r *ruleList) one(c *call) (any, error) {
 	pos, err := r.position(c)

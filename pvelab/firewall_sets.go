@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -65,7 +66,7 @@ func newAlias(name string, p params) firewallEntry {
 	return alias
 }
 
-// aliasUpdate replaces an alias, so omitting the comment removes it.
+// aliasUpdate replaces an alias, so omitting the comment removes it, except with partialAliasUpdates.
 func (s *firewallScope) aliasUpdate(c *call) (any, error) {
 	if err := c.verifyDigest(firewallDigest(s.aliases()...)); err != nil {
 		return nil, err
@@ -80,8 +81,13 @@ func (s *firewallScope) aliasUpdate(c *call) (any, error) {
 	} else if s.conf.aliases[strings.ToLower(name)] != nil {
 		return nil, badParams(map[string]string{"name": "alias '" + renamed + "' already exists"})
 	}
+	given := params{}
+	if stored := s.conf.aliases[strings.ToLower(old)]; c.lab.has(partialAliasUpdates) {
+		given["cidr"], given["comment"] = stored["cidr"], stored["comment"]
+	}
+	maps.Copy(given, c.params)
 	delete(s.conf.aliases, strings.ToLower(old))
-	s.conf.aliases[strings.ToLower(name)] = newAlias(name, c.params)
+	s.conf.aliases[strings.ToLower(name)] = newAlias(name, given)
 	return nil, nil
 }
 
@@ -178,6 +184,9 @@ func (s *firewallScope) memberCreate(c *call) (any, error) {
 	}
 	if strings.HasSuffix(cidr, "/0") {
 		return nil, badParams(map[string]string{"cidr": "a zero prefix is not allowed in ipset entries"})
+	}
+	if scope, name, ok := aliasName(cidr); ok && c.lab.has(strictRules) && strings.HasSuffix(s.alias(scope, name)["cidr"], "/0") {
+		return nil, badParams(map[string]string{"cidr": "a zero prefix alias is not allowed in ipset entries"})
 	}
 	set.entries = append(set.entries, newMember(cidr, c.params))
 	slices.SortFunc(set.entries, func(a, b firewallEntry) int { return cmp.Compare(a["cidr"], b["cidr"]) })

@@ -1,6 +1,7 @@
 package pvelab
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,13 +24,15 @@ var (
 	setNameRE          = regexp.MustCompile(`^\+(?:guest/|dc/|sdn/)?([A-Za-z][A-Za-z0-9_-]+)$`)
 )
 
+const maxGroupName = 18
+
 // mixedIPVersions is PVE's error for a rule with both IPv4 and IPv6 addresses.
 const mixedIPVersions = "detected mixed ipv4/ipv6 addresses in rule"
 
 // verify validates and normalizes a rule before it is stored. Like PVE, it returns only the first
 // error.
 func (s *firewallScope) verify(l *Lab, rule firewallEntry) error {
-	v := ruleCheck{scope: s, rule: rule, singleICMPTypes: l.has(singleICMPTypes), forwardWithoutInterface: l.has(forwardWithoutInterface)}
+	v := ruleCheck{scope: s, rule: rule, strictRules: l.has(strictRules), forwardWithoutInterface: l.has(forwardWithoutInterface)}
 	v.run()
 	if v.fatal != "" {
 		return fail("%s", v.fatal)
@@ -58,8 +61,8 @@ type ruleCheck struct {
 	version  string
 	// fatal is an error that belongs to no property.
 	fatal string
-	// singleICMPTypes and forwardWithoutInterface are set if those features apply.
-	singleICMPTypes, forwardWithoutInterface bool
+	// strictRules and forwardWithoutInterface are set if those features apply.
+	strictRules, forwardWithoutInterface bool
 }
 
 func (v *ruleCheck) add(key, text string) {
@@ -98,6 +101,9 @@ func (v *ruleCheck) kind() {
 	if kind == "group" {
 		if v.scope.env == "group" {
 			v.add("type", "security groups not allowed")
+		}
+		if v.strictRules && len(action) > maxGroupName {
+			v.add("action", "security group name too long")
 		}
 		return
 	}
@@ -156,11 +162,11 @@ func (v *ruleCheck) ports() {
 			v.icmpType(proto, icmp)
 			continue
 		}
+		if key == "dport" && icmp && v.strictRules {
+			v.icmpPort(proto)
+		}
 		if err := formats.CheckPorts(v.rule[key], key == "dport" && icmp); err != nil {
 			v.add(key, err.Error())
-		}
-		if key == "dport" && icmp && v.singleICMPTypes && !isICMPType(v.rule[key]) {
-			v.add(key, "invalid icmp-type '"+v.rule[key]+"'")
 		}
 		if proto == "" {
 			v.add("proto", "missing property - '"+key+"' requires this property")
@@ -171,12 +177,22 @@ func (v *ruleCheck) ports() {
 	}
 }
 
-// isICMPType reports whether a text is the name of an ICMP type, or its number without leading zeros.
-func isICMPType(text string) bool {
-	if n, err := strconv.ParseUint(text, 10, 8); err == nil {
-		return strconv.FormatUint(n, 10) == text
+// icmpPort checks that the destination port is one ICMP type of the protocol: its name, or its number.
+func (v *ruleCheck) icmpPort(proto string) {
+	port, names := v.rule["dport"], formats.ICMPv6Types
+	if proto == "icmp" {
+		names = formats.ICMPTypes
 	}
-	return slices.Contains(formats.ICMPTypes, text) || slices.Contains(formats.ICMPv6Types, text)
+	n, err := strconv.ParseUint(port, 10, 64)
+	switch {
+	case slices.Contains(names, port):
+	case err != nil:
+		v.add("dport", "unknown icmp-type '"+port+"'")
+	case n > math.MaxUint8:
+		v.add("dport", "invalid icmp-type '"+port+"'")
+	case strconv.FormatUint(n, 10) != port:
+		v.add("dport", "invalid icmp-type '"+port+"' - leading zeros are not allowed")
+	}
 }
 
 func (v *ruleCheck) icmpType(proto string, icmp bool) {

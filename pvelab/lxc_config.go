@@ -98,6 +98,11 @@ func (ch *ctChange) undo() {
 }
 
 func (ch *ctChange) checkNames() error {
+	for verb, keys := range map[string][]string{"delete": ch.delete, "revert": ch.revert} {
+		if slices.Contains(keys, "meta") && ch.c.lab.has(guestIdentities) {
+			return fail("unable to %s read-only option: 'meta'", verb)
+		}
+	}
 	for _, key := range ch.revert {
 		if !ch.c.lab.ctOptionExists(key) {
 			return badParams(map[string]string{"revert": fmt.Sprintf("unknown option '%s'", key)})

@@ -18,7 +18,7 @@ func (l *Lab) guestStatus(g *guest) map[string]any {
 // ctStatus returns a container's entry in its node's list.
 func (l *Lab) ctStatus(g *guest) map[string]any {
 	s := map[string]any{
-		"vmid": g.vmid, "status": g.status(), "name": g.ctName(), "type": kindLXC, "cpus": g.ctCPUs(),
+		"vmid": g.vmid, "status": g.status(), "name": g.ctName(), "type": kindLXC, "cpus": l.ctCPUs(g),
 		"maxmem": ctMiB(g.conf["memory"], defaultMiB), "maxswap": ctMiB(g.conf["swap"], 0), "maxdisk": g.rootSize(),
 		"disk": 0, "mem": 0, "swap": 0, "cpu": 0, "netin": 0, "netout": 0, "diskread": 0, "diskwrite": 0, "uptime": 0,
 	}
@@ -61,11 +61,14 @@ func ctMiB(value string, otherwise int64) int64 {
 	return n * mib
 }
 
-func (g *guest) ctCPUs() any {
+func (l *Lab) ctCPUs(g *guest) any {
 	if n := parseCount(g.conf["cores"]); n > 0 {
 		return n
 	}
 	if limit := g.conf["cpulimit"]; limit != "" && limit != "0" {
+		if l.has(numericCPULimit) {
+			return asNumber(limit)
+		}
 		return limit
 	}
 	return hostCPUs

@@ -111,15 +111,7 @@ func (pc *permCheck) permModify(path string) error {
 	if !ok {
 		return nil // The handler rejects it.
 	}
-	privs := []string{"Permissions.Modify"}
-	for prefix, p := range map[string]string{
-		"/storage/": "Datastore.Allocate", "/vms/": "VM.Allocate", "/pool/": "Pool.Allocate",
-	} {
-		if strings.HasPrefix(path, prefix) && path != prefix {
-			privs = append(privs, p)
-		}
-	}
-	return pc.call.requireAny(path, privs...)
+	return pc.call.requireAny(path, pc.call.lab.aclPrivileges(path)...)
 }
 
 func (pc *permCheck) userParam(test string) error {

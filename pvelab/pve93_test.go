@@ -73,7 +73,7 @@ func TestResponsesOf93(t *testing.T) {
 		{"POST /nodes/pve1/qemu vmid=100 watchdog=ib700", `does not have a value in the enumeration`},
 		{"PUT /storage/local sparse=1", `sparse: property is not defined in schema`},
 		{"POST /cluster/firewall/rules type=in action=ACCEPT proto=icmp dport=8", `null`},
-		{"POST /cluster/firewall/rules type=in action=ACCEPT proto=icmp dport=0,8", `invalid icmp-type '0,8'`},
+		{"POST /cluster/firewall/rules type=in action=ACCEPT proto=icmp dport=0,8", `unknown icmp-type '0,8'`},
 
 		{"GET /cluster/sdn/zones/one", `zone: could not find zone 'one'`},
 		{"GET /cluster/sdn/vnets/net/subnets", `vnet: could not find vnet 'net'`},

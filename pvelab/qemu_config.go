@@ -203,10 +203,21 @@ func changeLine(set guestConfig, deleted []string, revert string) string {
 	return strings.Join(parts, " ")
 }
 
+// checkRemovable checks an option that the parameter delete or revert names.
+func (ch *configChange) checkRemovable(parameter, key string) error {
+	if !optionExists(key) {
+		return badParams(map[string]string{parameter: fmt.Sprintf("unknown option '%s'", key)})
+	}
+	if key == "meta" && ch.c.lab.has(guestIdentities) {
+		return badParams(map[string]string{parameter: "option 'meta' is read-only"})
+	}
+	return nil
+}
+
 func (ch *configChange) parseRevert() error {
 	for _, key := range splitList(ch.c.params.str("revert")) {
-		if !optionExists(key) {
-			return badParams(map[string]string{"revert": fmt.Sprintf("unknown option '%s'", key)})
+		if err := ch.checkRemovable("revert", key); err != nil {
+			return err
 		}
 		if _, ok := ch.set[key]; ok {
 			text := fmt.Sprintf("you can't use '-%s' and -revert %s' at the same time", key, key)
@@ -230,8 +241,8 @@ func (ch *configChange) parseDelete(deleted []string) error {
 			text := fmt.Sprintf("you can't use '-delete %s' and -revert %s' at the same time", key, key)
 			return badParams(map[string]string{"revert": text})
 		}
-		if !optionExists(key) {
-			return badParams(map[string]string{"delete": fmt.Sprintf("unknown option '%s'", key)})
+		if err := ch.checkRemovable("delete", key); err != nil {
+			return err
 		}
 		ch.delete = append(ch.delete, key)
 	}
@@ -278,6 +289,9 @@ func (c *call) checkISOMedia(key string, d guestconf.Drive) error {
 	}
 	if v.content == "iso" && !d.IsCDROM() {
 		return badParams(map[string]string{key: "explicit 'media=cdrom' is required for iso images"})
+	}
+	if v.isState() && c.lab.has(volumeTypes) {
+		return badParams(map[string]string{key: "'vm-state' type volume only allowed as 'vmstate'"})
 	}
 	return nil
 }

@@ -248,7 +248,7 @@ func (p *hotplugPass) change(key, value string) error {
 
 // hasSameAgentDevice reports whether two agent options differ only in keys that do not affect the device.
 func (l *Lab) hasSameAgentDevice(old, value string) bool {
-	if old == "" {
+	if old == "" || old == "0" { // Perl treats both as not set.
 		return false
 	}
 	a, b := guestconf.ParseProps(old, "enabled"), guestconf.ParseProps(value, "enabled")

@@ -207,13 +207,16 @@ func (t *task) prepareSnapshot(g *guest, name, description string, memory bool) 
 func (l *Lab) allocState(g *guest, snapshot string) (*volume, error) {
 	id := g.conf["vmstatestorage"]
 	for _, key := range g.conf.drives() {
-		if own, _, ok := guestconf.VolumeParts(guestconf.ParseDrive(g.conf[key]).File()); ok && id == "" {
+		if own, _, ok := guestconf.VolumeParts(guestconf.ParseDrive(g.conf[key]).File()); ok && id == "" && !l.excludesStates(own) {
 			id = own
 		}
 	}
 	s, err := l.storage(g.node, orDefault(id, "local"))
 	if err != nil {
 		return nil, err
+	}
+	if l.excludesStates(s.id) {
+		return nil, fail("storage '%s' does not allow VM state volumes", s.id)
 	}
 	file := s.fileName(fmt.Sprintf("vm-%d-state-%s", g.vmid, snapshot), "raw")
 	return s.alloc(g.node, g.vmid, "raw", file, (2*g.memory()+500)*mib)
@@ -310,6 +313,10 @@ func (c *call) checkRollbackCall(name string, start bool) error {
 		}
 		runsAfterwards := start || snap["vmstate"] != ""
 		needsPower = runsAfterwards != (g.run != nil)
+	}
+	if c.kind() == kindLXC && c.lab.has(earlyRollbackCheck) {
+		g := c.lab.guests[c.params.integer("vmid")]
+		needsPower = start != (g != nil && g.run != nil)
 	}
 	if !needsPower {
 		return nil

@@ -299,6 +299,9 @@ func (m *diskMove) checkReassign() (from, to *guest, d guestconf.Drive, err erro
 	if from, to, err = m.c.unlockedPair(l.vmOn, m.target); err != nil {
 		return nil, nil, nil, err
 	}
+	if err := from.checkProtection("Can't move disks from protected VMs"); err != nil && l.has(protectedMoves) {
+		return nil, nil, nil, err
+	}
 	if from.isTemplate() || to.isTemplate() {
 		return nil, nil, nil, fail("Can't move disks from or to template VMs")
 	}

@@ -45,7 +45,8 @@ func (l *Lab) routeSDN() {
 }
 
 func sdnIndex(c *call) (any, error) {
-	return subdirs("id", c.lab.index(words("vnets zones controllers ipams dns fabrics"), sdnFabrics, "fabrics")...), nil
+	names := c.lab.index(words("vnets zones controllers ipams dns fabrics prefix-lists route-maps"), sdnFabrics, "fabrics")
+	return subdirs("id", c.lab.index(names, routeFilters, "prefix-lists", "route-maps")...), nil
 }
 
 // sdnKind returns the settings that all kinds of SDN object share.
@@ -107,6 +108,9 @@ func (l *Lab) sdnControllers() *objectKind {
 	}
 	if !l.has(sdnFabrics) {
 		k.types["evpn"] = sectiontypes.Properties{Required: words("asn peers")}
+	}
+	for method := range k.missing {
+		k.missing[method] = l.missingController
 	}
 	k.check = checkController
 	k.checkNotInUse = func(c *call, id string) error {
@@ -190,7 +194,7 @@ func checkZone(c *call, id string, conf params) error {
 		}
 	case "evpn":
 		if c.lab.objectFile(controllersFile).byID[conf.str("controller")] == nil {
-			return fail("controller %s don't exist%s", conf["controller"], c.lab.perlLine("Network/SDN/Zones/EvpnPlugin.pm", lineNoController))
+			return c.lab.unknownController(conf.str("controller"))
 		}
 		for other, each := range c.lab.objectFile(zonesFile).byID {
 			if other != id && each.str("vrf-vxlan") == conf.str("vrf-vxlan") {

@@ -25,6 +25,45 @@ func (l *Lab) missingZone(method string) idErrorFunc {
 	}
 }
 
+// missingController returns the error for a call about a controller that does not exist.
+func (l *Lab) missingController(id string) error {
+	if l.has(sdnHidesObjects) {
+		return fail("sdn controller '%s' does not exist", id)
+	}
+	return fail("sdn '%s' does not exist", id)
+}
+
+// unknownController returns the error for a zone whose controller does not exist.
+func (l *Lab) unknownController(id string) error {
+	if l.has(sdnHidesObjects) {
+		return badParams(map[string]string{"controller": "could not find controller " + id})
+	}
+	return fail("controller %s don't exist%s", id, l.perlLine("Network/SDN/Zones/EvpnPlugin.pm", lineNoController))
+}
+
+// guardedInLock returns a guard that, with sdnHidesObjects, runs inside the lock of a change. That turns its error into a text.
+func (k *objectKind) guardedInLock(guard func(*call) error) func(*call) error {
+	return func(c *call) error {
+		if c.lab.has(sdnHidesObjects) {
+			return k.prefixError(c, guard(c))
+		}
+		return guard(c)
+	}
+}
+
+// mayMoveVnet fails if the call moves a vnet to a zone that is missing, or that the caller may not change.
+func (c *call) mayMoveVnet() error {
+	zone := c.params.str("zone")
+	moves := zone != "" && zone != c.lab.objectFile(vnetsFile).byID[c.params.str("vnet")].str("zone")
+	if !moves || !c.lab.has(sdnHidesObjects) {
+		return nil
+	}
+	if c.lab.objectFile(zonesFile).byID[zone] == nil || !c.can("/sdn/zones/"+zone, "SDN.Allocate") {
+		return sdnNotFound("zone", zone)
+	}
+	return nil
+}
+
 // mayUseSubnet fails if the caller may not use the vnet, or the call names a subnet that the vnet lacks.
 func (c *call) mayUseSubnet() error {
 	if err := c.mayUseVnet(); err != nil {

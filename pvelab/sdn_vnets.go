@@ -15,12 +15,15 @@ import (
 func sdnVnets() *objectKind {
 	k := sdnKind("vnets", "vnet", vnetsFile)
 	k.types = map[string]sectiontypes.Properties{"vnet": {Required: words("zone"), Optional: words("tag alias vlanaware isolate-ports")}}
-	k.guard = func(c *call) error {
+	k.guard = k.guardedInLock(func(c *call) error {
 		if c.method == http.MethodPost || !c.params.has("vnet") {
 			return nil
 		}
-		return c.mayUseVnet()
-	}
+		if err := c.mayUseVnet(); err != nil {
+			return err
+		}
+		return c.mayMoveVnet()
+	})
 	k.check = checkVnet
 	k.checkNotInUse = func(c *call, id string) error {
 		if c.hasSubnets(id) {
@@ -81,6 +84,9 @@ func checkVnet(c *call, id string, conf params) error {
 // checkVnetTag validates a vnet's tag against the zone's type.
 func checkVnetTag(c *call, id string, conf params) error {
 	zone := c.lab.objectFile(zonesFile).byID[conf.str("zone")]
+	if zone == nil && c.lab.has(sdnHidesObjects) {
+		return fail("sdn zone '%s' does not exist", conf["zone"])
+	}
 	if zone == nil {
 		return fail("cannot lookup undefined type!%s", c.lab.perlLine("API2/Network/SDN/Vnets.pm", lineNoZone))
 	}
@@ -129,7 +135,7 @@ func sdnSubnets() *objectKind {
 	k.missing = map[string]idErrorFunc{
 		http.MethodGet: idError("sdn subnet '%s' does not exist"), http.MethodPut: idError("sdn subnet '%s' does not exist"),
 	}
-	k.guard = (*call).mayUseSubnet
+	k.guard = k.guardedInLock((*call).mayUseSubnet)
 	k.newID = func(c *call) string {
 		zone := c.lab.objectFile(vnetsFile).byID[c.params.str("vnet")].str("zone")
 		return zone + "-" + strings.ReplaceAll(c.params.str("subnet"), "/", "-")
@@ -153,7 +159,18 @@ func checkSubnet(c *call, id string, conf params) error {
 	if err == nil && bad == nil && !prefix.Contains(gateway) && prefix.Bits() != 32 {
 		return badParams(map[string]string{"gateway": fmt.Sprintf("%s is not in subnet %s", gateway, cidr)})
 	}
-	return checkDHCPRanges(prefix, conf)
+	if err := checkDHCPRanges(prefix, conf); err != nil {
+		return err
+	}
+	if !conf.has("dhcp-range") || !c.lab.has(canonicalRanges) {
+		return nil
+	}
+	var ranges []string
+	for _, each := range conf.texts("dhcp-range") {
+		ranges = append(ranges, strings.Join(slices.Sorted(strings.SplitSeq(each, ",")), ","))
+	}
+	conf["dhcp-range"] = ranges
+	return nil
 }
 
 // checkDHCPRanges rejects ranges that are reversed, extend beyond the subnet or overlap.

@@ -294,6 +294,7 @@ func (l *Lab) routeStorage() {
 	l.handle("POST", "/nodes/{node}/aplinfo", applianceDownload)
 	l.handle("GET", "/nodes/{node}/storage/{storage}/content", contentList)
 	l.handle("POST", "/nodes/{node}/storage/{storage}/content", contentAlloc)
+	l.handle("GET", "/nodes/{node}/storage/{storage}/prunebackups", prunePreview)
 	l.handle("GET", "/nodes/{node}/storage/{storage}/content/{volume}", contentInfo)
 	l.handle("PUT", "/nodes/{node}/storage/{storage}/content/{volume}", contentUpdate)
 	l.handle("DELETE", "/nodes/{node}/storage/{storage}/content/{volume}", contentDelete)
@@ -324,7 +325,7 @@ func nodeStorages(c *call) (any, error) {
 		}
 		out = append(out, info)
 	}
-	if id := c.params.str("storage"); id != "" && c.lab.storages[id] == nil {
+	if id := c.params.str("storage"); id != "" && (c.lab.storages[id] == nil || !c.lab.storages[id].hasWantedContent(c)) {
 		return nil, badParams(map[string]string{"storage": "No such storage."})
 	}
 	rand.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
@@ -351,7 +352,7 @@ func (s *storage) wanted(c *call) bool {
 
 // hasWantedContent reports whether the storage passes a request's content filter.
 func (s *storage) hasWantedContent(c *call) bool {
-	return !c.params.has("content") || s.enabled(c.node) && slices.ContainsFunc(c.params.list("content"), s.allows)
+	return !c.params.has("content") || s.enabled(c.node) && slices.ContainsFunc(c.params.list("content"), s.lists)
 }
 
 // addFormats adds the image formats that the storage supports. PVE 8.4 reports none for a raw-only

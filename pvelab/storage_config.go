@@ -24,7 +24,7 @@ var secretProperties = words("password keyring")
 // asAPI returns a storage's configuration as PVE's API does.
 func (s *storage) asAPI() map[string]any {
 	out := map[string]any{"storage": s.id, "type": s.kind, "digest": s.lab.storageDigest(), "content": s.content()}
-	props := s.lab.schema.Methods["POST /storage"].Parameters.Properties
+	props := s.lab.schema.Methods["POST /storage"].ParametersFor(s.kind)
 	for k, v := range s.config {
 		if k == "content" || slices.Contains(secretProperties, k) {
 			continue
@@ -83,9 +83,6 @@ func storageCreate(c *call) (any, error) {
 	given := givenStorage(c.params)
 	if k.Mounted && !given.has("path") {
 		given["path"] = "/mnt/pve/" + id
-	}
-	if err := c.checkStorageSchema(k, given); err != nil {
-		return nil, err
 	}
 	if err := checkStorageProperties(k, given, true); err != nil {
 		return nil, err
@@ -174,20 +171,18 @@ func (s *storage) changed(madeUp map[string]any) map[string]any {
 
 var storagePathRE = regexp.MustCompile(`^/[-/a-zA-Z0-9_.@]+$`)
 
-// checkStorageSchema rejects the parameters that the schema of a storage's type lacks.
-func (c *call) checkStorageSchema(k sectiontypes.Storage, given params) error {
-	if !c.lab.has(storageSchemas) {
+// resolveStorageType adds the storage's type to an update that names none, because the type selects the schema.
+func (l *Lab) resolveStorageType(rt *route, raw map[string]any) error {
+	isUpdate := rt.method == http.MethodPut && rt.template == "/storage/{storage}"
+	if !isUpdate || !l.has(storageSchemas) || raw["type"] != nil {
 		return nil
 	}
-	old := c.lab.storages[c.params.str("storage")]
-	updatesESXi := c.method == http.MethodPut && old.kind == "esxi"
-	for _, name := range sortedKeys(given) {
-		isOfType := slices.Contains(k.Required, name) || slices.Contains(k.Optional, name)
-		if !isOfType || updatesESXi && name == "server" {
-			return badParams(map[string]string{name: "property is not defined in schema and the schema does not allow additional properties"})
-		}
+	id, _ := raw["storage"].(string)
+	s, err := l.storageConfig(id)
+	if err == nil {
+		raw["type"] = s.kind
 	}
-	return nil
+	return err
 }
 
 // checkStorageProperties validates properties on create or update, as the plugin does.
@@ -286,10 +281,10 @@ func (l *Lab) changeStorage(c *call) (*storage, map[string]any, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	k, given, remove := sectiontypes.Storages[s.kind], givenStorage(c.params), c.params.list("delete")
-	if err := c.checkStorageSchema(k, given); err != nil {
-		return nil, nil, err
+	if kind := c.params.str("type"); kind != "" && kind != s.kind {
+		return nil, nil, fail("cannot change storage type (expected '%s', got '%s')", s.kind, kind)
 	}
+	k, given, remove := sectiontypes.Storages[s.kind], givenStorage(c.params), c.params.list("delete")
 	if err := checkStorageProperties(k, given, false); err != nil {
 		return nil, nil, err
 	}
@@ -321,6 +316,9 @@ func (s *storage) checkChainsOff(node string, given params, remove []string) err
 }
 
 func storageDelete(c *call) (any, error) {
+	if err := c.verifyDigest(c.lab.storageDigest()); err != nil {
+		return nil, prefixed("delete storage failed", err)
+	}
 	s, err := c.lab.storageConfig(c.params.str("storage"))
 	if err != nil {
 		return nil, prefixed("delete storage failed", err)

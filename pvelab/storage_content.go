@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,35 @@ func broadContent(content string) string {
 	return content
 }
 
-// lists reports whether the storage lists a content type. One for the states of VMs lists their disks too.
+// lists reports whether the storage has a content type, or a volume type that overlaps it. So one for the states of VMs
+// lists their disks too.
 func (s *storage) lists(content string) bool {
-	return slices.ContainsFunc(s.contents, func(each string) bool { return broadContent(each) == content })
+	return slices.ContainsFunc(s.contents, func(each string) bool {
+		return each == content || broadContent(each) == content || each == broadContent(content)
+	})
+}
+
+// excludesStates reports whether a storage is restricted to the disks of VMs.
+func (l *Lab) excludesStates(id string) bool {
+	s := l.storages[id]
+	return s != nil && s.lists("vm-vol") && !s.lists("vm-state")
+}
+
+var stateNameRE = regexp.MustCompile(`^vm-\d+-state-`)
+
+func (v volumeName) isState() bool { return v.content == "images" && stateNameRE.MatchString(v.file) }
+
+// volumeType returns the type of a volume that is listed with this content type, or "" if it is no guest's volume.
+func (v volumeName) volumeType(content string) string {
+	switch {
+	case content == "rootdir":
+		return "ct-vol"
+	case v.isState():
+		return "vm-state"
+	case content == "images":
+		return "vm-vol"
+	}
+	return ""
 }
 
 func contentList(c *call) (any, error) {
@@ -31,9 +58,9 @@ func contentList(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted := contentTypes
-	if c.params.has("content") {
-		wanted = []string{c.params.str("content")}
+	wanted, filter := contentTypes, c.params.str("content")
+	if filter != "" {
+		wanted = []string{broadContent(filter)}
 	}
 	if err := c.contentListChurnError(s, wanted); err != nil {
 		return nil, err
@@ -49,8 +76,13 @@ func contentList(c *call) (any, error) {
 		if !isListed || !v.belongs(c) {
 			continue
 		}
-		if c.checkVolumeAccess(0, v.volid) != nil {
+		volumeType := v.volumeType(content)
+		isOtherType := filter != broadContent(filter) && filter != volumeType
+		if isOtherType || c.checkVolumeAccess(0, v.volid) != nil {
 			continue
+		}
+		if volumeType != "" && c.lab.has(volumeTypes) {
+			entry["vtype"] = volumeType
 		}
 		if content == "backup" && c.params.has("vmid") {
 			entry["vmid"] = c.params.integer("vmid")

@@ -58,7 +58,7 @@ const (
 	certificatesPath = feature(pve93)
 	// armTPM: an ARM VM can have a TPM of version 2.0.
 	armTPM = feature(pve93)
-	// earlyRollbackCheck: the call for a VM's rollback checks the snapshot, and needs VM.PowerMgmt if the power state changes.
+	// earlyRollbackCheck: the call for a VM's rollback checks the snapshot. Any rollback needs VM.PowerMgmt if the power state changes.
 	earlyRollbackCheck = feature(pve93)
 	// qemu111 has the machine version 11.1.
 	qemu111 = feature(pve93)
@@ -68,12 +68,25 @@ const (
 	lockedPostStop = feature(pve93)
 	// sdnHidesObjects: a missing SDN object is a parameter error, and so is a VNet or a zone's reference that the caller may not use.
 	sdnHidesObjects = feature(pve93)
+	// sdnDelegation: SDN.Allocate suffices to pass on one's own privileges on an SDN object.
+	sdnDelegation = feature(pve93)
 	// sdnPrunesACL: applying the SDN configuration deletes and moves the ACL entries of its objects.
 	sdnPrunesACL = feature(pve93)
-	// storageSchemas: each type of storage has its own schema, and the server of an ESXi storage is fixed.
+	// storageSchemas: each type of storage has its own schema.
 	storageSchemas = feature(pve93)
-	// singleICMPTypes: the destination port of an ICMP rule must be one ICMP type.
-	singleICMPTypes = feature(pve93)
+	// volumeTypes tell the disks of VMs, their saved states and the volumes of containers apart.
+	volumeTypes = feature(pve93)
+	// strictRules: the destination port of an ICMP rule must be one ICMP type, a group's name has at most 18 characters,
+	// and an IP set takes no alias of a whole address family.
+	strictRules = feature(pve93)
+	// textIPVersions: a rule with addresses has its IP version as a text.
+	textIPVersions = feature(pve93)
+	// partialAliasUpdates keep the address and the comment of an alias, unless they set them.
+	partialAliasUpdates = feature(pve93)
+	// canonicalRanges: the keys of a DHCP range are stored in alphabetical order.
+	canonicalRanges = feature(pve93)
+	// routeFilters are the prefix lists and route maps of the SDN, which the lab only names in the index.
+	routeFilters = feature(pve93)
 	// bulkActions are the endpoints under /cluster/bulk-action.
 	bulkActions = feature(pve91)
 	// sdnFabrics are networks between nodes.
@@ -145,6 +158,8 @@ const (
 	clusterID = feature(pve93)
 	// hiddenRealmKeys: a realm's OpenID and Yubico keys are shown only with Realm.Allocate.
 	hiddenRealmKeys = feature(pve93)
+	// numericCPULimit: the CPUs in a container's status are a number even if they come from its cpulimit.
+	numericCPULimit = feature(pve93)
 	// missingLogs are returned as lists, like other logs. Older versions return a single line.
 	missingLogs = feature(pve92)
 	// chunkedRefusal: a chunked body is rejected. Older versions drop the connection.
@@ -188,14 +203,14 @@ type release struct {
 }
 
 var releases = map[string]release{
-	"9.3": {version: pve93, api: schemaOf93, number: "9.3.1", name: "9.3", repoid: "0b834c59ad0882b4", kernel: "7.0.6-2-pve"},
-	"9.2": {version: pve92, api: schemaIn(9, pve92), number: "9.2.11", name: "9.2", repoid: "14a22df35955d97d", kernel: "7.0.6-2-pve"},
-	"8.4": {version: pve84, api: schemaIn(8, pve84), number: "8.4.21", name: "8.4", repoid: "2606ac850d46da29", kernel: "6.8.12-18-pve"},
+	"9.3": {version: pve93, api: schemaIn("9.3", pve93), number: "9.3.1", name: "9.3", repoid: "0b834c59ad0882b4", kernel: "7.0.6-2-pve"},
+	"9.2": {version: pve92, api: schemaIn("9", pve92), number: "9.2.11", name: "9.2", repoid: "14a22df35955d97d", kernel: "7.0.6-2-pve"},
+	"8.4": {version: pve84, api: schemaIn("8", pve84), number: "8.4.21", name: "8.4", repoid: "2606ac850d46da29", kernel: "6.8.12-18-pve"},
 }
 
 // schemaIn returns a function that reads an embedded schema once, so that labs share it.
-func schemaIn(major int, v version) func() (*apischema.Schema, error) {
-	return sync.OnceValues(func() (*apischema.Schema, error) { return apischema.Read(major, v.dialect()) })
+func schemaIn(name string, v version) func() (*apischema.Schema, error) {
+	return sync.OnceValues(func() (*apischema.Schema, error) { return apischema.Read(name, v.dialect()) })
 }
 
 // hasUpdatedHA reports whether HA is that of pve-ha-manager 5.2.5, which PVE requires since 9.2.6.
@@ -217,19 +232,9 @@ func (o *Options) release() release {
 }
 
 var schemaWithUpdatedHA = sync.OnceValues(func() (*apischema.Schema, error) {
-	s, err := apischema.Read(9, pve92.dialect())
+	s, err := apischema.Read("9", pve92.dialect())
 	if err == nil {
 		s.AddUpdatedHA()
-	}
-	return s, err
-})
-
-// schemaOf93 is the schema of 9.2 with the differences of 9.3.
-var schemaOf93 = sync.OnceValues(func() (*apischema.Schema, error) {
-	s, err := apischema.Read(9, pve93.dialect())
-	if err == nil {
-		s.AddUpdatedHA()
-		s.Add93()
 	}
 	return s, err
 })
@@ -239,6 +244,7 @@ func (v version) dialect() apischema.Dialect {
 	return apischema.Dialect{
 		BareBooleans: v.has(bareBooleans), RequiredByText: v.has(requiredByText),
 		NestedVirtFlag: v.has(nestedVirtFlag), AgentPrivileges: v.has(agentPrivileges),
+		FormatsOf93: v >= pve93, PlainVariants: v.has(storageSchemas),
 	}
 }
 

@@ -108,11 +108,8 @@ func (b *backup) prune(t *task, g *guest) {
 		kept = append(kept, name+"="+b.keep[name])
 	}
 	t.logf("INFO: prune older backups with retention: %s", strings.Join(kept, ", "))
-	stays, pruned := map[*volume]bool{}, 0
 	list := slices.DeleteFunc(b.backupsOf(g), func(v *volume) bool { return v.renamed })
-	for _, period := range periods {
-		keepOf(list, stays, number(b.keep[period.option]), period.layout)
-	}
+	stays, pruned := b.retained(list), 0
 	for _, v := range list {
 		if stays[v] || v.protected {
 			continue
@@ -126,6 +123,15 @@ func (b *backup) prune(t *task, g *guest) {
 		more = " not covered by keep-retention policy"
 	}
 	t.logf("INFO: pruned %d backup(s)%s", pruned, more)
+}
+
+// retained reports which of a guest's backups, newest first, retention keeps.
+func (b *backup) retained(list []*volume) map[*volume]bool {
+	stays := map[*volume]bool{}
+	for _, period := range periods {
+		keepOf(list, stays, number(b.keep[period.option]), period.layout)
+	}
+	return stays
 }
 
 // keepOf keeps the newest backup in each of count periods. A period that already has a kept backup

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"sync"
 
 	"terraform-provider-proxmox/pvelab/internal/formats"
@@ -27,6 +28,9 @@ func readPropertyFormats() map[string]map[string]*Property {
 func (f Format) Properties() map[string]*Property {
 	if f.Keys != nil {
 		return f.Keys
+	}
+	if keys := PropertyFormats()[f.Name]; keys != nil {
+		return keys
 	}
 	return PropertyFormats()[formats.Base(f.Name)]
 }
@@ -54,10 +58,16 @@ func checkFormat(f Format, value, path string, dialect Dialect) error {
 func (m *Method) setDialect(dialect Dialect) {
 	m.dialect = dialect
 	older := map[string]bool{"pve-vm-cpu-conf": !dialect.NestedVirtFlag, "pve-priv-list": !dialect.AgentPrivileges}
+	for _, name := range []string{"pve-sdn-zone-id", "pve-sdn-vnet-id", "pve-fw-addr-spec", "pve-qm-watchdog"} {
+		older[name] = !dialect.FormatsOf93
+	}
 	props := m.Parameters.Properties
 	for _, p := range props {
 		if older[p.Format.Name] {
 			p.Format.Name += formats.OlderSuffix
+		}
+		if suffix, ok := strings.CutPrefix(p.Format.Name, formats.Content); ok && !dialect.FormatsOf93 {
+			p.Format.Name = formats.Content + formats.OlderSuffix + suffix
 		}
 		if ide := props["ide[n]"]; p.Format.Name == "pve-qm-ide" && ide != nil {
 			p.Format = ide.Format

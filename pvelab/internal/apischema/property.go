@@ -69,25 +69,40 @@ func (f *Format) UnmarshalJSON(raw []byte) error {
 	return json.Unmarshal(raw, &f.Keys)
 }
 
-// pattern is a regular expression in Perl syntax, anchored at both ends.
-type pattern struct{ re *regexp.Regexp }
+// pattern is a regular expression in Perl syntax, anchored at both ends. Go has no lookahead, so
+// unless is what a negative one at its start rules out.
+type pattern struct{ re, unless *regexp.Regexp }
 
 // UnmarshalJSON compiles the pattern.
-func (p *pattern) UnmarshalJSON(raw []byte) error {
+func (p *pattern) UnmarshalJSON(raw []byte) (err error) {
 	var perl string
 	if err := json.Unmarshal(raw, &perl); err != nil {
 		return err
 	}
-	re, err := regexp.Compile("^" + fromPerl(perl) + "$")
-	if err != nil {
+	expr := fromPerl(perl)
+	if m := lookaheadRE.FindStringSubmatch(expr); m != nil {
+		flags, ruledOut, rest := m[1], m[2], m[3]
+		if p.unless, err = regexp.Compile(flags + "^(?:" + ruledOut + ")"); err != nil {
+			return fmt.Errorf("pattern %q: %w", perl, err)
+		}
+		expr = flags + rest
+	}
+	if p.re, err = regexp.Compile("^" + expr + "$"); err != nil {
 		return fmt.Errorf("pattern %q: %w", perl, err)
 	}
-	p.re = re
 	return nil
+}
+
+func (p *pattern) matches(value string) bool {
+	if p.unless != nil && p.unless.MatchString(value) {
+		return false
+	}
+	return p.re == nil || p.re.MatchString(value)
 }
 
 var (
 	perlGroupRE = regexp.MustCompile(`\(\?\^([a-z]*):`)
+	lookaheadRE = regexp.MustCompile(`^(\(\?s\))?\(\?!(.*)\)([^()]*)$`)
 	openRangeRE = regexp.MustCompile(`\{,(\d+)\}`)
 	longRangeRE = regexp.MustCompile(`\{0,\d{4,}\}`)
 )
@@ -103,6 +118,8 @@ func fromPerl(perl string) string {
 	})
 	perl = strings.ReplaceAll(perl, `\0`, `\x00`)
 	perl = strings.ReplaceAll(perl, `\w\d\s]`, `\pL\w\s]`) // Perl's \w matches all Unicode letters, as a vnet's alias shows.
+	perl = strings.ReplaceAll(perl, `[\w (`, `[\pL\w (`)
+	perl = strings.TrimSuffix(perl, `(?!\n)`) // Go's $ matches only at the very end.
 	perl = openRangeRE.ReplaceAllString(perl, "{0,$1}")
 	return longRangeRE.ReplaceAllString(perl, "*")
 }

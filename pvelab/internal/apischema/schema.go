@@ -7,7 +7,6 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
-	"strconv"
 )
 
 //go:embed *.jsonl
@@ -23,6 +22,11 @@ type Dialect struct {
 	NestedVirtFlag bool
 	// AgentPrivileges allows the VM.GuestAgent privileges instead of VM.Monitor.
 	AgentPrivileges bool
+	// FormatsOf93 selects the named formats of PVE 9.3: more content types, one model of watchdog, and
+	// other messages for the IDs of the SDN and the addresses of firewall rules.
+	FormatsOf93 bool
+	// PlainVariants names a variant's parameter in an error without its variant.
+	PlainVariants bool
 }
 
 // Schema describes PVE's whole API, including methods that the lab does not serve.
@@ -53,9 +57,9 @@ type Permissions struct {
 // RootIndex is the only method that PVE's schema omits.
 const RootIndex = "GET /"
 
-// Read reads the embedded schema of a major version of PVE.
-func Read(major int, dialect Dialect) (*Schema, error) {
-	name := strconv.Itoa(major) + ".jsonl"
+// Read reads an embedded schema: "8" for PVE 8.4, "9" for 9.2, or "9.3".
+func Read(version string, dialect Dialect) (*Schema, error) {
+	name := version + ".jsonl"
 	raw, err := schemaFiles.ReadFile(name)
 	if err != nil {
 		return nil, fmt.Errorf("embedded schema: %w", err)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// variants is a schema whose parameters depend on a type property. PVE uses it for HA rules and
-// SDN fabrics.
+// variants is a schema whose parameters depend on a type property. PVE uses it for HA rules, SDN
+// fabrics and, since 9.3, storages.
 type variants struct {
 	AllOf        []*Property `json:"allOf"`
 	OneOf        []*Property `json:"oneOf"`
@@ -36,21 +36,30 @@ func (p *Property) chosen(raw map[string]any) *Property {
 	return out
 }
 
-// withChosenProperties replaces each parameter that has variants of its own with the one that the call's type selects.
+// withChosenProperties replaces each parameter that has variants of its own with the one that the call's type
+// selects. If there is none, the parameter is unknown.
 func (p *Property) withChosenProperties(raw map[string]any) *Property {
 	out := p
 	for name, property := range p.Properties {
+		if property.OneOf == nil || property.TypeProperty == "" {
+			continue
+		}
+		copied := *out
+		copied.Properties = maps.Clone(out.Properties)
+		out = &copied
+		delete(out.Properties, name)
 		for _, variant := range property.OneOf {
-			if instance, _ := raw[property.TypeProperty].(string); !slices.Contains(variant.Instances, instance) {
-				continue
+			if instance, _ := raw[property.TypeProperty].(string); slices.Contains(variant.Instances, instance) {
+				out.Properties[name] = variant
 			}
-			copied := *out
-			copied.Properties = maps.Clone(out.Properties)
-			copied.Properties[name] = variant
-			out = &copied
 		}
 	}
 	return out
+}
+
+// ParametersFor returns the parameters that a method has for one type of object.
+func (m *Method) ParametersFor(kind string) map[string]*Property {
+	return m.Parameters.chosen(map[string]any{"type": kind}).Properties
 }
 
 // variantOf returns the prefix by which errors name a property's variant, or "" for a property

@@ -40,6 +40,9 @@ func (m *Method) Verify(raw map[string]any) (values map[string]any, failed map[s
 	in := normalize(raw, chosen.Properties)
 	v := &verification{errors: map[string]string{}, dialect: m.dialect}
 	v.object("", chosen.Properties, in, chosen.closed())
+	if len(v.errors) > 0 && m.dialect.PlainVariants {
+		return nil, v.errors
+	}
 	if len(v.errors) > 0 {
 		named := map[string]string{}
 		for name, text := range v.errors {
@@ -249,7 +252,7 @@ func (v *verification) text(path string, p *Property, value string) {
 		v.add(path, "invalid format - "+err.Error()+"\n")
 		return
 	}
-	if p.Pattern.re != nil && !p.Pattern.re.MatchString(value) {
+	if !p.Pattern.matches(value) {
 		v.add(path, "value does not match the regex pattern")
 		return
 	}

@@ -60,10 +60,18 @@ func registerFirewallFormats() {
 		}
 		return checkIPorCIDR(v)
 	})
-	registerFormat("pve-fw-addr-spec", func(v string) error {
+	registerFormat("pve-fw-addr-spec"+OlderSuffix, func(v string) error {
 		_, err := CheckAddresses(v)
 		return err
 	})
+	registerFormat("pve-fw-addr-spec", func(v string) error {
+		_, err := CheckAddresses(v)
+		if bad, ok := errors.AsType[noAddressError](err); ok {
+			return fmt.Errorf("not a valid IP or CIDR: %s", string(bad))
+		}
+		return err
+	})
+	registerPattern("pve-fw-comment-spec", `[^\n\r]*`, "comment must not contain a line feed")
 	registerFormat("pve-fw-dport-spec", func(v string) error { return CheckPorts(v, true) })
 	registerFormat("pve-fw-sport-spec", func(v string) error { return CheckPorts(v, false) })
 	registerFormat("pve-fw-protocol-spec", func(v string) error {
@@ -217,13 +225,18 @@ func checkElement(v string) error {
 	}
 	prefix, err := netip.ParsePrefix(v)
 	if err != nil {
-		return fmt.Errorf("invalid IP address: %s", whyNoAddress(v))
+		return noAddressError(v)
 	}
 	if prefix.Masked() != prefix {
 		return fmt.Errorf("invalid IP address: Invalid prefix %s", v)
 	}
 	return nil
 }
+
+// noAddressError is a text that is neither an address nor a network.
+type noAddressError string
+
+func (e noAddressError) Error() string { return "invalid IP address: " + whyNoAddress(string(e)) }
 
 func whyNoAddress(v string) string {
 	address, _, _ := strings.Cut(v, "/")

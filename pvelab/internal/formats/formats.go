@@ -16,7 +16,7 @@ var (
 	propertyChecks = map[string]func(map[string]string) error{}
 )
 
-// OlderSuffix marks the PVE 8 variant of a format that changed in PVE 9.
+// OlderSuffix marks the earlier variant of a format that a version of PVE has changed.
 const OlderSuffix = "@older"
 
 func init() {

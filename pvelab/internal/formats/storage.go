@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
+// Content is the format of a storage's content type.
+const Content = "pve-storage-content"
+
 // registerStorageFormats registers the formats of pve-storage, backups, replication and HA.
 func registerStorageFormats() {
 	registerID("pve-storage-id", "storage")
 	registerID("acme-plugin-id", "ACME plugin")
 	registerPattern("pve-storage-path", `/[^;()]+.*`, "value does not look like a valid absolute path")
-	registerPattern("pve-storage-content", `images|rootdir|vztmpl|iso|backup|snippets|import|none`,
-		"invalid content type '%s'")
-	registerPattern("pve-storage-content-93", `images|rootdir|vm-vol|vm-state|ct-vol|vztmpl|iso|backup|snippets|import|none`,
-		"invalid content type '%s'")
+	registerPattern(Content+OlderSuffix, `images|rootdir|vztmpl|iso|backup|snippets|import|none`, "invalid content type '%s'")
+	registerPattern(Content, `images|rootdir|vm-vol|vm-state|ct-vol|vztmpl|iso|backup|snippets|import|none`, "invalid content type '%s'")
 	registerPattern("pve-storage-options", `\S+`, "invalid options '%s'")
 	registerPattern("pve-storage-vgname", `(?i)[a-z0-9][a-z0-9\-_.]*[a-z0-9]`, "lvm name '%s' contains illegal characters")
 	registerPattern("pve-storage-zfs-blocksize", `(?i)[1-9]\d*[km]?`,
@@ -33,6 +34,8 @@ func registerStorageFormats() {
 		}
 		return errors.New("value does not look like a valid portal address")
 	})
+	registerPattern("pve-storage-nvme-portal", `(\d+(\.\d+){3}|\[[0-9a-fA-F:.]+\])(:\d+)?`,
+		"value is not an IPv4 address or a bracketed IPv6 address with optional port")
 	registerPattern("pve-dir-override", `[a-z]+=[^.]*(\.?[^.]+)+`, "invalid override '%s'")
 	registerFormat("pve-replication-job-id", checkReplicationID)
 	registerFormat("pve-day-of-week", checkWeekday)

@@ -1,7 +1,7 @@
 // Command generate writes the API schema that the lab embeds, from the schema in a node's API
 // viewer:
 //
-//	curl -k https://NODE:8006/pve-docs/api-viewer/apidoc.js | go run ./pvelab/internal/apischema/generate pvelab/internal/apischema/9.jsonl
+//	curl -k https://NODE:8006/pve-docs/api-viewer/apidoc.js | go run ./pvelab/internal/apischema/generate pvelab/internal/apischema/9.3.jsonl
 //
 // It keeps each method's parameters, permissions and the node that runs it, and omits all
 // descriptions.
