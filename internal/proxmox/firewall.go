@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // FirewallService reads and changes the firewall of guests, nodes, the cluster,
@@ -24,8 +25,6 @@ import (
 type FirewallService struct {
 	c *Client
 
-	mu   sync.Mutex
-	held map[string]chan struct{}
 	// agreed has, by path, the first content that all nodes behind a load balancer agreed on: see [FirewallService.get].
 	agreed sync.Map
 }
@@ -286,6 +285,13 @@ func (s *FirewallService) Groups(ctx context.Context) (map[string]string, error)
 	return groups, nil
 }
 
+var groupsKey = viewKey[map[string]string]{viewID{what: "security groups"}}
+
+// SecurityGroups is the cached form of [FirewallService.Groups]. The result is shared and must not be modified.
+func (v *View) SecurityGroups(ctx context.Context) (map[string]string, error) {
+	return shared(ctx, v, groupsKey, v.c.Firewall.Groups)
+}
+
 // VNets returns the firewalls of the applied VNets that the token can see.
 func (s *FirewallService) VNets(ctx context.Context) ([]FirewallScope, error) {
 	var list []struct {
@@ -318,29 +324,13 @@ func (v *View) FirewallMacros(ctx context.Context) ([]string, error) {
 	})
 }
 
+var firewallTurns runfacts.Turns[string]
+
 // Lock locks a scope's firewall within this process until release is called. Without the lock, two
 // concurrent changes to one list would keep forcing each other to start over.
 func (s *FirewallService) Lock(ctx context.Context, scope FirewallScope) (release func(), err error) {
 	_ = s.c.wire.FindDoubt(ctx) // The reads for a change must know of a load balancer: see [FirewallService.get].
-	slot := s.slot(scope.String())
-	select {
-	case slot <- struct{}{}:
-		return func() { <-slot }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-func (s *FirewallService) slot(key string) chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.held == nil {
-		s.held = map[string]chan struct{}{}
-	}
-	if s.held[key] == nil {
-		s.held[key] = make(chan struct{}, 1)
-	}
-	return s.held[key]
+	return firewallTurns.Take(ctx, s.c.Facts, scope.String())
 }
 
 // FirewallLogQuery selects the log lines to read. A zero time means no limit.

@@ -99,7 +99,10 @@ func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scop
 	if params.Get(digestParam) == "" {
 		params.Del(digestParam)
 	}
-	return s.c.call(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
+	if addsReference(params) {
+		defer s.c.View.forget(referencesKey(false), referencesKey(true))
+	}
+	return s.c.callInTurn(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
 }
 
 // Insert adds a rule at the top of the list. PVE supports no other position, and takes no digest.
@@ -239,10 +242,12 @@ func (s *FirewallService) group(ctx context.Context, p FirewallPermission, scope
 	if _, _, err := p.spendOn(scope); err != nil {
 		return err
 	}
-	return s.c.call(wire.Guarded(ctx), http.MethodPost, at("cluster", "firewall", "groups"), params, nil)
+	defer s.c.View.forget(groupsKey)
+	return s.c.callInTurn(wire.Guarded(ctx), http.MethodPost, at("cluster", "firewall", "groups"), params, nil)
 }
 
 // DeleteGroup removes the scope's security group, which must be empty.
 func (s *FirewallService) DeleteGroup(ctx context.Context, p FirewallPermission, scope FirewallScope) error {
+	defer s.c.View.forget(groupsKey)
 	return s.change(ctx, p, scope, http.MethodDelete, nil, nil)
 }

@@ -3,6 +3,7 @@ package proxmox
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -123,19 +124,23 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 // name even if it is in use, after which those rules have no effect. A firewall that cannot be read
 // is assumed to refer to all names, unless it has vanished.
 func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
-	scopes := []FirewallScope{scope}
+	scopes := map[FirewallScope]error{scope: nil}
 	if !scope.IsGuest() {
 		// The caller relies on an empty result. There is none while a node is offline, because that node's firewall cannot be read.
 		ctx = s.c.withQuorum(ctx)
 		var err error
-		if scopes, err = s.scopes(ctx); err != nil {
+		if scopes, err = s.possibleUsers(ctx, names); err != nil {
 			return nil, err
 		}
 	}
 	var mu sync.Mutex
 	found := map[FirewallName][]string{}
-	readEach(scopes, func(each FirewallScope) {
-		used, err := s.namesUsed(ctx, each, names)
+	readEach(slices.Collect(maps.Keys(scopes)), func(each FirewallScope) {
+		var used []FirewallName
+		err := scopes[each]
+		if err == nil {
+			used, err = s.namesUsed(ctx, each, names)
+		}
 		if s.HasVanished(ctx, each, err) {
 			return
 		}
@@ -202,11 +207,8 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 		}
 	}
 	for _, each := range resources {
-		switch guestconfig.Kind(each.Type) {
-		case guestconfig.KindVM:
-			all = append(all, FirewallScope{Kind: FirewallVM, Node: online, VMID: each.VMID})
-		case guestconfig.KindContainer:
-			all = append(all, FirewallScope{Kind: FirewallContainer, Node: online, VMID: each.VMID})
+		if kind := guestconfig.Kind(each.Type); kind == guestconfig.KindVM || kind == guestconfig.KindContainer {
+			all = append(all, scopeOfGuest(each, online))
 		}
 	}
 	return all, nil
@@ -214,20 +216,9 @@ func (s *FirewallService) scopes(ctx context.Context) ([]FirewallScope, error) {
 
 // namesUsed returns the subset of names that a firewall refers to.
 func (s *FirewallService) namesUsed(ctx context.Context, scope FirewallScope, names []FirewallName) ([]FirewallName, error) {
-	list, err := s.Rules(ctx, scope)
+	has, err := s.referencesOf(ctx, scope, hasAlias(names))
 	if err != nil {
 		return nil, err
-	}
-	var has []FirewallName
-	for _, rule := range list.Rules {
-		has = append(has, rule.Names()...)
-	}
-	if slices.ContainsFunc(names, func(name FirewallName) bool { return name.Kind == nameOfAlias }) {
-		members, err := s.memberAliases(ctx, scope)
-		if err != nil {
-			return nil, err
-		}
-		has = append(has, members...)
 	}
 	sought := IndexNames(names)
 	has = slices.DeleteFunc(has, func(in FirewallName) bool { return !sought.Has(in) })
@@ -259,8 +250,7 @@ func (s *FirewallService) memberAliases(ctx context.Context, scope FirewallScope
 	if err != nil {
 		return nil, err
 	}
-	var named []FirewallName
-	for set := range sets {
+	named, err := ReadAll(slices.Collect(maps.Keys(sets)), func(set string) (named []FirewallName, _ error) {
 		members, _, err := s.Members(ctx, scope, set)
 		if err != nil && !apierrors.IsNotFound(err) {
 			return nil, err
@@ -270,6 +260,7 @@ func (s *FirewallService) memberAliases(ctx context.Context, scope FirewallScope
 				named = append(named, name)
 			}
 		}
-	}
-	return named, nil
+		return named, nil
+	})
+	return slices.Concat(named...), err
 }

@@ -87,12 +87,17 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 		return nil, err
 	}
 	maps.Copy(named, params)
-	defer s.c.View.dropObjects()
-	if strings.HasPrefix(string(path), string(StoragesPath)) {
-		defer s.c.View.dropStorages()
-	}
+	defer s.c.View.dropObjectsAfter(path)
 	var response json.RawMessage
-	if err := s.c.call(ctx, method, route, named, &response); err != nil {
+	err = s.c.callInTurn(ctx, method, route, named, &response)
+	switch {
+	case !strings.HasPrefix(string(path), string(StoragesPath)):
+	case method == http.MethodDelete && err == nil:
+		s.c.View.dropStorage(names["storage"])
+	default:
+		s.c.View.dropStorages()
+	}
+	if err != nil {
 		return nil, err
 	}
 	if text, err := codec.Scalar(response); err == nil {
@@ -116,13 +121,46 @@ func (s *ObjectService) Delete(ctx context.Context, path ObjectPath, names map[s
 	return err
 }
 
+// unaffectedLists has, by the start of the path of a change, the lists that stay as they are. It names those that the
+// checks of each such object read.
+var unaffectedLists = map[ObjectPath][]ObjectPath{
+	VNetsPath:                     {"/cluster/sdn/zones"},
+	VNetsPath + "/{vnet}/subnets": {VNetsPath},
+	StoragesPath:                  {"/cluster/backup"},
+	"/cluster/mapping":            {"/nodes/{node}/hardware/pci"},
+	"/access/acl":                 {"/access/users", "/access/users/{userid}", "/access/roles"},
+}
+
 // dropObjects invalidates all cached lists after a change, because objects can refer to each other.
 // It also invalidates the token's privileges, which depend on users, roles and pools.
-func (v *View) dropObjects() {
+func (v *View) dropObjects() { v.dropObjectsAfter("") }
+
+// dropObjectsAfter is [View.dropObjects], but keeps what a change at a path cannot affect.
+func (v *View) dropObjectsAfter(changed ObjectPath) {
+	var kept []ObjectPath
+	for start, lists := range unaffectedLists {
+		if strings.HasPrefix(string(changed), string(start)) {
+			kept = append(kept, lists...)
+		}
+	}
 	v.mu.Lock()
-	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool { return key.of().what == objectsRead })
+	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool {
+		list, _, _ := strings.Cut(key.of().id, " ")
+		return key.of().what == objectsRead && !slices.Contains(kept, ObjectPath(list))
+	})
 	v.mu.Unlock()
-	v.dropPermissions()
+	if isPending := strings.HasPrefix(string(changed), string(VNetsPath)); !isPending {
+		v.dropPermissions()
+	}
+}
+
+// forget invalidates cached values.
+func (v *View) forget(keys ...anyKey) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, key := range keys {
+		delete(v.entries, key)
+	}
 }
 
 // objects decodes an array of objects, or a single object.
@@ -224,7 +262,7 @@ func (v *View) Listing(ctx context.Context, path ObjectPath, names map[string]st
 	if err != nil {
 		return nil, err
 	}
-	key := viewKey[*Listing]{viewID{what: objectsRead, id: route.String() + "?" + params.Encode() + "&" + query.Encode(), ttl: runTTL}}
+	key := viewKey[*Listing]{viewID{what: objectsRead, id: string(path) + " " + route.String() + "?" + params.Encode() + "&" + query.Encode(), ttl: runTTL}}
 	v.mu.Lock()
 	entry, ok := v.entries[key]
 	isLoaded := ok && entry.Ended() && entry.Err == nil

@@ -25,6 +25,12 @@ func (c *Client) FindWithQuorum(ctx context.Context, read func(context.Context) 
 	return c.FindToChange(ctx, read)
 }
 
+// FindToDelete is [Client.FindWithQuorum] on an endpoint that has confirmed its quorum in the last seconds. Deletions
+// that follow each other share that check.
+func (c *Client) FindToDelete(ctx context.Context, read func(context.Context) (there bool, err error)) (bool, error) {
+	return c.FindWithQuorum(wire.RequireRecentQuorum(ctx), read)
+}
+
 // FindToChange calls read on an endpoint that has just confirmed its quorum. It reports an absence only if that is
 // proven, and otherwise returns a [*apierrors.NoQuorumError].
 func (c *Client) FindToChange(ctx context.Context, read func(context.Context) (there bool, err error)) (bool, error) {

@@ -118,3 +118,10 @@ func (s *StorageService) BackupDefaults(ctx context.Context, node, storage strin
 	err := s.c.get(ctx, at("nodes", node, "vzdump", "defaults"), url.Values{"storage": {storage}}, &defaults)
 	return defaults, err
 }
+
+// BackupDefaults is the cached form of [StorageService.BackupDefaults]. A change of a storage invalidates it.
+func (v *View) BackupDefaults(ctx context.Context, node, storage string) (BackupDefaults, error) {
+	return shared(ctx, v, viewKey[BackupDefaults]{viewID{what: "storage configs", node: node, id: storage}}, func(ctx context.Context) (BackupDefaults, error) {
+		return v.c.Storage.BackupDefaults(ctx, node, storage)
+	})
+}

@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/sharedread"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -79,9 +80,29 @@ func (c StorageConfig) on(node string) NodeStorage {
 func (v *View) dropStorages() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool {
-		return slices.Contains([]string{"storages", "storage configs", "storage types", "files"}, key.of().what)
-	})
+	maps.DeleteFunc(v.entries, isAboutStorages)
+}
+
+// dropStorage is [View.dropStorages] after a deletion. It takes the storage out of the nodes' lists and keeps the rest of
+// them, because a node probes all its storages for such a list.
+func (v *View) dropStorage(name string) {
+	kept := map[anyKey]*viewEntry{}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for key, entry := range v.entries {
+		if key.of().what != "storages" || !entry.Ended() || entry.Err != nil {
+			continue
+		}
+		rest := *entry
+		rest.Read = sharedread.Of(slices.DeleteFunc(slices.Clone(entry.Value.(NodeStorages)), func(each NodeStorage) bool { return each.Storage == name }))
+		kept[key] = &rest
+	}
+	maps.DeleteFunc(v.entries, isAboutStorages)
+	maps.Copy(v.entries, kept)
+}
+
+func isAboutStorages(key anyKey, _ *viewEntry) bool {
+	return slices.Contains([]string{"storages", "storage configs", "storage types", "files"}, key.of().what)
 }
 
 // formats returns the formats of VM disks that the storage's type supports.

@@ -64,6 +64,17 @@ func (u Use) IsGranted(ctx context.Context, client *proxmox.Client) bool {
 	return err == nil && !explain.AddMissingPrivileges(new(diag.Diagnostics), u.Action, granted, lacks)
 }
 
+// WasGranted is [Use.IsGranted] with the privileges that the token had when this was first asked. The CLI plans each
+// resource again during the apply, where any change of an object invalidates the cached privileges.
+func (u Use) WasGranted(ctx context.Context, client *proxmox.Client) bool {
+	granted, err := proxmox.Remember(ctx, client.View, "privileges", client.View.Permissions)
+	if err != nil {
+		return false
+	}
+	lacks, err := u.lacksIn(ctx, client, granted)
+	return err == nil && !explain.AddMissingPrivileges(new(diag.Diagnostics), u.Action, granted, lacks)
+}
+
 // IgnoresPrivileges is set if ignore_checks has "privileges". That is the only check which it also overrules for other
 // resources than guests, so that a read-only token can plan them.
 var IgnoresPrivileges runfacts.Set[struct{}]
@@ -106,9 +117,18 @@ func ReportLacks(ctx context.Context, action string, granted proxmox.Permissions
 // lacks returns the token's permissions and the required privileges that are missing or cannot be
 // confirmed.
 func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permissions, []privileges.Lack, error) {
+	granted, err := client.View.Permissions(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot read its privileges: %w", err)
+	}
+	lacks, err := u.lacksIn(ctx, client, granted)
+	return granted, lacks, err
+}
+
+func (u Use) lacksIn(ctx context.Context, client *proxmox.Client, granted proxmox.Permissions) ([]privileges.Lack, error) {
 	capability, known := privileges.CapabilityOf(u.Capability)
 	if !known {
-		return nil, nil, fmt.Errorf("%q is not a capability: this is a bug in the provider", u.Capability)
+		return nil, fmt.Errorf("%q is not a capability: this is a bug in the provider", u.Capability)
 	}
 	if u.LikeGuest != "" {
 		capability.Needs = slices.Clone(capability.Needs)
@@ -119,14 +139,11 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 	if u.Skip != nil {
 		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), u.Skip)
 	}
-	granted, err := client.View.Permissions(ctx)
-	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read its privileges: %w", err)
-	}
 	var version proxmox.Version
 	if slices.ContainsFunc(capability.Needs, func(n privileges.Need) bool { return n.Privilege8 != "" }) {
+		var err error
 		if version, err = client.Cluster.Version(ctx); err != nil {
-			return nil, nil, fmt.Errorf("cannot read the version of Proxmox VE: %w", err)
+			return nil, fmt.Errorf("cannot read the version of Proxmox VE: %w", err)
 		}
 	}
 	_, lacks := privileges.Check(granted, capability, u.Scope, version)
@@ -144,7 +161,7 @@ func (u Use) lacks(ctx context.Context, client *proxmox.Client) (proxmox.Permiss
 			}
 		}
 	}
-	return granted, lacks, nil
+	return lacks, nil
 }
 
 // inheritFromPlannedPool corrects a lack on a guest that this run creates, which will have the

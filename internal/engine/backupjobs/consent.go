@@ -84,7 +84,7 @@ func (j Job) prunedBackups(ctx context.Context, client *proxmox.Client, prior Jo
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(node proxmox.Node) bool { return j.Node != "" && j.Node != node.Node })
 	for _, node := range storage.BackupNodes(nodes) {
 		// The node's vzdump.conf applies if the storage has no retention.
-		defaults, _ := client.Storage.BackupDefaults(ctx, node, j.Storage)
+		defaults, _ := client.View.BackupDefaults(ctx, node, j.Storage)
 		retention := cmp.Or(storage.Retention, defaults.Retention)
 		if retention.Limit() == 0 || !defaults.Prunes {
 			continue

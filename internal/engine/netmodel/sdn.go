@@ -40,16 +40,23 @@ func ReadSDN(ctx context.Context, client *proxmox.Client) (applied, configured S
 func ReadSDNWithSubnets(ctx context.Context, client *proxmox.Client) (applied, configured SDN, err error) {
 	applied, configured, err = ReadSDN(ctx, client)
 	applied.subnets, configured.subnets = sdnList{}, sdnList{}
-	for name, vnet := range configured.vnets {
-		if err != nil || configured.zones[vnet["zone"]]["type"] != "simple" {
-			continue
+	if err != nil {
+		return applied, configured, err
+	}
+	routed := slices.DeleteFunc(slices.Collect(maps.Keys(configured.vnets)), func(name string) bool {
+		return configured.zones[configured.vnets[name]["zone"]]["type"] != "simple"
+	})
+	type versions struct{ applied, configured sdnList }
+	subnets, err := proxmox.ReadAll(routed, func(name string) (versions, error) {
+		was, is, err := readSDNList(ctx, client, subnetsPath, map[string]string{"vnet": name}, func(subnet proxmox.Object) string { return name + "/" + subnet["cidr"] })
+		if apierrors.IsNotFound(err) {
+			return versions{}, nil
 		}
-		was, is, readErr := readSDNList(ctx, client, subnetsPath, map[string]string{"vnet": name}, func(subnet proxmox.Object) string { return name + "/" + subnet["cidr"] })
-		maps.Copy(applied.subnets, was)
-		maps.Copy(configured.subnets, is)
-		if !apierrors.IsNotFound(readErr) {
-			err = readErr
-		}
+		return versions{was, is}, err
+	})
+	for _, each := range subnets {
+		maps.Copy(applied.subnets, each.applied)
+		maps.Copy(configured.subnets, each.configured)
 	}
 	return applied, configured, err
 }

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	locks runfacts.Map[string, chan struct{}]
+	locks runfacts.Turns[string]
 	// activated maps a node to the diff of the network changes that somebody else had left pending there, and that this
 	// run has activated by reloading the network.
 	activated runfacts.Map[string, string]
@@ -28,13 +28,10 @@ var (
 // Lock waits until this run's other changes of a node's network have finished. So any change that is pending when the
 // lock is acquired was made outside this run.
 func Lock(ctx context.Context, client *proxmox.Client, node string) (unlock func(), err error) {
-	lock, _ := locks.Claim(client.Facts, node, make(chan struct{}, 1))
-	select {
-	case lock <- struct{}{}:
-		return func() { <-lock }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("stopped waiting for other changes of the network of node %s: %w", node, ctx.Err())
+	if unlock, err = locks.Take(ctx, client.Facts, node); err != nil {
+		return nil, fmt.Errorf("stopped waiting for other changes of the network of node %s: %w", node, err)
 	}
+	return unlock, nil
 }
 
 // Read reads a node's network configuration while no change of this run is in progress there.

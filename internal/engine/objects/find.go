@@ -42,6 +42,11 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 			return nil, false, nil
 		}
 	}
+	return k.findItem(ctx, client, names)
+}
+
+// findItem reads an object from its own API path.
+func (k *Kind) findItem(ctx context.Context, client *proxmox.Client, names map[string]string) (found proxmox.Object, there bool, err error) {
 	if strings.Contains(string(k.Item), "{type}") && names["type"] == "" {
 		// An import id does not include the type, so read it from the list.
 		all, err := client.Objects.Read(ctx, k.List, names, nil)

@@ -55,10 +55,11 @@ func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[str
 	return found, there, nil
 }
 
-// entryCache caches the objects of a [PutOnly] type, such as ACL entries, including this run's changes to them. It
-// exists because PVE has no request that reads a single one. If the cache says that a change can proceed, the provider
-// trusts it, which is safe because adding and removing an entry are idempotent. If the cache says that a change must
-// stop, the provider first reads the list from PVE again.
+// entryCache caches the objects of a type as the run has first listed them. It serves the plans of new objects. It also
+// serves the changes of a [PutOnly] type, such as ACL entries, for which PVE has no request that reads a single one, and
+// then includes those changes. If the cache says that a change can proceed, the provider trusts it. That is safe because
+// the apply looks for a new object again, and adding and removing an entry are idempotent. If the cache says that a
+// change must stop, the provider first reads from PVE again.
 type entryCache struct {
 	mu    sync.Mutex
 	byKey map[string]proxmox.Object
@@ -99,21 +100,43 @@ func (k *Kind) cachedEntry(ctx context.Context, client *proxmox.Client, d settin
 	return found, err
 }
 
-// isTaken reports whether an object that is to be created already exists in PVE. If the argument planning is true, it
-// may use cached lists.
-func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, planning bool) (bool, error) {
+// hasOneList reports whether a single request lists all objects of the type.
+func (k *Kind) hasOneList() bool {
+	return k.Calls == nil && k.List != "" && !strings.Contains(string(k.List), "{")
+}
+
+// seemsFree reports whether the [entryCache] lacks an object. The list omits what the token may not see.
+func (k *Kind) seemsFree(ctx context.Context, client *proxmox.Client, d settings.Document) bool {
+	if !k.hasOneList() {
+		return false
+	}
+	known, err := k.cachedEntry(ctx, client, d)
+	return err == nil && known == nil
+}
+
+// isTaken reports whether an object that is to be created already exists in PVE. If isCached is set, it may use
+// cached lists.
+func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, isCached bool) (bool, error) {
 	if k.Updates == PutOnly && k.Guests != nil && ctreinstall.IsACLRestored(client, k.Guests(d)...) {
 		// The ACL entry exists only because this run has restored it after reinstalling the container.
 		return false, nil
 	}
-	if k.Updates == PutOnly {
-		if known, err := k.cachedEntry(ctx, client, d); known == nil {
-			return false, err
-		}
+	if k.Updates == PutOnly && k.seemsFree(ctx, client, d) {
+		return false, nil
 	}
-	found, there, err := k.find(ctx, client, d, planning && k.Lookup != ItemOnChange)
+	if !isCached && k.hasOneList() && k.provesAbsenceByItem() {
+		_, there, err := k.findItem(ctx, client, k.names(d))
+		return there, err
+	}
+	found, there, err := k.find(ctx, client, d, isCached)
 	isVacant := k.IsVacant != nil && k.IsVacant(d, found)
 	return there && !isVacant, err
+}
+
+// provesAbsenceByItem reports whether only an object's own API path decides that it is missing, so that the list need
+// not be read for an object that is expected to be.
+func (k *Kind) provesAbsenceByItem() bool {
+	return k.Item != k.List && k.IsListedFor == nil && k.IsVacant == nil
 }
 
 // findToDelete reads an object right before its deletion. The object counts as gone only if a node with quorum
@@ -125,7 +148,7 @@ func (k *Kind) findToDelete(ctx context.Context, client *proxmox.Client, state s
 			return known, true, nil
 		}
 	}
-	there, err = client.FindToChange(ctx, func(ctx context.Context) (there bool, err error) {
+	there, err = client.FindToDelete(ctx, func(ctx context.Context) (there bool, err error) {
 		found, there, err = k.find(ctx, client, state, false)
 		return there, err
 	})
@@ -145,27 +168,9 @@ func (k *Kind) confirmGone(ctx context.Context, client *proxmox.Client, state se
 	return err
 }
 
-// mayChange checks that the API token has the privileges to change the object. Reading the privileges is costly for
-// types with many objects: the CLI plans each resource again during the apply, and PVE's response grows with the ACL.
-// So for those types, a check that is the same for every object is skipped once it has passed.
+// mayChange checks that the API token has the privileges to change the object. They are read again only if they did not
+// suffice at first, because the apply may have granted more.
 func (k *Kind) mayChange(ctx context.Context, c *Change, object settings.Document) bool {
 	use := k.requiredPrivileges(object)
-	mayBeNumerous := k.Updates == PutOnly || k.Lookup == ItemOnChange
-	if !mayBeNumerous || k.Scopes != nil {
-		return use.Check(ctx, c.Client, c.Diags)
-	}
-	passed, err := proxmox.Remember(ctx, c.Client.View, "privileges", func(context.Context) (*sync.Map, error) { return &sync.Map{}, nil })
-	if err != nil {
-		return use.Check(ctx, c.Client, c.Diags)
-	}
-	if _, known := passed.Load(k.Name); known {
-		return true
-	}
-	allowed := use.Check(ctx, c.Client, c.Diags)
-	// Remember the result only if the privileges are really granted. A missing privilege that ignore_checks lets pass
-	// must still warn in each plan.
-	if allowed && use.IsGranted(ctx, c.Client) {
-		passed.Store(k.Name, true)
-	}
-	return allowed
+	return use.WasGranted(ctx, c.Client) || use.Check(ctx, c.Client, c.Diags)
 }

@@ -27,18 +27,17 @@ func OfNodes(ctx context.Context, client *proxmox.Client, names map[string]strin
 			}
 		}
 	}
-	var found []proxmox.Object
-	for _, node := range nodes {
+	found, err := proxmox.ReadAll(nodes, func(node string) ([]proxmox.Object, error) {
 		all, err := read(node)
-		if err != nil {
-			return nil, err
-		}
 		for _, each := range all {
 			each["node"] = node
-			found = append(found, each)
 		}
+		return all, err
+	})
+	if err != nil {
+		return nil, err
 	}
-	return found, nil
+	return slices.Concat(found...), nil
 }
 
 // isGoneWithNode reports whether an object could not be read because it belongs to a removed node.

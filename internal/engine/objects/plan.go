@@ -218,7 +218,12 @@ func (r *Resource) checkNew(ctx context.Context, change *Change, replaced string
 	if r.Kind.AlwaysExists() || !change.canFindPlanned() {
 		return
 	}
-	there, err := r.Kind.isTaken(ctx, change.Client, change.Plan, true)
+	var there bool
+	var err error
+	// The apply of a replacement would find a hidden namesake only after it has deleted the old object.
+	if replaced != "" || !r.Kind.seemsFree(ctx, change.Client, change.Plan) {
+		there, err = r.Kind.isTaken(ctx, change.Client, change.Plan, replaced == "" || r.Kind.Lookup != ItemOnChange)
+	}
 	thing := r.Kind.claimFor(r.Kind.id(change.Plan))
 	if there && !handover.PlanOf(ctx).Recreates(thing) {
 		r.Kind.addExists(change.Diags, change.Plan)

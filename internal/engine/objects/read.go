@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"net/url"
+	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -35,13 +36,15 @@ func (p Parents) Children(ctx context.Context, client *proxmox.Client, names map
 			return nil, err
 		}
 	}
-	var all []proxmox.Object
-	for _, parent := range parents {
+	all, err := proxmox.ReadAll(parents, func(parent proxmox.Object) ([]proxmox.Object, error) {
 		children, err := read(parent[p.Key])
-		if err != nil && !apierrors.IsNotFound(err) {
-			return nil, err
+		if apierrors.IsNotFound(err) {
+			return nil, nil
 		}
-		all = append(all, children...)
+		return children, err
+	})
+	if err != nil {
+		return nil, err
 	}
-	return all, nil
+	return slices.Concat(all...), nil
 }

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -59,12 +60,22 @@ func (a applier) create(ctx context.Context, managed, plan settings.Document) (p
 	return a.client.Objects.Change(ctx, method, at, a.names(plan), params)
 }
 
+// digestTurns has a turn for each type of object with a digest.
+var digestTurns runfacts.Turns[string]
+
 // update sends the values that differ from the object in PVE. PVE's digest covers all objects of the type, so it also
-// changes when another object does. After a digest mismatch, update therefore retries, unless this object itself has
-// changed.
+// changes when another object does. The run's updates therefore take turns from their read to their write. After a
+// digest mismatch, update retries, unless this object itself has changed.
 func (a applier) update(ctx context.Context, e edit) error {
 	if a.Sections != nil {
 		return a.updateSections(ctx, e)
+	}
+	if a.Updates == WithDigest {
+		end, err := digestTurns.Take(ctx, a.client.Facts, a.Name)
+		if err != nil {
+			return fmt.Errorf("stopped waiting for the updates of other %s: %w", a.plural(), err)
+		}
+		defer end()
 	}
 	plan := e.plan
 	var before proxmox.Object

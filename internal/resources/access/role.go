@@ -73,10 +73,11 @@ func checkRoleDeletion(ctx context.Context, c *objects.Change) {
 func checkRole(ctx context.Context, c *objects.Change) {
 	was, is := c.State.Text("name"), c.Plan.Text("name")
 	wanted := c.Plan.List("privileges")
-	if was != "" && was == is && settings.IsKnown(c.Plan.Values["privileges"]) {
+	known, err := proxmox.Remember(ctx, c.Client.View, "roles", func(ctx context.Context) (map[string][]string, error) { return rolesOf(ctx, c.Client) })
+	mayGrant := err != nil || slices.Contains(slices.Concat(known[was], c.State.List("privileges")), "Sys.Modify")
+	if isKept := was != "" && was == is; isKept && mayGrant && settings.IsKnown(c.Plan.Values["privileges"]) {
 		rejectLockout(ctx, c, "/access", "Sys.Modify", func(me *caller) { me.roles[was] = wanted })
 	}
-	known, err := rolesOf(ctx, c.Client)
 	unknown := slices.DeleteFunc(wanted, func(each string) bool { return each == "" || slices.Contains(known["Administrator"], each) })
 	if err == nil && len(unknown) > 0 {
 		c.Diags.AddAttributeError(path.Root("privileges"), "Invalid role: this version of Proxmox VE does not know all of its privileges",

@@ -43,6 +43,8 @@ type job struct {
 	createdGroup bool
 	// groupNote is the fact by which a replacement inherits createdGroup.
 	groupNote string
+	// refreshing is set if the job only reads, and may share the list of security groups with other refreshes.
+	refreshing bool
 	// destroying is set if the resource is being destroyed.
 	destroying bool
 	// kept are names that were not removed because others still use them.

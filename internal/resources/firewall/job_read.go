@@ -19,15 +19,31 @@ func (j *job) read(ctx context.Context) error {
 		sets:    map[string]map[string]proxmox.FirewallMember{}, aliases: map[string]proxmox.FirewallAlias{}, groupExists: true,
 	}
 	if j.scope.Kind == proxmox.FirewallGroup {
-		groups, err := j.client.Firewall.Groups(ctx)
-		if err != nil {
-			return err
-		}
-		if j.cur.comment, j.cur.groupExists = groups[j.scope.Group]; !j.cur.groupExists {
-			return nil
-		}
+		return j.readGroup(ctx)
 	}
-	return sequence(ctx, j.readRules, j.readOptions, j.readSets, j.readAliases, j.readSetComments)
+	// Each of these fills another field of j.cur.
+	parts := []work{j.readRules, j.readOptions, j.readSets, j.readAliases, j.readSetComments}
+	_, err := proxmox.ReadAll(parts, func(read work) (struct{}, error) { return struct{}{}, read(ctx) })
+	return err
+}
+
+func (j *job) readGroup(ctx context.Context) error {
+	list := j.client.Firewall.Groups
+	if j.refreshing {
+		list = j.client.View.SecurityGroups
+	}
+	groups, err := list(ctx)
+	if err != nil {
+		return err
+	}
+	if j.cur.comment, j.cur.groupExists = groups[j.scope.Group]; !j.cur.groupExists {
+		return nil
+	}
+	if err = j.readRules(ctx); j.refreshing && apierrors.IsNotFound(err) { // It was deleted after the shared list was read.
+		j.cur.groupExists = false
+		return nil
+	}
+	return err
 }
 
 func (j *job) readRules(ctx context.Context) (err error) {
@@ -38,9 +54,7 @@ func (j *job) readRules(ctx context.Context) (err error) {
 }
 
 func (j *job) readOptions(ctx context.Context) (err error) {
-	if j.scope.Kind != proxmox.FirewallGroup {
-		j.cur.options, err = j.client.Firewall.Options(ctx, j.scope)
-	}
+	j.cur.options, err = j.client.Firewall.Options(ctx, j.scope)
 	return err
 }
 
@@ -52,25 +66,38 @@ func names[T any](want, was map[string]T) []string {
 }
 
 func (j *job) readSets(ctx context.Context) error {
-	for _, name := range names(j.want.sets, j.was.sets) {
-		if _, err := j.readSet(ctx, name); err != nil && !apierrors.IsNotFound(err) {
-			return err
+	sets := names(j.want.sets, j.was.sets)
+	found, err := proxmox.ReadAll(sets, func(name string) (map[string]proxmox.FirewallMember, error) {
+		list, _, err := j.client.Firewall.Members(ctx, j.scope, name)
+		if apierrors.IsNotFound(err) {
+			return nil, nil
+		}
+		return byAddress(list), err
+	})
+	for i, set := range found {
+		if set != nil && err == nil {
+			j.cur.sets[sets[i]] = set
 		}
 	}
-	return nil
+	return err
 }
 
-// readSet reads a set's members, keyed by normalized address, and returns its digest.
+// readSet reads a set's members, and returns its digest.
 func (j *job) readSet(ctx context.Context, name string) (string, error) {
 	list, digest, err := j.client.Firewall.Members(ctx, j.scope, name)
-	if err != nil {
-		return "", err
+	if err == nil {
+		j.cur.sets[name] = byAddress(list)
 	}
-	j.cur.sets[name] = map[string]proxmox.FirewallMember{}
+	return digest, err
+}
+
+// byAddress keys the members of a set by their normalized addresses.
+func byAddress(list []proxmox.FirewallMember) map[string]proxmox.FirewallMember {
+	set := make(map[string]proxmox.FirewallMember, len(list))
 	for _, member := range list {
-		j.cur.sets[name][normalizeNetwork(member.CIDR)] = member
+		set[normalizeNetwork(member.CIDR)] = member
 	}
-	return digest, nil
+	return set
 }
 
 func (j *job) readAliases(ctx context.Context) error {

@@ -36,7 +36,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	before := state
 	state.addKept(ctx, j.kept)
 	had := state.ruleset()
-	j.want = had
+	j.want, j.refreshing = had, true
 	has, err := j.readActual(ctx, imported)
 	gone, unmanaged := classifyGone(err)
 	switch {

@@ -217,7 +217,7 @@ func (j *job) clear(ctx context.Context) error {
 	if j.scope.Kind != proxmox.FirewallGroup {
 		return j.run(ctx)
 	}
-	exists, err := j.client.FindToChange(ctx, func(ctx context.Context) (bool, error) {
+	exists, err := j.client.FindToDelete(ctx, func(ctx context.Context) (bool, error) {
 		groups, err := j.client.Firewall.Groups(ctx)
 		_, exists := groups[j.scope.Group]
 		return exists, err
@@ -240,9 +240,11 @@ func (j *job) clear(ctx context.Context) error {
 	if err := j.run(ctx); err != nil || !j.createdGroup || joinedGroups.Has(j.client.Facts, j.scope.Group) {
 		return err
 	}
-	left, err := j.client.Firewall.Rules(ctx, j.scope)
-	if err != nil {
-		return err
+	left := j.cur.rules // The job has read these after its last change, unless it manages no rules.
+	if !j.want.managed {
+		if left, err = j.client.Firewall.Rules(ctx, j.scope); err != nil {
+			return err
+		}
 	}
 	if len(left.Rules) > 0 {
 		j.diags.AddWarning("A security group was not deleted: it is not empty",

@@ -18,13 +18,12 @@ var asDeleted = proxmox.DeletedHARule.Params()
 
 func refuseDeletion(ctx context.Context, change *objects.Change) {
 	name := change.State.Text("name")
-	rules, err := change.Client.HA.Rules(ctx)
+	rules, err := readRules(ctx, change.Client, change.Rechecks)
 	if err != nil || len(linkedTo(name, rules)) == 0 {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
 	}
-	change.Client.View.Drop("") // The apply may have moved guests.
-	c, err := readCluster(ctx, change.Client, name, asDeleted)
+	c, err := readCluster(ctx, change.Client, name, asDeleted, change.Rechecks)
 	if err != nil {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
@@ -37,7 +36,7 @@ func warnOfDeletion(ctx context.Context, change *objects.Change) {
 		return
 	}
 	name := change.State.Text("name")
-	c, err := readCluster(ctx, change.Client, name, asDeleted)
+	c, err := readCluster(ctx, change.Client, name, asDeleted, false)
 	if err != nil {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return

@@ -31,7 +31,7 @@ var haRule = objects.Kind{
 		"(`affinity` alone).\n\nIt needs Proxmox VE 9 or later. The guests must be HA-managed: see `ha` of `proxmox_vm` and " +
 		"`proxmox_container`. The plan fails if rules of the configuration contradict each other, or if a negative rule has more guests than the cluster has nodes.\n\nHA migrates guests as soon as a rule asks for it, or a deleted " +
 		"one no longer holds them back. The plan names them, and fails if that would restart several containers of a `rolling_update` group at once.",
-	List: proxmox.HARulesPath, Item: "/cluster/ha/rules/{rule}", Updates: objects.WithDigest,
+	List: proxmox.HARulesPath, Item: "/cluster/ha/rules/{rule}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
 	Versions: objects.Versions{Since: 9, Instead: "Use proxmox_ha_group instead."},
 	Decode:   decodeRule, Reconcile: reconcileAffinity, Encode: encodeRule, Planned: plannedRule(ruleSettings),
 	Adjust: rejectContradictions, Check: checkRule, Deletion: ruleDeletion, Guests: objects.GuestsIn("guests"),
@@ -66,7 +66,7 @@ var ruleSettings = []settings.Setting{
 var haGroup = objects.Kind{
 	Name: "ha_group", Noun: "HA group", Plural: "ha_groups", ID: "{name}",
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules, and the plan then prints the `proxmox_ha_rule` that replaces this resource.",
-	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Updates: objects.WithDigest,
+	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
 	Versions: groupVersions,
 	Encode:   encodeHAGroup, Planned: plannedRule(groupSettings), Check: checkHAGroup, Deletion: objects.Deletion{Users: []objects.Use{objects.GuardedByPVE(guestsOfHAGroup)}},
 	Settings: settings.Group{Settings: groupSettings},

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -17,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -35,12 +37,32 @@ type cluster struct {
 	afterUpdates bool
 }
 
-// readCluster reads the cluster, and changes the named rule as a request with the parameters would.
-func readCluster(ctx context.Context, client *proxmox.Client, name string, params url.Values) (*cluster, error) {
-	rules, rulesErr := client.HA.Rules(ctx)
-	status, statusErr := client.View.HA(ctx)
-	nodes, nodesErr := client.View.Nodes(ctx)
-	guests, guestsErr := client.View.Guests(ctx)
+// readRules returns the saved rules. A plan shares them with the other plans, and a guard of the apply sets isFresh.
+func readRules(ctx context.Context, client *proxmox.Client, isFresh bool) ([]proxmox.HARule, error) {
+	if isFresh {
+		return client.HA.Rules(ctx)
+	}
+	return client.View.HARules(ctx)
+}
+
+// readCluster reads the cluster, and changes the named rule as a request with the parameters would. isFresh is set in
+// an apply, which may have moved guests.
+func readCluster(ctx context.Context, client *proxmox.Client, name string, params url.Values, isFresh bool) (*cluster, error) {
+	if isFresh {
+		client.View.Drop("")
+	}
+	var (
+		reads                          sync.WaitGroup
+		status                         proxmox.HAStatus
+		nodes                          []proxmox.Node
+		guests                         []proxmox.Resource
+		statusErr, nodesErr, guestsErr error
+	)
+	reads.Go(func() { status, statusErr = client.View.HA(ctx) })
+	reads.Go(func() { nodes, nodesErr = client.View.Nodes(ctx) })
+	reads.Go(func() { guests, guestsErr = client.View.Guests(ctx) })
+	rules, rulesErr := readRules(ctx, client, isFresh)
+	reads.Wait()
 	c := &cluster{client: client, before: rules, after: changed(rules, name, params), status: status, listed: map[int]proxmox.Resource{}}
 	for _, node := range nodes {
 		if node.Online() {
@@ -214,7 +236,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 		return
 	}
 	name := change.Plan.Text("name")
-	c, err := readCluster(ctx, change.Client, name, params)
+	c, err := readCluster(ctx, change.Client, name, params, false)
 	if err != nil {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
@@ -270,8 +292,10 @@ func (c *cluster) warnOfMoves(diags *diag.Diagnostics, verb string, planned map[
 
 // guardRequest checks a request against where the guests are now, and waits until PVE can accept it.
 func guardRequest(ctx context.Context, req objects.Request, name string) error {
-	req.Client.View.Drop("")
-	c, err := readCluster(ctx, req.Client, name, req.Params)
+	if req.IsUpdate && changesOnlyComment(req.Params) {
+		return nil
+	}
+	c, err := readCluster(ctx, req.Client, name, req.Params, true)
 	if err != nil {
 		return err
 	}
@@ -281,6 +305,12 @@ func guardRequest(ctx context.Context, req objects.Request, name string) error {
 		}
 	}
 	return c.checkOutages(ctx, c.moves())
+}
+
+// changesOnlyComment reports whether an update leaves everything that decides where guests run.
+func changesOnlyComment(params url.Values) bool {
+	keys := slices.AppendSeq(codec.SplitList(params.Get("delete")), maps.Keys(params))
+	return len(without(keys, []string{"comment", "delete", "type"})) == 0
 }
 
 // needsManager reports whether PVE would reject the change because the manager has not run yet: a

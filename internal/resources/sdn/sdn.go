@@ -31,7 +31,7 @@ var (
 	sdnZone = objects.Kind{
 		Name: "sdn_zone", Noun: "SDN zone", Plural: "sdn_zones", ID: "{name}",
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
-		List: inuse.ZonesPath, Item: zonePath, Updates: objects.WithDigest, Staged: true,
+		List: inuse.ZonesPath, Item: zonePath, Lookup: objects.ItemOnChange, Updates: objects.WithDigest, Staged: true,
 		Decode: decodeZone, Encode: encodeZone, Validate: peersOrFabric("vxlan"), Planned: objects.PlannedKeys("nodes", "mtu", "bridge", "tag", "vlan-protocol"), Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
 		UpdateRemedies: zoneRemedies,
 		Types:          []string{"simple", "vlan", "qinq", "vxlan", "evpn"},
@@ -109,7 +109,7 @@ var (
 	sdnVNet = objects.Kind{
 		Name: "sdn_vnet", Noun: "VNet", Plural: "sdn_vnets", ID: "{name}",
 		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingDoc,
-		List: vnetsPath, Item: vnetsPath + "/{vnet}", Updates: objects.WithDigest, Staged: true,
+		List: vnetsPath, Item: vnetsPath + "/{vnet}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest, Staged: true,
 		Planned: objects.PlannedKeys("zone", "tag", "vlanaware"), Check: checkVNet, Deletion: vnetDeletion, UpdateRemedies: vnetRemedies,
 		Settings: settings.Group{Settings: []settings.Setting{
 			sdnName("vnet", shortName, "The VNet's name: two to eight letters and digits. No node may have a bridge of that name."),

@@ -76,6 +76,9 @@ func hasDHCP(zone settings.Document) bool {
 
 // inspectZone warns of a zone whose DHCP server cannot assign addresses.
 func inspectZone(ctx context.Context, c *objects.Change) {
+	if !c.IsRefresh() && !hasDHCP(c.State) {
+		return
+	}
 	if zone, _ := c.Current(ctx); zone["dhcp"] != "" && zone["ipam"] == noIPAM {
 		c.Diags.AddWarning("Guests get no addresses: an SDN zone has DHCP without an IPAM", "Guests in zone "+zone["zone"]+` get no addresses. Set ipam = "pve", or remove dhcp. `+
 			"Proxmox VE changes the IPAM only while the zone has no subnets.")

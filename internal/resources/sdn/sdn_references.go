@@ -56,5 +56,7 @@ func checkReferences(ctx context.Context, c *objects.Change) {
 	if !version.AtLeast(9, 3) {
 		use.Doubt = "Proxmox VE 9.3 requires them, and 9.2 probably does if the node has libpve-network-api-perl 1.6.8 or later."
 	}
-	use.Check(ctx, c.Client, c.Diags)
+	if !use.WasGranted(ctx, c.Client) {
+		use.Check(ctx, c.Client, c.Diags)
+	}
 }

@@ -26,7 +26,7 @@ var backupJob = objects.Kind{
 		"The options for email, excluded files, performance, waiting and paths on the nodes, and `notification_mode`, `prune` and `retention`, keep their values in Proxmox VE until you configure them. After an import, the first plan with such an option shows an update, which only records that you have configured it. The options default to those of `/etc/vzdump.conf`. Any other attribute that you omit, such as `enabled`, is reset, also after an import. An existing job without compression or notes stays so.",
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
-	List: "/cluster/backup", Item: "/cluster/backup/{id}",
+	List: "/cluster/backup", Item: "/cluster/backup/{id}", Lookup: objects.ItemOnChange,
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
 	Decode: decodeBackupJob, Encode: encodeBackupJob, Initial: initialJob,
 	Deletion: objects.Deletion{Options: objects.Keys("bwlimit dumpdir exclude-path ionice lockwait mailnotification mailto maxfiles notification-mode notification-policy " +

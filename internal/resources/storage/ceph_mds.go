@@ -162,18 +162,15 @@ func deleteServer(ctx context.Context, client *proxmox.Client, state settings.Do
 	return client.Objects.Delete(ctx, cephServerPath, map[string]string{"node": state.Text("node"), "name": state.Text("name")}, nil)
 }
 
-var serverTurns runfacts.Map[struct{}, chan struct{}]
+var serverTurns runfacts.Turns[struct{}]
 
 // lockServers waits for this run's other operations that add, assign or stop metadata servers. PVE rewrites ceph.conf
 // without a lock, and a file system's destroy relies on each server keeping its role.
 func lockServers(ctx context.Context, client *proxmox.Client) (unlock func(), err error) {
-	turn, _ := serverTurns.Claim(client.Facts, struct{}{}, make(chan struct{}, 1))
-	select {
-	case turn <- struct{}{}:
-		return func() { <-turn }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("stopped waiting for other changes of Ceph's metadata servers: %w", ctx.Err())
+	if unlock, err = serverTurns.Take(ctx, client.Facts, struct{}{}); err != nil {
+		return nil, fmt.Errorf("stopped waiting for other changes of Ceph's metadata servers: %w", err)
 	}
+	return unlock, nil
 }
 
 func warnOfStoppedServer(_ context.Context, c *objects.Change) {

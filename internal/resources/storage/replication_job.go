@@ -29,7 +29,7 @@ var replicationJob = objects.Kind{
 	Doc: "Manages a storage replication job for a guest that this provider does not manage.\n\nFor a guest managed by `proxmox_vm` or " +
 		"`proxmox_container`, use that resource's `replication` attribute. Only volumes on ZFS are replicated. " +
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. They stay on a target that is offline or has left the cluster. An existing job has to be imported.",
-	List: "/cluster/replication", Item: "/cluster/replication/{id}",
+	List: "/cluster/replication", Item: "/cluster/replication/{id}", Lookup: objects.ItemOnChange,
 	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Inspect: warnOfRemoval, Guests: guestOfReplication,
 	Deletion: objects.Deletion{Refuse: refuseLastCopy, Warn: warnOfLeftReplicas, Options: objects.Keys("skip-freeze-fs")},
 	Settings: settings.Group{Settings: []settings.Setting{

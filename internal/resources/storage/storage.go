@@ -25,7 +25,7 @@ var storage = objects.Kind{
 		"storage deletes no volume and no backup, and an enabled storage is not deleted while a guest uses it. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
 		"memberships. The plan warns of these effects, and names the options that a replacement drops because they are not configured. Deleting a `pbs` storage also **erases its " +
 		"encryption key**, so the provider rejects deleting a storage that has a key unless `allow_encryption_key_deletion` is set.",
-	List: storagesPath, Item: storagesPath + "/{storage}", Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
+	List: storagesPath, Item: storagesPath + "/{storage}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},
 	Types:    []string{"dir", "nfs", "cifs", "lvm", "lvmthin", "zfspool", "btrfs", "pbs", "cephfs", "rbd", "iscsi", "esxi"},
 	Validate: validateStorage, Adjust: adjustStorage, Planned: plannedStorage, Check: checkStorage, Encode: encodeStorage, Deletion: storageDeletion, Inspect: warnIfInactive,
 	Settings: settings.Group{

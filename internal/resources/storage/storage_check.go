@@ -240,13 +240,19 @@ func checkBlockSize(ctx context.Context, c *objects.Change) {
 // are.
 var locations = map[string][]string{"rbd": {"pool", "namespace"}, "cifs": {"folder"}, "cephfs": {"folder", "file_system"}}
 
+// dropsGuestContent reports whether new content types may leave out volumes of guests that the old ones allowed.
+func dropsGuestContent(before, after []string) bool {
+	ofFiles := []string{"iso", "vztmpl", "backup", "snippets", "import", "none"}
+	return len(before) == 0 || slices.ContainsFunc(before, func(each string) bool { return !slices.Contains(after, each) && !slices.Contains(ofFiles, each) })
+}
+
 // warnOfHiddenVolumes warns of the guests that an update cuts off from their volumes.
 func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
 	before, after := settings.Fields(c.State.Values[name]), settings.Fields(c.Plan.Values[name])
 	moved := slices.ContainsFunc(locations[name], func(key string) bool { return !settings.IsSame(before[key], after[key]) })
 	disabled := settings.IsFalse(c.Plan.Values["enabled"]) && !settings.IsFalse(c.State.Values["enabled"])
 	content, dropped := c.Plan.List("content"), inuse.RemovedNodes(c)
-	newContent := len(content) > 0 && !slices.Contains(content, "") && !settings.IsSame(c.Plan.Values["content"], c.State.Values["content"])
+	newContent := len(content) > 0 && !slices.Contains(content, "") && dropsGuestContent(c.State.List("content"), content)
 	hidesAll := moved || disabled
 	if !hidesAll && !newContent && dropped == nil {
 		return

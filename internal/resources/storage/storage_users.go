@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/url"
@@ -16,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
@@ -92,13 +92,16 @@ func borrowersOfFiles(ctx context.Context, c *objects.Change) ([]objects.User, o
 	return use.Blockers(ctx, c, "storage "+name, "Without its snippets or volumes, they could not start. Take those out of their configurations in an earlier apply. "+giveUpStorage)
 }
 
+// hasGuestVolumes has, by storage, whether [ownersOf] has last found any. Each check of a deletion calls that first.
+var hasGuestVolumes runfacts.Map[string, bool]
+
 // mayHaveBorrowedFiles saves reading all guests. The other checks of the deletion report the errors.
 func mayHaveBorrowedFiles(ctx context.Context, c *objects.Change) bool {
 	if found, _ := c.Current(ctx); slices.Contains(strings.Split(found["content"], ","), "snippets") {
 		return true
 	}
-	volumes, _, _ := usedVolumes(ctx, c)
-	return len(volumes) > 0
+	has, isListed := hasGuestVolumes.Get(c.Client.Facts, c.State.Text("name"))
+	return has || !isListed
 }
 
 func aclEntriesOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
@@ -144,20 +147,20 @@ func storagesOn(ctx context.Context, c *objects.Change) ([]objects.User, error) 
 // members for one pool at a time.
 func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]string, error) {
 	all, err := inuse.NamesWhere(ctx, client, "/pools", "poolid", func(each proxmox.Object) bool { return !records.IsReservation(each["poolid"]) })
-	var pools []string
-	for _, id := range all {
-		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})
-		if apierrors.IsNotFound(err) {
-			continue
-		}
-		if err != nil {
-			return pools, err
-		}
-		if len(found) == 1 && slices.ContainsFunc(proxmox.NestedObjects(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }) {
-			pools = append(pools, id)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return pools, err
+	pools, err := proxmox.ReadAll(all, func(id string) (string, error) {
+		found, err := client.View.List(ctx, "/pools", nil, url.Values{"poolid": {id}, "type": {"storage"}})
+		switch {
+		case apierrors.IsNotFound(err):
+			return "", nil
+		case len(found) == 1 && slices.ContainsFunc(proxmox.NestedObjects(found[0]["members"]), func(member proxmox.Object) bool { return member["storage"] == storage }):
+			return id, nil
+		}
+		return "", err
+	})
+	return slices.DeleteFunc(pools, func(id string) bool { return id == "" }), err
 }
 
 // ownersOf returns the guests that own affected volumes on the storage. blocks is set if they keep it from being deleted.
@@ -165,6 +168,7 @@ func ownersOf(ctx context.Context, c *objects.Change, blocks bool, affected func
 	name := c.State.Text("name")
 	volumes, unlistedOn, err := usedVolumes(ctx, c)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
+	hasGuestVolumes.Put(c.Client.Facts, name, len(volumes) > 0)
 	var guests []objects.User
 	twinned := c.Rechecks || (len(volumes) > 0 && hasTwin(ctx, c.Client, name)) // The apply may have deleted the twin.
 	for _, volume := range volumes {
@@ -256,54 +260,4 @@ func guestsWithoutList(ctx context.Context, c *objects.Change, nodes []string, b
 	}
 	guests, _ := use.Find(ctx, c, "", "storage "+name, "")
 	return guests
-}
-
-// storageContent is what the nodes list of a storage.
-type storageContent struct {
-	// byNode has the volumes and files.
-	byNode map[string][]proxmox.Volume
-	// unlistedOn has the nodes on which the storage is enabled, but whose volumes no list shows.
-	unlistedOn []string
-}
-
-// ofGuests returns the guest volumes, sorted by VMID.
-func (s storageContent) ofGuests() []proxmox.Volume {
-	var found []proxmox.Volume
-	for _, node := range slices.Sorted(maps.Keys(s.byNode)) {
-		found = append(found, s.byNode[node]...)
-	}
-	found = slices.DeleteFunc(found, func(v proxmox.Volume) bool { return v.VMID == 0 || v.Content == "backup" })
-	slices.SortFunc(found, func(a, b proxmox.Volume) int { return int(a.VMID - b.VMID) })
-	return found
-}
-
-// contentOf lists the storage of the state on each online node that has it active. With an error, it still returns what
-// the other nodes list.
-func contentOf(ctx context.Context, c *objects.Change) (storageContent, error) {
-	name, only := c.State.Text("name"), c.State.List("nodes")
-	nodes, failed := c.Client.View.Nodes(ctx)
-	found := storageContent{byNode: map[string][]proxmox.Volume{}}
-	for _, node := range nodes {
-		var storages proxmox.NodeStorages
-		var err error
-		if node.Online() {
-			storages, err = c.Client.View.Storages(ctx, node.Node)
-		}
-		status := storages.Named(name)
-		if status.Active {
-			found.byNode[node.Node], err = c.Client.Storage.Content(ctx, node.Node, name, "")
-		}
-		failed = cmp.Or(failed, err)
-		isListed := bool(status.Active) && err == nil
-		isEnabled := !settings.IsFalse(c.State.Values["enabled"]) && (len(only) == 0 || slices.Contains(only, node.Node))
-		switch {
-		case isListed && bool(status.Shared): // Every node sees the same.
-			return storageContent{byNode: found.byNode}, nil
-		case bool(status.Active) && bool(status.Shared): // The other nodes would wait for the same server.
-			return storageContent{unlistedOn: []string{node.Node}}, err
-		case !isListed && isEnabled:
-			found.unlistedOn = append(found.unlistedOn, node.Node)
-		}
-	}
-	return found, failed
 }

@@ -1,0 +1,88 @@
+package firewall_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/acctest/tier"
+)
+
+func groupOfFive(i int) object {
+	return shares(object{"security_group": fmt.Sprint("g", i)}, object{"rules": ports(1000, 5)})
+}
+
+func checkCostOfGroups(t *testing.T, size int) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := objecttest.FleetLab(t)
+		fleet := objecttest.NewFleet(t, lab, "proxmox_firewall", size)
+		const shared, guests = 25, 2 // The guests are the lab's templates.
+		wantCost := func(step string, each, writes int, planning, applying objecttest.Cost) {
+			t.Helper()
+			total := planning.Total + applying.Total
+			t.Logf("%s: %d requests, %d rounds", step, total, planning.Rounds+applying.Rounds)
+			if total > each*size+shared || applying.Writes != writes*size || applying.Overlaps != 0 {
+				t.Errorf("%s: want at most %d requests and %d writes that take turns for each group\nplan: %+v\napply: %+v", step, each, writes, planning, applying)
+			}
+		}
+		planning, applying := fleet.Apply(t, groupOfFive)
+		wantCost("create", 10, 6, planning, applying)
+		planning, applying = fleet.Apply(t, nil)
+		wantCost("destroy", 16, 6, planning, applying)
+		if reads := applying.Reads("{vmid}/firewall/rules"); reads != guests {
+			t.Errorf("the destroy reads %d firewalls of guests, want each of the %d once", reads, guests)
+		}
+	})
+}
+
+func TestCostOfSomeGroups(t *testing.T) { checkCostOfGroups(t, 5) }
+
+func TestCostOfManyGroups(t *testing.T) {
+	tier.Long(t)
+	checkCostOfGroups(t, 50)
+}
+
+// TestSharedScanFollowsTheRun destroys a group, whose scan the later destroys share, and then changes who uses the others.
+func TestSharedScanFollowsTheRun(t *testing.T) {
+	t.Parallel()
+	lab := newLab(t)
+	var groups []*protocol.Resource
+	for i := range 3 {
+		groups = append(groups, lab.Manage(t, "proxmox_firewall"))
+		apply(t, groups[i], groupOfFive(i))
+	}
+	createManagedVM(t, lab, 20000, filtered)
+	objecttest.Post(t, lab, clusterFirewall+"/rules", byhand.Params{"type": "group", "action": "g1"})
+	lab.NextRun(t)
+	apply(t, groups[0], nil)
+
+	objecttest.Call{Method: http.MethodDelete, Path: clusterFirewall + "/rules/0"}.Send(t, lab)
+	apply(t, groups[1], nil)
+
+	user := of(20000, object{"rules": []any{object{"direction": "group", "action": "g2"}}})
+	if failed := lab.Manage(t, "proxmox_firewall").Apply(t, user).Errors(); len(failed) > 0 {
+		t.Fatal(failed)
+	}
+	groups[2].Apply(t, nil).Single(t, "it is in use", "20000")
+	wantGroups(t, lab, "g2")
+}
+
+func TestIPSetsAreReadInParallel(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		sets := object{}
+		for i := range 32 {
+			sets[fmt.Sprint("set", i)] = []any{fmt.Sprint("10.0.0.", i+1)}
+		}
+		config := func(int) object { return shares(object{"cluster": true}, object{"ip_sets": sets}) }
+		fleet := objecttest.NewFleet(t, objecttest.FleetLab(t), "proxmox_firewall", 1)
+		fleet.Apply(t, config)
+		if refresh, _ := fleet.Apply(t, config); refresh.Reads("/ipset/{name}") != len(sets) || refresh.Rounds > 6 {
+			t.Errorf("got %+v, want one read of each set, and at most 6 rounds", refresh)
+		}
+	})
+}
