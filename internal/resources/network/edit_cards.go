@@ -90,7 +90,7 @@ func (e *networkEdit) checkCards(current layout) {
 			})
 			e.diags.AddAttributeError(e.pathOf(name), "Node "+e.node+" has no network card "+name,
 				"The provider cannot create a card. Choose one of the node's: "+objects.JoinNames(cards)+".")
-		case settings.IsFalse(entry.Values["autostart"]) && final.startsWithOwner(name):
+		case settings.IsFalse(entry.Values["autostart"]) && slices.Contains(final.startedByOwners(), name):
 			e.diags.AddAttributeError(e.pathOf(name), "Invalid autostart: "+name+" starts with its bond or bridge",
 				"Proxmox VE sets autostart for the cards of a bond or an Open vSwitch bridge. Remove the autostart attribute.")
 		}

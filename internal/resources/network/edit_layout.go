@@ -217,7 +217,23 @@ func (l layout) writesFor(changes layout) ([]write, error) {
 	var writes []write
 	left := maps.Clone(changes)
 	for len(left) > 0 {
-		next, isFound := l.firstValid(left)
+		vlans := l.manyVLANsIn(left)
+		if valid := l.validAmong(vlans); len(valid) > 0 {
+			for _, name := range valid.names() {
+				writes = append(writes, write{name, valid[name]})
+				delete(left, name)
+			}
+			l = l.with(valid)
+			continue
+		}
+		others := maps.Clone(left)
+		for name := range vlans {
+			delete(others, name)
+		}
+		next, isFound := l.firstValid(others)
+		if !isFound {
+			next, isFound = l.firstValid(vlans)
+		}
 		if isFound {
 			delete(left, next.name)
 		} else {
@@ -230,6 +246,50 @@ func (l layout) writesFor(changes layout) ([]write, error) {
 		l = l.with(layout{next.name: next.to})
 	}
 	return writes, nil
+}
+
+// fewVLANs is how many VLANs are checked one by one, each with the whole layout.
+const fewVLANs = 10
+
+// manyVLANsIn returns the changes of VLANs that have no gateway and that nothing builds on, unless they are few. PVE's
+// rules tie such a VLAN only to its parent, so they can be checked at once and written in any order.
+func (l layout) manyVLANsIn(changes layout) layout {
+	vlans := layout{}
+	for name, to := range changes {
+		if isPlainVLAN(l[name]) && isPlainVLAN(to) {
+			vlans[name] = to
+		}
+	}
+	for _, each := range slices.Concat(slices.Collect(maps.Values(l)), slices.Collect(maps.Values(changes))) {
+		for _, lower := range append(portsIn(each), parentOf(each)) {
+			delete(vlans, lower)
+		}
+	}
+	if len(vlans) <= fewVLANs {
+		return nil
+	}
+	return vlans
+}
+
+// isPlainVLAN reports whether an interface is a VLAN without a gateway, or missing.
+func isPlainVLAN(each proxmox.Object) bool {
+	return each == nil || (each["type"] == "vlan" && each["gateway"]+each["gateway6"] == "")
+}
+
+// validAmong returns those of the changes from [layout.manyVLANsIn] that break no rule.
+func (l layout) validAmong(vlans layout) layout {
+	if len(vlans) == 0 {
+		return nil
+	}
+	valid := maps.Clone(vlans)
+	for _, broken := range l.with(vlans).violationsSince(l) {
+		for _, name := range broken.between {
+			if valid[name] != nil { // A deletion breaks none.
+				delete(valid, name)
+			}
+		}
+	}
+	return valid
 }
 
 // firstValid returns a change that PVE accepts by itself, if there is one.

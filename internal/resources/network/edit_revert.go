@@ -106,9 +106,10 @@ func (s *staging) reverts() layout {
 
 // writeBack writes the edited interfaces as they were.
 func (s *staging) writeBack(ctx context.Context) error {
-	writes, err := layoutOf(s.last).writesFor(s.reverts())
-	for _, each := range writes {
-		if err := s.send(ctx, each); err != nil {
+	current := layoutOf(s.last)
+	writes, err := current.writesFor(s.reverts())
+	for _, batch := range current.batchesOf(writes) {
+		if err := s.sendBatch(ctx, batch); err != nil {
 			return err
 		}
 	}

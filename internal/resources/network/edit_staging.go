@@ -29,9 +29,9 @@ type staging struct {
 	node   string
 	// before is the active network, with the pending changes that apply_waiting accepts. last is the most recent read.
 	before, last proxmox.NetworkConfig
-	// edited has the interfaces for which a write was sent, and unread the one that was not read since.
+	// edited has the interfaces for which a write was sent, and unread the writes since the last read.
 	edited map[string]bool
-	unread write
+	unread []write
 	// foreign has the interfaces that somebody else has changed meanwhile.
 	foreign []string
 	// staged is the network right before the reload, and nil until then.
@@ -41,7 +41,7 @@ type staging struct {
 	outageLimit time.Duration
 }
 
-// read reads the network, and records the changes that the last write does not explain. It compares interfaces and not
+// read reads the network, and records the changes that the unread writes do not explain. It compares interfaces and not
 // the diff, in which PVE also reformats a file that it has not written itself.
 func (s *staging) read(ctx context.Context) error {
 	now, err := s.client.Nodes.NetworkConfig(ctx, s.node)
@@ -49,29 +49,34 @@ func (s *staging) read(ctx context.Context) error {
 		return err
 	}
 	was, is := layoutOf(s.last), layoutOf(now)
-	// PVE rewrites a card that joins or leaves an Open vSwitch bridge.
-	own := strings.Fields(s.unread.name + " " + was[s.unread.name]["ovs_ports"] + " " + s.unread.to["ovs_ports"])
+	var own []string
+	for _, each := range s.unread {
+		// PVE rewrites a card that joins or leaves an Open vSwitch bridge.
+		own = append(own, strings.Fields(each.name+" "+was[each.name]["ovs_ports"]+" "+each.to["ovs_ports"])...)
+	}
+	members := slices.Concat(was.startedByOwners(), is.startedByOwners())
 	for _, name := range was.with(is).names() {
-		isSame := maps.Equal(was.storedSettings(name, is), is.storedSettings(name, was))
-		if !isSame && !slices.Contains(own, name) && !slices.Contains(s.foreign, name) {
+		before, after := was.storedSettings(name), is.storedSettings(name)
+		if slices.Contains(members, name) {
+			delete(before, "autostart")
+			delete(after, "autostart")
+		}
+		if !maps.Equal(before, after) && !slices.Contains(own, name) && !slices.Contains(s.foreign, name) {
 			s.foreign = append(s.foreign, name)
 		}
 	}
-	s.last, s.unread = now, write{}
+	s.last, s.unread = now, nil
 	return nil
 }
 
 // storedSettings returns the settings of an interface, without those that PVE fills in or drops at any write. It is empty for a missing one.
-func (l layout) storedSettings(name string, other layout) map[string]string {
+func (l layout) storedSettings(name string) map[string]string {
 	filled := map[string]string{"bond_mode": "balance-rr", "bridge_vids": "2-4094"}
 	values := map[string]string{}
 	for _, key := range slices.Concat(writableKeys, strings.Fields(routingKeys+" method method6")) {
 		if value := sortWords(l[name][key]); value != filled[key] && value != "" {
 			values[key] = value
 		}
-	}
-	if l.startsWithOwner(name) || other.startsWithOwner(name) {
-		delete(values, "autostart")
 	}
 	if values["bond_mode"] != "balance-xor" && values["bond_mode"] != "802.3ad" {
 		delete(values, "bond_xmit_hash_policy")
@@ -85,19 +90,49 @@ func (l layout) storedSettings(name string, other layout) map[string]string {
 	return values
 }
 
-// startsWithOwner reports whether PVE sets an interface's autostart itself, as for the members of a bond.
-func (l layout) startsWithOwner(name string) bool {
-	return slices.ContainsFunc(l.names(), func(owner string) bool {
-		return l[owner]["type"] != "bridge" && slices.Contains(portsIn(l[owner]), name)
-	})
+// startedByOwners returns the interfaces whose autostart PVE sets itself, such as the members of a bond.
+func (l layout) startedByOwners() (members []string) {
+	for _, owner := range l {
+		if owner["type"] != "bridge" {
+			members = append(members, portsIn(owner)...)
+		}
+	}
+	return members
 }
 
-// stage sends the writes, and stops as soon as somebody else has written too.
+// mostBatches limits how often the network is read between the writes of VLANs and bridges. A read after each would make
+// the cost of an edit quadratic.
+const mostBatches = 10
+
+// batchesOf divides writes into the batches after which the network is read. Only Linux VLANs and bridges share a batch,
+// because PVE changes no other interface along with them, so that the next write needs no new read.
+func (l layout) batchesOf(writes []write) (batches [][]write) {
+	size := (len(writes) + mostBatches - 1) / mostBatches
+	isPlain := func(w write) bool {
+		return !slices.ContainsFunc([]proxmox.Object{l[w.name], w.to}, func(each proxmox.Object) bool {
+			return each != nil && each["type"] != "vlan" && each["type"] != "bridge"
+		})
+	}
+	for len(writes) > 0 {
+		length, names := 1, map[string]bool{writes[0].name: true}
+		for length < min(size, len(writes)) && isPlain(writes[0]) {
+			next := writes[length]
+			if !isPlain(next) || names[next.name] {
+				break
+			}
+			length, names[next.name] = length+1, true
+		}
+		batches, writes = append(batches, writes[:length]), writes[length:]
+	}
+	return batches
+}
+
+// stage sends the writes, and stops as soon as it finds that somebody else has written too.
 func (s *staging) stage(ctx context.Context, writes []write) error {
 	err := s.read(ctx)
-	for _, each := range writes {
+	for _, batch := range layoutOf(s.last).batchesOf(writes) {
 		if err == nil && len(s.foreign) == 0 {
-			err = s.send(ctx, each)
+			err = s.sendBatch(ctx, batch)
 		}
 	}
 	if err == nil && len(s.foreign) > 0 {
@@ -107,9 +142,22 @@ func (s *staging) stage(ctx context.Context, writes []write) error {
 	return err
 }
 
-// send sends one write and reads the result, which also shows whether a write without a response has arrived.
-func (s *staging) send(ctx context.Context, w write) error {
-	was := layoutOf(s.last)[w.name]
+// sendBatch sends writes and reads the result.
+func (s *staging) sendBatch(ctx context.Context, batch []write) error {
+	current := layoutOf(s.last)
+	for _, each := range batch {
+		if err := s.send(ctx, each, current[each.name]); err != nil {
+			return err
+		}
+	}
+	if len(s.unread) == 0 {
+		return nil
+	}
+	return s.read(ctx)
+}
+
+// send sends the write of an interface whose configuration is was. Without a response, a read shows whether it has arrived.
+func (s *staging) send(ctx context.Context, w write, was proxmox.Object) error {
 	method, at, params := http.MethodPut, proxmox.ObjectPath(interfacePath), s.paramsOf(w, was)
 	switch {
 	case w.to == nil:
@@ -117,7 +165,7 @@ func (s *staging) send(ctx context.Context, w write) error {
 	case was == nil:
 		method, at = http.MethodPost, networkPath
 	}
-	s.edited[w.name], s.unread = true, w
+	s.edited[w.name], s.unread = true, append(s.unread, w)
 	names := map[string]string{"node": s.node, "iface": w.name}
 	_, err := s.client.Objects.Change(ctx, method, at, names, params)
 	if apierrors.HasStatus(err, http.StatusBadRequest) && (params.Has("vrf") || params.Has("ip-forward")) {
@@ -127,15 +175,18 @@ func (s *staging) send(ctx context.Context, w write) error {
 		_, err = s.client.Objects.Change(ctx, method, at, names, params)
 	}
 	if apierrors.HasStatus(err, http.StatusBadRequest) {
-		s.unread = write{} // If the interface has changed all the same, for example because it exists by now, that was somebody else.
+		// If the interface has changed all the same, for example because it exists by now, that was somebody else.
+		s.unread = s.unread[:len(s.unread)-1]
 	}
-	if err != nil && !apierrors.IsLostResponse(err) {
-		return fmt.Errorf("cannot write %s: %w", w.name, err)
+	if apierrors.IsLostResponse(err) {
+		if readErr := s.read(ctx); readErr != nil {
+			return errors.Join(err, readErr)
+		}
+		if !isRestored(was, layoutOf(s.last)[w.name]) {
+			return nil
+		}
 	}
-	if readErr := s.read(ctx); readErr != nil {
-		return errors.Join(err, readErr)
-	}
-	if err != nil && isRestored(was, layoutOf(s.last)[w.name]) {
+	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", w.name, err)
 	}
 	return nil

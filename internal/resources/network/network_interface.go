@@ -313,9 +313,11 @@ func decodeInterface(network proxmox.NetworkConfig, pending []pendingChange, eac
 	if seen["autostart"] == "" {
 		seen["autostart"] = "0"
 	}
-	if joined := joinedPorts(network, each["iface"]); len(joined) > 0 {
-		ports := slices.DeleteFunc(strings.Fields(each["ovs_ports"]), func(port string) bool { return slices.Contains(joined, port) })
-		seen["ovs_ports"] = strings.Join(ports, " ")
+	if seen["type"] == "ovs-bridge" {
+		if joined := joinedPorts(network, each["iface"]); len(joined) > 0 {
+			ports := slices.DeleteFunc(strings.Fields(each["ovs_ports"]), func(port string) bool { return slices.Contains(joined, port) })
+			seen["ovs_ports"] = strings.Join(ports, " ")
+		}
 	}
 	seen["applied"] = "1"
 	if isPending(pending, each["iface"]) || isDown(each) {
