@@ -72,7 +72,6 @@ func TestFirewallNameReferences(t *testing.T) {
 // TestUnreadableFirewallCountsAsReference checks that a name never counts as unused while a firewall cannot be read.
 func TestUnreadableFirewallCountsAsReference(t *testing.T) {
 	t.Parallel()
-	c := withNames(t, "9.2")
 	names := []proxmox.FirewallName{spare, office}
 	for path, who := range map[string]string{
 		"/nodes/pve2/firewall/rules":     "node/pve2",
@@ -80,6 +79,7 @@ func TestUnreadableFirewallCountsAsReference(t *testing.T) {
 		"/cluster/firewall/ipset/admins": "cluster",
 		".*/qemu/500/firewall/refs":      "vm/500",
 	} {
+		c := withNames(t, "9.2") // A client would share its earlier scan.
 		allow := c.forbid(t, path)
 		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names)
 		allow()
@@ -88,6 +88,7 @@ func TestUnreadableFirewallCountsAsReference(t *testing.T) {
 		}
 	}
 	for _, list := range []string{"/cluster/firewall/groups", "/cluster/resources"} {
+		c := withNames(t, "9.2")
 		allow := c.forbid(t, list)
 		found, err := c.Firewall.ReferencedBy(t.Context(), clusterFirewall, names)
 		if allow(); !apierrors.IsPermission(err) {
