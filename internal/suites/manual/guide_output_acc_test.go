@@ -25,11 +25,9 @@ func TestAccGuidesShowRealOutput(t *testing.T) {
 		guide, resource, from, to string
 		// stopped is a guest that is stopped by hand first; the change is then applied, and fails.
 		stopped string
-		// inReadme is set if the README shows the same plan.
-		inReadme bool
 	}{
 		{guide: "vm-settings", resource: "web", from: "cores = 2", to: "cores = 4"},
-		{guide: "replace-or-reinstall", resource: "database", from: "9000", to: "9001", inReadme: true},
+		{guide: "replace-or-reinstall", resource: "database", from: "9000", to: "9001"},
 		{guide: "rolling-out-a-new-image", resource: "web", from: "default = null", to: "default = 9001", stopped: "web-2"},
 	} {
 		t.Run(test.guide, func(t *testing.T) {
@@ -44,11 +42,7 @@ func TestAccGuidesShowRealOutput(t *testing.T) {
 
 			acctest.Must(t, workspace.Write(strings.Replace(example, test.from, test.to, 1)))
 			if test.stopped == "" {
-				plan := acctest.MustRun(t, workspace, "plan")
-				showsOutput(t, guide, plan)
-				if test.inReadme {
-					showsOutput(t, string(checkout.Read(t, "README.md")), plan)
-				}
+				showsOutput(t, guide, acctest.MustRun(t, workspace, "plan"))
 				return
 			}
 			target.PowerByHand(t, test.stopped, "stop")

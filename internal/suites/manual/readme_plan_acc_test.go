@@ -25,3 +25,18 @@ func TestAccReadmePlanIsShort(t *testing.T) {
 		t.Errorf("the VM takes %d lines of the plan, want at most %d:\n%s", lines, most, output)
 	}
 }
+
+// TestAccReadmeShowsARealPlan makes the three edits that the README describes.
+func TestAccReadmeShowsARealPlan(t *testing.T) {
+	t.Parallel()
+
+	target := acctest.OnlyLab(t, "the README shows the lab's names")
+	workspace := target.Workspace(t)
+	configure := func(settings string) {
+		acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_vm" "database" {`+"\nname = \"database\"\n"+settings+"\n}\n"))
+	}
+	configure("template = 9000\ncpu = { cores = 2 }\ndisks = { scsi1 = { size_gib = 100 } }")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	configure("template = 9001\ncpu = { cores = 4 }")
+	showsOutput(t, string(checkout.Read(t, "README.md")), acctest.MustRun(t, workspace, "plan"))
+}
