@@ -89,6 +89,9 @@ func TestAbridge(t *testing.T) {
 		if strings.Contains(description, "parsed as a duration") {
 			t.Errorf("%s explains durations", path)
 		}
+		if strings.HasPrefix(path, "proxmox_storage.") && strings.Contains(description, "forces replacement: the storage") {
+			t.Errorf("%s explains replacements", path)
+		}
 		delete(before, path)
 	}
 	want := []string{"proxmox_container.bios", "proxmox_container.boot_order", "proxmox_container.cloud_init", "proxmox_container.machine"}
