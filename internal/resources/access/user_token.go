@@ -148,8 +148,9 @@ func keepDefaultExpiry(ctx context.Context, c *objects.Change) {
 
 func tokenID(token settings.Document) string { return token.Text("user_id") + "!" + token.Text("name") }
 
-// checkTokenDeletion rejects deleting the provider's own token.
-func checkTokenDeletion(_ context.Context, c *objects.Change) {
+// checkTokenDeletion rejects deleting the provider's own token, or one that would get no successor.
+func checkTokenDeletion(ctx context.Context, c *objects.Change) {
+	checkSuccessor(ctx, c)
 	token := tokenID(c.State)
 	if _, me := c.Client.Caller(); token == me {
 		addLockout(c, "The provider authenticates with this token.")
