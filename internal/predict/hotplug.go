@@ -116,6 +116,8 @@ func (r *run) waitsInVM(key string, current, value Value) Fact {
 		was, knowsOld := current.Plain()
 		is, knowsNew := value.Plain()
 		return max(Known(strings.Contains(was+is, "cpu") || strings.Contains(was+is, "memory")), No.Unless(!knowsOld || !knowsNew))
+	case key == "agent" && current.IsKnown() && current.Text == "0": // Perl treats it as not set.
+		return Yes
 	case key == "tablet":
 		return r.hotplugs("usb").Not()
 	case key == "vcpus":
