@@ -508,9 +508,11 @@ names() { hosts | grep -vE "$IP_ADDRESS" || true; }
 addresses() { hosts | grep -E "$IP_ADDRESS" || true; }
 
 # covered reports whether the node's custom certificate covers all names and addresses,
-# and is valid for another month.
+# and is valid for another month. The script's own must also be signed by the
+# current CA, which `pvecm ca rotate` replaces.
 covered() {
 	[ -f "$CERT.pem" ] && openssl x509 -in "$CERT.pem" -noout -checkend 2592000 >/dev/null || return 1
+	foreign_cert || openssl verify -no_check_time -CAfile "$PVE_DIR/pve-root-ca.pem" "$CERT.pem" >/dev/null 2>&1 || return 1
 	for name in $(names); do
 		openssl x509 -in "$CERT.pem" -noout -checkhost "$name" | grep -q 'does match' || return 1
 	done

@@ -210,6 +210,20 @@ func TestBootstrapNeedsForceForUnmanagedCertificate(t *testing.T) {
 	}
 }
 
+func TestBootstrapSignsAgainAfterTheCAIsRotated(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+
+	n := newNode(t, "9.2")
+	n.run(t, nil, "cert")
+	n.certificateAuthority(t)
+	for _, want := range []int{1, 0} {
+		if output, changes := n.run(t, nil, "cert"); len(changes) != want {
+			t.Errorf("got the changes %v, want %d:\n%s", changes, want, output)
+		}
+	}
+}
+
 // saved lists the copies of certificates and keys, sorted.
 func (n *node) saved(t *testing.T) []string {
 	t.Helper()
