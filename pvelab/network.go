@@ -155,9 +155,18 @@ func (c *call) seesInterface(name string, kind any) bool {
 	return !isBridge(kind) || c.seesBridge("localnetwork", name)
 }
 
-// seesBridge reports whether the caller may use or audit a bridge.
+// seesBridge reports whether the caller may use or audit a bridge, or one of its VLANs.
 func (c *call) seesBridge(zone, name string) bool {
-	return c.auth.id() == rootUser || c.canAny("/sdn/zones/"+zone+"/"+name, "SDN.Audit", "SDN.Use")
+	bridge := "/sdn/zones/" + zone + "/" + name
+	sees := func(path string) bool {
+		return strings.HasPrefix(path+"/", bridge+"/") && c.canAny(path, "SDN.Audit", "SDN.Use")
+	}
+	for _, p := range c.lab.pools {
+		if slices.ContainsFunc(p.networks, func(n poolNetwork) bool { return sees(n.aclPath()) }) {
+			return true
+		}
+	}
+	return c.auth.id() == rootUser || sees(bridge) || slices.ContainsFunc(c.lab.access.acl, func(e aclEntry) bool { return sees(e.path) })
 }
 
 func networkList(c *call) (any, error) {

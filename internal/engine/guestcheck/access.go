@@ -99,9 +99,9 @@ func storageIsUnknown(c *guestplan.Change) bool {
 }
 
 // InheritedAccess checks that the API token may use the storages of existing volumes that grow or are recreated, and
-// the inherited bridges of network devices that change.
+// the bridges and VLANs of the network devices that are written.
 func InheritedAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	requirePrivileges(ctx, c, f, "configure the "+c.Kind.String(), spaceForExistingVolumes(c), inheritedPorts(c))
+	requirePrivileges(ctx, c, f, "configure the "+c.Kind.String(), spaceForExistingVolumes(c), writtenPorts(ctx, c))
 }
 
 // spaceForExistingVolumes returns the privileges on the storages of volumes that grow or are recreated.
@@ -124,29 +124,44 @@ func spaceForExistingVolumes(c *guestplan.Change) []privileges.Need {
 	return needs
 }
 
-// inheritedPorts returns the bridge and VLANs of each changed network device whose bridge is not configured.
-func inheritedPorts(c *guestplan.Change) []guestnet.Port {
-	var ports []guestnet.Port
-	configured := c.Config.Network()
+// writtenPorts returns the bridge and VLANs of each network device that the apply writes. A configured or default
+// bridge that the node does not list is left to [Bridges]. The node lists one if the token may use any of its VLANs.
+func writtenPorts(ctx context.Context, c *guestplan.Change) []guestnet.Port {
+	slots := map[string]bool{}
 	add := func(_ *settings.Setting, at path.Path, _, _ attr.Value) {
 		steps := at.Steps()
 		if steps[0] != path.PathStepAttributeName("network") || len(steps) < 2 {
 			return
 		}
 		key, _ := steps[1].(path.PathStepElementKeyString)
-		slot := string(key)
-		p, known := portOf(c.After().Guest, slot)
-		// The provider's default bridge is checked elsewhere, like a configured bridge.
-		isDefault := p.Bridge == c.Defaults.Bridge && c.Device(slot) == ""
-		if known && !isDefault && settings.IsNull(settings.Fields(configured[slot])["bridge"]) {
-			ports = append(ports, p)
-		}
+		slots[string(key)] = true
 	}
 	c.EachChange(add)
 	for _, r := range c.Reverts().Changed() {
 		add(r.Row, r.At, r.Result, r.Prior)
 	}
+	var ports []guestnet.Port
+	for _, slot := range c.After().Wanted.Keys(guestconfig.NetworkSlots) {
+		p, isKnown := portOf(c.After().Guest, slot)
+		if isWritten := slots[slot] || c.Recreates(); !isWritten || !isKnown {
+			continue
+		}
+		isDefault := p.Bridge == c.Defaults.Bridge && c.Device(slot) == ""
+		isInherited := !isDefault && settings.IsNull(settings.Fields(c.Config.Network()[slot])["bridge"])
+		if isInherited || listsBridge(ctx, c, p.Bridge) {
+			ports = append(ports, p)
+		}
+	}
 	return ports
+}
+
+func listsBridge(ctx context.Context, c *guestplan.Change, name string) bool {
+	if c.Node == "" {
+		return false
+	}
+	bridges, _ := c.Client.View.Bridges(ctx, c.Node) // Bridges reports the error.
+	_, isListed := bridges.Lookup(name)
+	return isListed
 }
 
 // configuredVolumes returns the attributes of the configured volumes, by slot.
@@ -182,7 +197,11 @@ func requirePrivileges(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 		return
 	}
 	for _, each := range ports {
-		if lacking := each.ForbiddenPath(granted); lacking != "" {
+		var version proxmox.Version
+		if each.Trunks != "" {
+			version, _ = c.Client.Cluster.Version(ctx) // Without it, the rules of older versions apply.
+		}
+		if lacking := each.ForbiddenPath(granted, version); lacking != "" {
 			needs = append(needs, privileges.Need{Path: lacking, Privilege: guestnet.UsePrivilege, Why: "attach a guest to the bridge"})
 		}
 	}

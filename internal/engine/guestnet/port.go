@@ -15,7 +15,7 @@ type Port struct{ Bridge, VLAN, Trunks string }
 // ForbiddenPath returns an ACL path of the port on which the token lacks [UsePrivilege], or "". PVE checks the
 // privilege on each VLAN of the port, or on the bridge if the port has no VLAN. Reading the zone of a VNet needs
 // another privilege, so the privilege is accepted in any zone.
-func (p Port) ForbiddenPath(permissions proxmox.Permissions) string {
+func (p Port) ForbiddenPath(permissions proxmox.Permissions, version proxmox.Version) string {
 	if p.Bridge == "" {
 		return ""
 	}
@@ -26,7 +26,7 @@ func (p Port) ForbiddenPath(permissions proxmox.Permissions) string {
 			zones[zone] = true
 		}
 	}
-	for _, object := range p.objects() {
+	for _, object := range p.objects(version) {
 		allowed := false
 		for zone := range zones {
 			allowed = allowed || permissions.Holds(zonesPath+zone+"/"+object, UsePrivilege)
@@ -39,8 +39,11 @@ func (p Port) ForbiddenPath(permissions proxmox.Permissions) string {
 }
 
 // objects returns the port's ACL paths below its zone.
-func (p Port) objects() []string {
+func (p Port) objects(version proxmox.Version) []string {
 	const lastVLAN = 4094
+	if p.Trunks != "" && p.VLAN == "" && version.AtLeast(9, 3) {
+		p.VLAN = "1" // It gets the untagged traffic.
+	}
 	var objects []string
 	for _, span := range codec.SplitAny(p.VLAN+";"+p.Trunks, ";") {
 		from, to, _ := strings.Cut(span, "-")
