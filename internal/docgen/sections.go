@@ -18,7 +18,7 @@ var subcategories = []struct{ name, pattern string }{
 	{"Backups and snapshots", `backups?|backup_jobs?|snapshot|rollback`},
 	{"High availability and fencing", `ha|ha_.*|failover|replication.*|fence.*`},
 	{"Network and firewall", `network_.*|node_network|sdn_.*|firewall.*`},
-	{"Access control", `acl|groups?|pools?|pool_storage|realm|realm_sync|roles?|users?|user_token|ticket`},
+	{"Access control", `acl|groups?|pools?|pool_storage|pool_vnet|realm|realm_sync|roles?|users?|user_token|ticket`},
 	{"Certificates", `certificate|acme_.*`},
 	{"Notifications and metrics", `notification_.*|metric_servers?`},
 	{"Cluster and nodes", `connection|cluster_options|cpu_model|nodes?|node_settings|apt_repository|.*_mappings?|pci_devices`},

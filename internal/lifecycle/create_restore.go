@@ -29,6 +29,8 @@ type RestoreSpec struct {
 	VMID int
 	// Settings is [proxmox.RestoreRequest.Settings].
 	Settings map[string]string
+	// Credentials is [proxmox.RestoreRequest.Credentials].
+	Credentials proxmox.RootCredentials
 	// Source and Stopped are as in [ContainerSpec].
 	Source  string
 	Stopped bool
@@ -52,7 +54,7 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
 			return c.Guests(s.Kind).Restore(ctx, proxmox.RestoreRequest{
 				Node: s.Node, VMID: vmid, Archive: s.Archive, Name: s.Name, Description: description, Storage: s.Storage, Pool: s.Pool, LimitKiB: s.LimitKiB,
-				Settings: s.Settings, KeepsIdentity: s.KeepsIdentity, IsTemporary: s.IsTemporary,
+				Settings: s.Settings, Credentials: s.Credentials, KeepsIdentity: s.KeepsIdentity, IsTemporary: s.IsTemporary,
 			})
 		},
 	}

@@ -88,7 +88,7 @@ func (r *run) waitsInContainer(key string, current, value Value) Fact {
 		return value.Exists().Not()
 	case name == "net":
 		return Known(value.Exists() == No && !isUnpluggable(key))
-	case name == "mp":
+	case name == "mp", key == "rootfs":
 		return r.mountWaits(current, value)
 	case name == "dev":
 		return max(current.Exists(), Known(r.steps.Major < plugsDevicesSince).Unless(r.steps.Major == 0))
@@ -104,9 +104,24 @@ func (r *run) mountWaits(current, value Value) Fact {
 	if current.Exists() != Yes || value.Exists() != Yes {
 		return current.Exists()
 	}
-	isBefore93 := r.steps.Major < 9 || (r.steps.Major == 9 && r.steps.Minor < 3)
 	remounts := current.differsIn(value, func(property string) bool { return !slices.Contains(liveMountOptions, property) })
-	return max(remounts, Known(isBefore93).Unless(r.steps.Major == 0))
+	return max(remounts, r.isBefore93())
+}
+
+func (r *run) isBefore93() Fact {
+	return Known(r.steps.Major < 9 || (r.steps.Major == 9 && r.steps.Minor < 3)).Unless(r.steps.Major == 0)
+}
+
+// freezeOptions are the names of an option of the agent that changes at once in a running VM, since PVE 9.3.
+var freezeOptions = []string{"freeze-fs", "freeze-fs-on-backup", "guest-fsfreeze"}
+
+// agentWaits tells whether a change of an existing agent option stays pending.
+func (r *run) agentWaits(current, value Value) Fact {
+	isFreeze := func(property string) bool { return slices.Contains(freezeOptions, property) }
+	replugs := current.differsIn(value, func(property string) bool {
+		return property != "fstrim_cloned_disks" && property != "sync-time-on-resume" && !isFreeze(property)
+	})
+	return max(replugs, min(current.differsIn(value, isFreeze), r.isBefore93()))
 }
 
 // waitsInVM follows vmconfig_hotplug_pending of qemu-server.
@@ -129,9 +144,7 @@ func (r *run) waitsInVM(key string, current, value Value) Fact {
 		is, knowsNew := value.Plain()
 		return Known((was == "0") != (is == "0")).Unless(!knowsOld || !knowsNew)
 	case key == "agent" && current.Exists() != No && value.Exists() != No:
-		return current.differsIn(value, func(property string) bool {
-			return property != "fstrim_cloned_disks" && property != "sync-time-on-resume"
-		})
+		return r.agentWaits(current, value)
 	case name == "usb":
 		return min(r.hotplugs("usb"), r.plugsUSB()).Not()
 	case name == "net":

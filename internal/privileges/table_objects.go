@@ -125,14 +125,23 @@ var objects = []Capability{
 	},
 	{
 		Name: "pool", Doc: "Create, change and delete pools: `proxmox_pool`",
-		Needs: []Need{{Path: poolPath, Privilege: "Pool.Allocate", Why: "create, change and delete pools"}},
+		Needs: []Need{{Path: poolPath, Privilege: "Pool.Allocate", Why: "create, change and delete pools"}, needPoolAudit},
 	},
 	{
 		Name: "pool_storage", Doc: "Add storages to pools, and remove them: `proxmox_pool_storage`",
 		Needs: []Need{
 			{Path: poolPath, Privilege: "Pool.Allocate", Why: "change the pool's members"},
+			needPoolAudit,
 			{Path: storagePath, Privilege: "Datastore.Allocate", Alternative: "Permissions.Modify", Why: "give the pool's users access to the storage"},
 			{Path: storagePath, Privilege: "Datastore.Audit", Alternative: "Datastore.AllocateSpace", Why: "check that the storage exists"},
+		},
+	},
+	{
+		Name: "pool_vnet", Doc: "Add VNets to pools, and remove them: `proxmox_pool_vnet`",
+		Needs: []Need{
+			{Path: poolPath, Privilege: "Pool.Allocate", Why: "change the pool's members"},
+			needPoolAudit,
+			{Path: "/sdn/zones/{zone/vnet}", Privilege: "SDN.Allocate", Why: "give the pool's users access to the VNet"},
 		},
 	},
 	{
@@ -251,3 +260,5 @@ var networkNeeds = []Need{
 func (c Capability) IsObject() bool {
 	return slices.ContainsFunc(objects, func(o Capability) bool { return o.Name == c.Name })
 }
+
+var needPoolAudit = Need{Path: poolPath, Privilege: "Pool.Audit", Privilege8: "Pool.Allocate", SinceMinor: 3, Why: "read the pool and its members"}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // clusterOption returns an option that has properties, or the zero value if it is not set or hidden from the token.
@@ -79,8 +80,19 @@ func (v *View) Balances(ctx context.Context) (bool, error) {
 	return bool(crs.Balances) && cmp.Or(crs.Scheduler, "basic") != "basic", err
 }
 
-// FillsTokenExpiry reports whether the token policy gives an expiry to a token without one. Any authenticated user may read this.
+// filledTokenExpiry is set by [View.RecordFilledTokenExpiry].
+var filledTokenExpiry runfacts.Set[struct{}]
+
+// RecordFilledTokenExpiry records that the run changes the cluster's options, and that the token policy fills in an
+// expiry before or after that change. A token's plan then does not depend on whether the change is applied yet.
+func (v *View) RecordFilledTokenExpiry() { filledTokenExpiry.Add(v.c.Facts, struct{}{}) }
+
+// FillsTokenExpiry reports whether the token policy gives an expiry to a token without one at some time in this run.
+// Any authenticated user may read this.
 func (v *View) FillsTokenExpiry(ctx context.Context) (bool, error) {
+	if filledTokenExpiry.Has(v.c.Facts, struct{}{}) {
+		return true, nil
+	}
 	type tokenPolicy struct {
 		MaxLifetime codec.Int  `json:"max-lifetime"`
 		IsDefault   codec.Bool `json:"default-to-max-lifetime"`

@@ -16,6 +16,12 @@ import (
 // ContainerService reads and changes containers.
 type ContainerService struct{ GuestService }
 
+// RootCredentials are root's password and public keys inside a restored container. Both are optional.
+type RootCredentials struct {
+	Password string
+	SSHKeys  []string
+}
+
 // CreateRequest describes a new container to be unpacked from a template.
 type CreateRequest struct {
 	Node string

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -249,6 +250,8 @@ func setLimit(params url.Values, kib int) {
 type RestoreRequest struct {
 	// Settings override those in the backup. If they have a root volume, a container gets only their mount points.
 	Settings map[string]string
+	// Credentials replace those in a container's backup. PVE ignores them before 9.3.
+	Credentials RootCredentials
 	// KeepsIdentity keeps the MAC addresses and the system UUID in the backup. Otherwise the guest gets new ones.
 	KeepsIdentity bool
 	// IsTemporary is set for a guest that is destroyed again. It gets neither the backup's protection and start at boot, nor
@@ -289,6 +292,8 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 	for name, value := range map[string]string{nameParams[s.kind]: r.Name, "description": r.Description, "storage": r.Storage, "pool": r.Pool} {
 		setNonEmpty(params, name, value)
 	}
+	setNonEmpty(params, "password", r.Credentials.Password)
+	setNonEmpty(params, "ssh-public-keys", strings.Join(r.Credentials.SSHKeys, "\n"))
 	if r.IsTemporary {
 		params.Set("onboot", codec.FormatBool(false))
 		params.Set("protection", codec.FormatBool(false))

@@ -57,14 +57,14 @@ func (s *ObjectService) Read(ctx context.Context, path ObjectPath, names map[str
 	maps.Copy(params, query)
 	var response json.RawMessage
 	if err := s.c.get(ctx, route, params, &response); err != nil {
-		return nil, s.unlessHidden(ctx, err)
+		return nil, s.UnlessHidden(ctx, err)
 	}
 	return objects(response)
 }
 
-// unlessHidden returns a read's error, or another one if it does not prove that a VNet is missing: since 9.3, PVE
+// UnlessHidden returns a read's error, or another one if it does not prove that a VNet is missing: since 9.3, PVE
 // responds in the same way for a VNet that the token may not see.
-func (s *ObjectService) unlessHidden(ctx context.Context, cause error) error {
+func (s *ObjectService) UnlessHidden(ctx context.Context, cause error) error {
 	response, ok := apierrors.AsResponse(cause)
 	if !ok || response.Params["vnet"] == "" || !apierrors.IsNotFound(cause) {
 		return cause
@@ -76,8 +76,11 @@ func (s *ObjectService) unlessHidden(ctx context.Context, cause error) error {
 	if granted.Holds("/sdn/zones", "SDN.Audit") || granted.Holds("/sdn/zones", "SDN.Allocate") {
 		return cause
 	}
-	return errors.New("the VNet does not exist, or the API token may not see it: grant SDN.Audit or SDN.Allocate on /sdn/zones")
+	return ErrVNetMayBeHidden
 }
+
+// ErrVNetMayBeHidden is the error of [ObjectService.UnlessHidden].
+var ErrVNetMayBeHidden = errors.New("the VNet does not exist, or the API token may not see it: grant SDN.Audit or SDN.Allocate on /sdn/zones")
 
 // Change creates, updates or deletes an object, and waits if PVE runs the change as a task. It
 // returns the object in PVE's response, if any, such as a new token's secret.

@@ -26,8 +26,8 @@ func (s *PoolService) List(ctx context.Context) ([]Pool, error) {
 	return pools, err
 }
 
-// Exists reports whether a pool exists. When asked by name, PVE reports this even if the token
-// cannot see the pool.
+// Exists reports whether a pool exists. Before 9.2.23, PVE reports this even if the token lacks
+// Pool.Audit on it.
 func (s *PoolService) Exists(ctx context.Context, id string) (bool, error) {
 	err := s.c.get(ctx, at("pools"), url.Values{"poolid": {id}}, nil)
 	if apierrors.IsNotFound(err) {

@@ -33,6 +33,8 @@ type ReplicationJob struct {
 	Rate     codec.Float `json:"rate"`
 	Comment  string      `json:"comment"`
 	Disabled codec.Bool  `json:"disable"`
+	// SkipsFreeze is set if a run does not freeze the guest's file systems.
+	SkipsFreeze codec.Bool `json:"skip-freeze-fs"`
 	// Removing is set if the job's next run will remove it.
 	Removing string `json:"remove_job"`
 
@@ -56,6 +58,9 @@ func (j ReplicationJob) Settings() map[string]string {
 	settings := map[string]string{"schedule": j.Schedule, "disable": codec.FormatBool(bool(j.Disabled))}
 	if j.Comment != "" {
 		settings["comment"] = j.Comment
+	}
+	if j.SkipsFreeze {
+		settings["skip-freeze-fs"] = codec.FormatBool(true)
 	}
 	if j.Rate != 0 {
 		settings["rate"] = strconv.FormatFloat(float64(j.Rate), 'f', -1, 64)

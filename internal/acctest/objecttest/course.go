@@ -89,7 +89,7 @@ func (c Course) causeDrift(t *testing.T, lab *protocol.Lab) {
 
 // Courses lists the courses of all kinds, one line per source file.
 var Courses = []Course{
-	aclCourse, groupCourse, poolCourse, poolStorageCourse, realmCourse, directoryCourse, roleCourse, tokenCourse, userCourse,
+	aclCourse, groupCourse, poolCourse, poolStorageCourse, poolVNetCourse, realmCourse, directoryCourse, roleCourse, tokenCourse, userCourse,
 	NetworkCourse,
 	ZoneCourse, VnetCourse, ControllerCourse, SubnetCourse, FabricCourse, FabricNodeCourse,
 	storageCourse, cephPoolCourse, cephMDSCourse, cephFSCourse, BackupCourse, ReplicationCourse,

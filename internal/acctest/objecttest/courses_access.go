@@ -92,6 +92,18 @@ var poolStorageCourse = Course{
 	Config: protocol.Object{"pool": "prod/web", "storage": "local-lvm"},
 }
 
+var poolVNetCourse = Course{
+	Kind: "proxmox_pool_vnet", ID: "prod:web/20", Versions: []string{"9.3"},
+	scope: privileges.Scope{"pool": {"prod"}, "zone/vnet": {"lab/web"}},
+	Before: []Call{
+		{http.MethodPost, "/pools", byhand.Params{"poolid": "prod"}},
+		{http.MethodPost, "/cluster/sdn/zones", byhand.Params{"zone": "lab", "type": "simple"}},
+		{http.MethodPost, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lab", "vlanaware": 1}},
+		{http.MethodPut, "/cluster/sdn", nil},
+	},
+	Config: protocol.Object{"pool": "prod", "vnet": "web/20"},
+}
+
 var poolCourse = Course{
 	Kind: "proxmox_pool", ID: "prod/web",
 	scope:   privileges.Scope{"pool": {"prod/web"}},

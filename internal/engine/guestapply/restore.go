@@ -117,8 +117,8 @@ func (c *Creation) recovers(volid string, backup *guestconfig.Config) bool {
 }
 
 // Restore creates the guest from its backup. The argument storage is the target for the volumes; "" means their
-// original storages.
-func (c *Creation) Restore(ctx context.Context, storage string) error {
+// original storages. Only a container has credentials.
+func (c *Creation) Restore(ctx context.Context, storage string, credentials proxmox.RootCredentials) error {
 	node, volid := c.Plan.Node(), c.Plan.Text(guestschema.RestoreFromName)
 	backup, err := guests.ReadBackup(ctx, c.Client, node, volid)
 	if err != nil {
@@ -133,7 +133,7 @@ func (c *Creation) Restore(ctx context.Context, storage string) error {
 		Kind: c.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: c.Pool(),
 		Name: cmp.Or(c.Plan.Text(c.Kind.NameAttribute), backup.Name()), Description: c.DescriptionFrom(backup),
 		LimitKiB: c.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: c.Plan.VMID(), Progress: c.Progress(ctx),
-		KeepsIdentity: c.recovers(volid, backup),
+		KeepsIdentity: c.recovers(volid, backup), Credentials: credentials,
 	}))
 	if settings.IsUnknown(c.Plan.Values[guestschema.EarlierUIDsName]) {
 		c.fillIn(guestschema.EarlierUIDsName, guests.EarlierUIDs(c.Client, c.Guest.VMID, backup.Description()))

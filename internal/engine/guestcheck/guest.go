@@ -81,6 +81,7 @@ func checkPool(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 	exists, err := c.Client.View.PoolExists(ctx, pool)
 	switch {
+	case apierrors.IsPermission(err): // A new guest needs no Pool.Audit.
 	case err != nil:
 		f.Forecast(forecast.Cluster.CannotRead(here, fmt.Sprintf("look up the pool %q", pool), err))
 	case !exists:

@@ -74,6 +74,7 @@ func (d *Draft) updateForHA() run.Update {
 	isHARemoved := ha == nil && d.ServiceChanged(guestschema.HA)
 	leavesHA := settings.TextOf(ha["state"]) == proxmox.HAIgnored || isHARemoved
 	update := run.Update{Node: d.Plan.Node(), Runs: d.WillRun(guests.HAPower(d.Plan) == guests.PowerRunning) && !leavesHA, Group: settings.TextOf(ha["group"])}
+	update.WritesMarker = d.writesMarker()
 	if failback, _ := ha["failback"].(types.Bool); settings.IsKnown(failback) {
 		update.Failback = failback.ValueBoolPointer()
 	}

@@ -85,6 +85,10 @@ var Replication = &settings.Group{
 			Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true),
 			Doc: "Whether the replication job runs.",
 		},
+		{
+			Name: "freeze_fs", Key: "skip-freeze-fs", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Since: "9.3",
+			Doc: "Whether the guest's file systems are frozen for each run, as far as the guest supports that. Without it, a replica is like a disk after a power failure. Needs Proxmox VE 9.3 or later.",
+		},
 	},
 }
 

@@ -154,6 +154,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	case !there:
 		r.Kind.warnOfNamesake(ctx, client, state, &resp.Diagnostics)
 		resp.State.RemoveResource(ctx)
+	case !imported && r.Kind.hidesValues(ctx, client, state, found):
+		resp.Diagnostics.AddWarning("Cannot refresh a resource: the token lacks a privilege",
+			"Grant the token Sys.Audit on /, without which Proxmox VE hides most "+r.Kind.describe(state)+". The last known state is kept.")
 	default:
 		r.recordShownSecrets(state, found)
 		privateImported.Drop(ctx, resp.Private, &resp.Diagnostics)

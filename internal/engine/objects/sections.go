@@ -26,6 +26,8 @@ type Section struct {
 	// Presets are the values of a new PVE installation, by key. Nobody has chosen them, so overwriting them needs no
 	// warning.
 	Presets map[string]string
+	// NeedsAudit is set if PVE omits values, instead of failing, for a token without Sys.Audit on /.
+	NeedsAudit bool
 }
 
 func (s *Section) has(key string) bool { return s.Keys == nil || slices.Contains(s.Keys, key) }

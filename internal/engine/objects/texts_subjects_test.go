@@ -21,7 +21,7 @@ var storesNoText = []string{"connection", "fence_action", "guest_command", "sdn_
 var references = strings.Fields(`
 	acl.principal acl.role user.groups user_token.user_id notification_matcher.targets ha_rule.nodes replication_job.target
 	apt_repository.node node_settings.node node_settings.timezone container.timezone image.source_file template.cpu.type snapshot.uid firewall.rules.protocol
-	pool_storage.pool pool_storage.storage sdn_fabric_node.fabric sdn_subnet.vnet sdn_vnet.zone sdn_zone.evpn.controller network_interface.bridge.ports network_interface.bond.slaves
+	pool_storage.pool pool_storage.storage pool_vnet.pool pool_vnet.vnet sdn_fabric_node.fabric sdn_subnet.vnet sdn_vnet.zone sdn_zone.evpn.controller network_interface.bridge.ports network_interface.bond.slaves
 	network_interface.vlan.interface network_interface.ovs_bridge.ports network_interface.ovs_bond.bridge network_interface.ovs_port.bridge`)
 
 var missingObject = regexp.MustCompile(`the apply fails: (?s:.*)` +

@@ -48,6 +48,10 @@ var machineRules = []rule{
 		check: when(func(g *guest) bool { return g.text("intel_tdx.type") != "" && !g.isUEFI() }, `Set bios = "ovmf", or remove intel_tdx.`),
 	},
 	{
+		at: "machine.type", summary: "The machine version is too old",
+		check: when(hasRetiredMachine, "Since 9.3, Proxmox VE starts no VM with a machine version below 5.0. Set machine.type to a newer one."),
+	},
+	{
 		at: "machine.viommu", summary: "Intel's virtual IOMMU requires the q35 machine type", then: failsWrite,
 		check: when(func(g *guest) bool { return g.text("machine.viommu") == "intel" && !g.isQ35() }, "Set machine.type to q35, or viommu to virtio."),
 	},
@@ -162,6 +166,13 @@ func (g *guest) usesBlockdev() bool {
 	}
 	mayBeOlder := IsWindows(g.text("os_type"))
 	return !mayBeOlder && g.Version != nil && g.Version().Major >= 9
+}
+
+func hasRetiredMachine(g *guest) bool {
+	if version := g.pinnedVersion(); version == 0 || version >= 500 {
+		return false
+	}
+	return g.Version != nil && g.Version().AtLeast(9, 3)
 }
 
 func lacksUSBPort(g *guest) bool {

@@ -85,7 +85,7 @@ var (
 	textContentRefused = lazyregexp.New(`does not support (vm images|container directories|'[^']*' content|content[- ]type)` +
 		`|does not allow content type|content type '[^']*' is not available` +
 		`|content type needs to be|has wrong type '[^']*' - needs to be`)
-	textVNetNotApplied = lazyregexp.New(`^invalid vnet specified`)
+	textVNetNotApplied = lazyregexp.New(`^invalid vnet specified|^could not find vnet '`)
 	textNoBridge       = lazyregexp.New(`bridge '[^']*' does not exist|no sdn vnet ID specified`)
 	// An overcommitted thin pool warns of "running out of space" at every allocation, even when empty.
 	textNoSpace = lazyregexp.New(`(?i)no space left on device|not enough (free )?space|insufficient free space` +
@@ -162,7 +162,7 @@ func isMissingCPUModel(err error) bool {
 }
 
 // IsVNetNotApplied reports whether a call to a VNet's firewall failed because the applied SDN
-// configuration lacks the VNet.
+// configuration lacks the VNet. Since 9.3, the VNet may only be hidden from the caller.
 func IsVNetNotApplied(err error) bool { return matchesAny(reasons(err), textVNetNotApplied) }
 
 // NotFound returns PVE's own words for what does not exist, or "" if it is a guest's configuration

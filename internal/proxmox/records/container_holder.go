@@ -117,7 +117,7 @@ func ReplicasIn(description string) (jobs []Replica) {
 		}
 		job := Replica{Target: values.Get("target"), Settings: map[string]string{}}
 		job.Number, _ = strconv.Atoi(values.Get("number"))
-		for _, key := range []string{"schedule", "rate", "comment", "disable"} {
+		for _, key := range []string{"schedule", "rate", "comment", "disable", "skip-freeze-fs"} {
 			if values.Has(key) {
 				job.Settings[key] = values.Get(key)
 			}

@@ -11,6 +11,7 @@ func Kinds() []*objects.Kind {
 		&group,
 		&pool,
 		&poolStorage,
+		&poolVNet,
 		&realm,
 		&realmSync,
 		&role,

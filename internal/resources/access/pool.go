@@ -2,6 +2,8 @@ package access
 
 import (
 	"context"
+	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,7 +24,7 @@ import (
 var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
 	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
-		"A guest joins with its `pool` attribute, and leaves with `pool = \"\"`. A storage joins with `proxmox_pool_storage`. Only an empty pool can be destroyed.",
+		"A guest joins with its `pool` attribute, and leaves with `pool = \"\"`. A storage joins with `proxmox_pool_storage`, and a VNet with `proxmox_pool_vnet`. Only an empty pool can be destroyed.",
 	List: "/pools", Item: poolPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Scopes:      map[string]string{"pool": "name"},
 	HideInQuery: func(pool proxmox.Object) bool { return records.IsReservation(pool["poolid"]) },
@@ -37,7 +39,7 @@ var pool = objects.Kind{
 	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool).WithAdvice(leavingAPool)}},
 }
 
-const leavingAPool = `A guest leaves it if you set its pool to another one, or to "" for none. Remove a VNet from it in Proxmox VE.`
+const leavingAPool = `A guest leaves it if you set its pool to another one, or to "" for none. A VNet leaves it with its proxmox_pool_vnet, or in Proxmox VE.`
 
 // checkPool rejects a new name that PVE 9 does not accept.
 func checkPool(ctx context.Context, c *objects.Change) {
@@ -73,7 +75,7 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, erro
 		case "storage":
 			members = append(members, objects.User{Resource: run.ResourceID{Type: "pool_storage", ID: name + ":" + member["storage"]}, Name: "storage " + member["storage"]})
 		case "network":
-			members = append(members, objects.User{Name: "VNet " + strings.TrimPrefix(member["network"], "vnet/")})
+			members = append(members, objects.User{Resource: run.ResourceID{Type: "pool_vnet", ID: name + ":" + vnetOf(member)}, Name: "VNet " + strings.TrimPrefix(member["network"], "vnet/")})
 		case "qemu", "lxc":
 			vmid, _ := strconv.Atoi(member["vmid"])
 			members = append(members, objects.Guest(vmid, ""))
@@ -82,4 +84,34 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, erro
 	slices.SortFunc(members, func(a, b objects.User) int { return strings.Compare(a.Name, b.Name) })
 	nested, err := inuse.NamesWhere(ctx, c.Client, "/pools", "poolid", func(each proxmox.Object) bool { return strings.HasPrefix(each["poolid"], name+"/") })
 	return append(members, objects.Users("pool", "pool", nested)...), err
+}
+
+const poolPath = "/pools?{poolid}"
+
+// poolOfMember is the row that names the pool of a membership.
+var poolOfMember = settings.Setting{
+	Name: "pool", Key: "poolid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
+	Form: settings.Text{Validators: []validator.String{validators.PoolName()}}, Doc: "The pool's name.",
+}
+
+// readMembers returns the memberships of one type in one pool, or in all that the token can see.
+func readMembers(ctx context.Context, client *proxmox.Client, names map[string]string, typ string, refresh bool, keysOf func(member proxmox.Object) proxmox.Object) ([]proxmox.Object, error) {
+	pools := objects.Parents{List: "/pools", Key: "poolid", ChildKey: "poolid"}
+	return pools.Children(ctx, client, names, refresh, func(name string) (memberships []proxmox.Object, _ error) {
+		found, err := objects.Read(ctx, client, poolPath, map[string]string{"poolid": name}, url.Values{"type": {typ}}, refresh)
+		for _, pool := range found {
+			for _, member := range proxmox.NestedObjects(pool["members"]) {
+				keys := keysOf(member)
+				keys["poolid"] = name
+				memberships = append(memberships, keys)
+			}
+		}
+		return memberships, err
+	})
+}
+
+// changeMembers updates the pool of a membership.
+func changeMembers(ctx context.Context, client *proxmox.Client, membership settings.Document, params url.Values) error {
+	_, err := client.Objects.Change(ctx, http.MethodPut, poolPath, map[string]string{"poolid": membership.Text("pool")}, params)
+	return err
 }

@@ -3,7 +3,6 @@ package access
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -22,10 +21,7 @@ var poolStorage = objects.Kind{
 	Scopes: map[string]string{"pool": "pool", "storage": "storage"},
 	Calls:  &objects.Calls{Read: readPoolStorages, Write: addPoolStorage, Delete: removePoolStorage},
 	Settings: settings.Group{Settings: []settings.Setting{
-		{
-			Name: "pool", Key: "poolid", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
-			Form: settings.Text{Validators: []validator.String{validators.PoolName()}}, Doc: "The pool's name.",
-		},
+		poolOfMember,
 		{
 			Name: "storage", Key: "storage", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
 			Form: settings.Text{Validators: []validator.String{validators.StorageName()}}, Doc: "The storage's name.",
@@ -33,19 +29,10 @@ var poolStorage = objects.Kind{
 	}},
 }
 
-const poolPath = "/pools?{poolid}"
-
 // readPoolStorages returns the storages of one pool, or of all that the token can see.
 func readPoolStorages(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
-	pools := objects.Parents{List: "/pools", Key: "poolid", ChildKey: "poolid"}
-	return pools.Children(ctx, client, names, refresh, func(name string) (storages []proxmox.Object, _ error) {
-		found, err := objects.Read(ctx, client, poolPath, map[string]string{"poolid": name}, url.Values{"type": {"storage"}}, refresh)
-		for _, pool := range found {
-			for _, member := range proxmox.NestedObjects(pool["members"]) {
-				storages = append(storages, proxmox.Object{"poolid": name, "storage": member["storage"]})
-			}
-		}
-		return storages, err
+	return readMembers(ctx, client, names, "storage", refresh, func(member proxmox.Object) proxmox.Object {
+		return proxmox.Object{"storage": member["storage"]}
 	})
 }
 
@@ -63,12 +50,9 @@ func addPoolStorage(ctx context.Context, client *proxmox.Client, plan settings.D
 	if !slices.ContainsFunc(storages, func(each proxmox.StorageConfig) bool { return each.Storage == name }) {
 		return fmt.Errorf("the storage %s does not exist, or the token lacks Datastore.Audit on it", name)
 	}
-	_, err = client.Objects.Change(ctx, http.MethodPut, poolPath, map[string]string{"poolid": plan.Text("pool")}, url.Values{"storage": {name}})
-	return err
+	return changeMembers(ctx, client, plan, url.Values{"storage": {name}})
 }
 
 func removePoolStorage(ctx context.Context, client *proxmox.Client, state settings.Document) error {
-	params := url.Values{"storage": {state.Text("storage")}, "delete": {"1"}}
-	_, err := client.Objects.Change(ctx, http.MethodPut, poolPath, map[string]string{"poolid": state.Text("pool")}, params)
-	return err
+	return changeMembers(ctx, client, state, url.Values{"storage": {state.Text("storage")}, "delete": {"1"}})
 }

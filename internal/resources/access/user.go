@@ -86,7 +86,7 @@ var (
 // rejectRootDeletion rejects deleting root@pam. PVE would delete it like any user, and recreate it without
 // its settings.
 func rejectRootDeletion(_ context.Context, c *objects.Change) {
-	if c.State.Text("user_id") == "root@pam" {
+	if c.State.Text("user_id") == rootUser {
 		c.Diags.AddError("Cannot delete user root@pam: it would lose its second factors and API tokens",
 			"Proxmox VE would recreate root@pam, enabled and protected only by its password. Nothing was deleted.\n\nTo stop "+
 				"managing it, use a removed block with lifecycle { destroy = false }, or: terraform state rm <address>")
@@ -125,8 +125,14 @@ func checkUser(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("password_wo"), "Only users of the realms pve and pam have a password in Proxmox VE",
 			"The realm of "+id+" checks passwords itself. Remove password_wo.")
 	}
+	if !c.State.Exists() && strings.HasSuffix(id, "@pam") && !settings.IsNull(c.Config.Values["password_wo"]) {
+		requireRoot(ctx, c, "create a user of the realm pam with a password")
+	}
 	if !c.State.Exists() || c.Deletes {
 		return
+	}
+	if id == rootUser && !changesOnlyPassword(c) {
+		requireRoot(ctx, c, "change the user "+rootUser)
 	}
 	if me, _ := c.Client.Caller(); id == me && cannotLogIn(c.Plan) {
 		addLockout(c, "The provider logs in as "+id+".")
@@ -134,6 +140,13 @@ func checkUser(ctx context.Context, c *objects.Change) {
 		rejectLockout(ctx, c, "/access/groups", "User.Modify", func(me *caller) { me.setGroups(c.Plan.List("groups")) })
 	}
 	checkPassword(c)
+}
+
+// changesOnlyPassword reports whether an update is left to [checkPassword].
+func changesOnlyPassword(c *objects.Change) bool {
+	plan := c.Plan.Clone()
+	plan.Values["password_wo_version"] = c.State.Values["password_wo_version"]
+	return plan.Equal(c.State)
 }
 
 // checkPassword rejects a password change that PVE does not accept from the provider's credentials.

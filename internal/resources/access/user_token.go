@@ -95,6 +95,9 @@ func checkToken(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("secret_file"), "Cannot write the token's secret: secret_file would overwrite an unrelated file", file+" does not contain a token secret, and is not overwritten. "+
 			"Set secret_file to another path, or delete the file.")
 	}
+	if c.Plan.Text("user_id") == rootUser || c.State.Text("user_id") == rootUser {
+		requireRoot(ctx, c, "manage the API tokens of "+rootUser)
+	}
 	checkUnseparated(ctx, c)
 	if !c.State.Exists() || c.Deletes {
 		return

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/textfile"
@@ -53,11 +54,16 @@ func (a *containerApply) create(ctx context.Context) error {
 func (a *containerApply) createFromSource(ctx context.Context) error {
 	switch {
 	case guests.IsRestored(a.Plan):
-		return a.Creation.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults))
+		credentials := proxmox.RootCredentials{Password: a.password(), SSHKeys: settings.KeyList.Items(a.Plan.Values["ssh_keys"])}
+		return a.Creation.Restore(ctx, ctmodel.StorageOfClone(a.Managed, a.Defaults), credentials)
 	case ctmodel.IsClone(a.Plan):
 		return a.clone(ctx)
 	}
 	return a.unpack(ctx)
+}
+
+func (a *containerApply) password() string {
+	return textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"]))
 }
 
 // unpack creates the container from its template.
@@ -96,7 +102,7 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 	return lifecycle.ContainerSpec{
 		Node: node, Template: a.Plan.Text("template"), Settings: values, Pool: a.Pool(),
 		Name: name, Description: description, Source: ctmodel.NewProgress(a.Plan, keepsVolumes),
-		Password: textfile.Decode(settings.TextOf(a.Managed.Values["password_wo"])), SSHKeys: a.setup.sshKeys(),
+		Password: a.password(), SSHKeys: a.setup.sshKeys(),
 		Privileged: !ctmodel.IsUnprivileged(a.Plan), Progress: a.Progress(ctx),
 	}, nil
 }

@@ -2,6 +2,7 @@ package container
 
 import (
 	"context"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -29,6 +30,9 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		return
 	}
 	state := f.Read(ctx)
+	if hidesEnvironment(ctx, f) {
+		state.Values["environment"] = f.State.Values["environment"]
+	}
 	if ctmodel.IsTemplate(state) {
 		f.ReadTemplatePlace(ctx, state)
 	}
@@ -47,6 +51,16 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	ctmodel.PrivateSetup.SetOrDrop(ctx, f.Private, ctmodel.SetupStageOf(f.Inspection.Config), f.Diags)
 	f.RecordSnapshotted(ctx, state)
 	f.Save(ctx, state)
+}
+
+// hidesEnvironment reports whether the environment in the state may be missing only because the token lacks the
+// privilege to see it.
+func hidesEnvironment(ctx context.Context, f *guests.Refresh) bool {
+	if settings.IsNull(f.State.Values["environment"]) || f.Inspection.Config.Wanted("env") != "" {
+		return false
+	}
+	granted, err := f.Client.View.Permissions(ctx)
+	return err != nil || !granted.Holds("/vms/"+strconv.Itoa(f.Guest.VMID), "VM.Config.Options")
 }
 
 // awaitsVolumes reports whether a holder appears to have volumes of this container, so that its reinstall

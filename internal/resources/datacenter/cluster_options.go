@@ -1,6 +1,7 @@
 package datacenter
 
 import (
+	"context"
 	"net/netip"
 	"strings"
 
@@ -28,12 +29,12 @@ var clusterOptions = objects.Kind{
 		"Several resources and states can manage different options. Set each option in one place only: with two, each apply overwrites the other's value, and a destroy of either resets the option for both. " +
 		"Proxmox VE does not record who has set an option. So the plan warns when the resource first sets an option that already has a value, when a value that it has overwritten comes back, and before it resets such an option. " +
 		"The state that came first gets no warning while both set the same value.",
-	Sections: []objects.Section{{Path: "/cluster/options", Presets: map[string]string{"keyboard": "en-us", "mac_prefix": "BC:24:11"}}},
+	Sections: []objects.Section{{Path: "/cluster/options", NeedsAudit: true, Presets: map[string]string{"keyboard": "en-us", "mac_prefix": "BC:24:11"}}},
 	Decode: func(options proxmox.Object) {
 		options.FlattenProperties()
 		options["registered-tags"] = strings.ReplaceAll(options["registered-tags"], "\n", ";")
 	},
-	Validate: requireBalancing,
+	Validate: requireBalancing, Check: checkClusterOptions,
 	Settings: settings.Group{
 		Arrange: func(_, planned, _ map[string]attr.Value) { planned["id"] = clusterID },
 		Settings: []settings.Setting{
@@ -160,6 +161,32 @@ func requireBalancing(config settings.Document, diags *diag.Diagnostics) {
 		if strings.HasPrefix(name, "ha_auto_rebalance_") && settings.IsKnown(value) && settings.IsNull(crs["ha_auto_rebalance"]) {
 			diags.AddAttributeError(settings.At("crs").AtName(name), name+" needs ha_auto_rebalance", "Set crs.ha_auto_rebalance to true or false.")
 		}
+	}
+}
+
+func checkClusterOptions(ctx context.Context, c *objects.Change) {
+	for _, options := range []settings.Document{c.State, c.Plan} {
+		if fills := settings.Field(options.Values["token_policy"], "default_to_max_lifetime"); !settings.IsNull(fills) && !settings.IsFalse(fills) {
+			c.Client.View.RecordFilledTokenExpiry()
+		}
+	}
+	checkNextID(ctx, c)
+}
+
+// checkNextID rejects a new range without a VMID. Before 9.3, PVE accepts equal bounds.
+func checkNextID(ctx context.Context, c *objects.Change) {
+	planned := c.Plan.Values["next_id"]
+	upper, _ := settings.Field(planned, "upper").(types.Int64)
+	if !settings.IsKnown(upper) || settings.IsSame(planned, c.State.Values["next_id"]) {
+		return
+	}
+	lower, _ := settings.Field(planned, "lower").(types.Int64)
+	size := upper.ValueInt64() - max(lower.ValueInt64(), validators.MinVMID)
+	if size > 0 {
+		return
+	}
+	if version, _ := c.Client.Cluster.Version(ctx); size < 0 || version.AtLeast(9, 3) {
+		c.Diags.AddAttributeError(settings.At("next_id").AtName("upper"), "The range of next_id is empty", "It excludes upper. Set upper above lower, which defaults to 100.")
 	}
 }
 

@@ -58,6 +58,8 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	if data.Command.Destroys { // The CLI discards this plan, and an error would block the destroy.
 		return
 	}
+	c.forwardInterfaces(ctx)
+	c.logRateLimit(ctx)
 	c.betweenNodes(ctx, creates)
 	c.takeover(ctx)
 	if creates {

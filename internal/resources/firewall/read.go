@@ -42,7 +42,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	switch {
 	case (gone || apierrors.IsNoQuorum(err)) && r.Data.KeepsState(ctx, &resp.Diagnostics):
 		return
-	case errors.Is(err, proxmox.ErrNodesDisagree) && !imported:
+	case (errors.Is(err, proxmox.ErrNodesDisagree) || errors.Is(err, proxmox.ErrVNetMayBeHidden)) && !imported:
 		explain.AddWarningAs(&resp.Diagnostics, "Cannot refresh a resource; its last known state is kept", "read the firewall of "+j.scope.String(), err)
 		return
 	case explain.IsDueToBalancer(err) && !imported:

@@ -149,6 +149,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 		return
 	}
+	if errors.Is(err, proxmox.ErrVNetMayBeHidden) {
+		resp.Diagnostics.AddWarning("A firewall was not reset: its VNet was not found", "The firewall of "+j.scope.String()+" was not reset: "+err.Error()+".")
+		return
+	}
 	explain.AddError(&resp.Diagnostics, "reset the firewall of "+j.scope.String(), err)
 }
 

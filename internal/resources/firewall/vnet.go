@@ -40,7 +40,7 @@ func (j *job) findVNet(ctx context.Context) error {
 	}
 	there, err := j.client.FindWithQuorum(ctx, func(ctx context.Context) (bool, error) {
 		_, err := j.client.Firewall.Options(ctx, j.scope)
-		if apierrors.IsVNetNotApplied(err) {
+		if err = j.client.Objects.UnlessHidden(ctx, err); apierrors.IsVNetNotApplied(err) {
 			return false, nil
 		}
 		return err == nil, err

@@ -285,7 +285,7 @@ func TestOverdueRenewalIsAWarning(t *testing.T) {
 		protocol.Must(t, err)
 		key, err := x509.MarshalPKCS8PrivateKey(private)
 		protocol.Must(t, err)
-		for _, each := range []struct{ age, left, warnings int }{{61, 29, 0}, {1, 5, 0}, {3, 3, 1}, {63, 27, 1}} {
+		for _, each := range []struct{ age, left, warnings int }{{61, 29, 0}, {1, 5, 0}, {3, 3, 0}, {6, 0, 1}, {20, 25, 0}, {33, 12, 1}, {63, 27, 1}} {
 			template := x509.Certificate{
 				SerialNumber: big.NewInt(1), DNSNames: []string{"pve2.example.com", "pve.example.com"},
 				NotBefore: time.Now().AddDate(0, 0, -each.age), NotAfter: time.Now().AddDate(0, 0, each.left),

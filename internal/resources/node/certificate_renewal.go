@@ -34,11 +34,19 @@ func warnOfFailingRenewal(ctx context.Context, c *objects.Change) {
 }
 
 const (
-	// renewalWindow is how long before its expiry PVE begins to renew a certificate.
-	renewalWindow = 30 * 24 * time.Hour
+	day = 24 * time.Hour
 	// renewalGrace is the time in which a node's daily job has certainly run.
 	renewalGrace = 48 * time.Hour
 )
+
+// renewalWindow returns how long before its expiry every version of PVE has begun to renew a certificate: in its last
+// 30 days before 9.3, and since then in the last third of its lifetime, or the last half of a short one.
+func renewalWindow(lifetime time.Duration) time.Duration {
+	if lifetime < 10*day {
+		return max(lifetime/2, 3*day)
+	}
+	return min(lifetime/3, 30*day)
+}
 
 // warnOfOverdueRenewal warns of a certificate that the node should have renewed. Nothing else shows the causes outside
 // PVE, such as a revoked DNS token, a closed port or an account that the authority has deactivated.
@@ -48,12 +56,12 @@ func warnOfOverdueRenewal(_ context.Context, c *objects.Change) {
 	if err != nil || settings.IsNull(c.State.Values["acme"]) {
 		return
 	}
-	due := max(issued, expires-int64(renewalWindow.Seconds()))
+	due := max(issued, expires-int64(renewalWindow(time.Duration(expires-issued)*time.Second).Seconds()))
 	if c.Client.Clock.Now().Unix() < min(due+int64(renewalGrace.Seconds()), expires) {
 		return
 	}
 	c.Diags.AddWarning("A certificate was not renewed in time", fmt.Sprintf(
 		"The certificate of node %s is valid only until %s. Run `pvenode acme cert renew` on the node, and correct the cause that it reports, such as "+
-			"the plugin's credentials, a closed port 80 or a deactivated account. Proxmox VE tries to renew a certificate daily in its last 30 days.",
+			"the plugin's credentials, a closed port 80 or a deactivated account. Proxmox VE tries to renew a certificate daily once it is due.",
 		c.State.Text("node"), time.Unix(expires, 0).UTC().Format(time.DateOnly)))
 }

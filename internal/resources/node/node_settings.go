@@ -32,7 +32,7 @@ var nodeSettings = objects.Kind{
 		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
-	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Check: warnOfInheritedDNS,
+	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Check: checkDNS,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -56,7 +56,7 @@ var nodeSettings = objects.Kind{
 					Form:       settings.TextList{Spelling: settings.BlankList, Validators: []validator.List{listvalidator.SizeBetween(1, 3), listvalidator.UniqueValues(), listvalidator.ValueStringsAre(validators.IP())}},
 					AlwaysSent: true,
 				},
-				{Name: "search_domain", Key: "search", Place: settings.Whole{}, AlwaysSent: true, Policy: settings.Keep, Form: settings.Text{Validators: []validator.String{validators.DNSName()}}, Doc: "The DNS search domain."},
+				{Name: "search_domain", Key: "search", Place: settings.Whole{}, AlwaysSent: true, Policy: settings.Keep, Form: settings.Text{Validators: []validator.String{validators.DNSNames()}}, Doc: "The DNS search domain. Since Proxmox VE 9.3, it can be several, separated by spaces. Guests inherit only the first."},
 			}},
 			{Name: "options", Doc: "The node's options (System > Options).", Settings: []settings.Setting{
 				{Name: "description", Key: "description", Place: settings.Whole{}, Form: rows.Formatted(settings.NotZero, settings.AtMost(64<<10)), Doc: "The node's notes."},

@@ -13,12 +13,31 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
+func checkDNS(ctx context.Context, c *objects.Change) {
+	// An update of 9.2 has brought the lists, which a state that has one proves.
+	if strings.Contains(searchDomains(c.Plan), " ") && !strings.Contains(searchDomains(c.State), " ") {
+		c.RequireVersion(ctx, "dns", "a second search domain", 9, 3)
+	}
+	warnOfInheritedDNS(ctx, c)
+}
+
+func searchDomains(node settings.Document) string {
+	return settings.TextOf(settings.Field(node.Values["dns"], "search_domain"))
+}
+
+// inheritedDomain returns the only search domain that guests get.
+func inheritedDomain(node settings.Document) string {
+	first, _, _ := strings.Cut(searchDomains(node), " ")
+	return first
+}
+
 // warnOfInheritedDNS warns of the VMs whose cloud-init drive has the node's DNS settings, from which Proxmox VE derives their instance ID too.
 func warnOfInheritedDNS(ctx context.Context, c *objects.Change) {
 	before, after := settings.Fields(c.State.Values["dns"]), settings.Fields(c.Plan.Values["dns"])
 	var keys []string
 	for name, key := range map[string]string{"servers": "nameserver", "search_domain": "searchdomain"} {
-		if !settings.IsNull(before[name]) && !settings.IsNull(after[name]) && !settings.IsSame(before[name], after[name]) {
+		isSame := settings.IsSame(before[name], after[name]) || (name == "search_domain" && inheritedDomain(c.State) == inheritedDomain(c.Plan))
+		if !settings.IsNull(before[name]) && !settings.IsNull(after[name]) && !isSame {
 			keys = append(keys, key)
 		}
 	}

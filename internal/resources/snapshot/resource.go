@@ -66,6 +66,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if plan.VMID.IsUnknown() || r.IsReplaced(vmid) {
 		return // The current guest is irrelevant to its replacement.
 	}
+	if update := r.Data.Run().Guest(vmid).Update; update != nil && update.WritesMarker {
+		r.warnOfEarlierUpdate(plan, diags)
+		return // The guest cannot be identified before its update.
+	}
 	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")
 	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return // The guest may be created in the same run, before the snapshot.

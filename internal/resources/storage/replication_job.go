@@ -45,6 +45,10 @@ var replicationJob = objects.Kind{
 		{Name: "schedule", Key: "schedule", Place: settings.Whole{}, Form: rows.CalendarEvent, Absent: types.StringValue("*/15"), Doc: "The replication schedule, as a calendar event such as `*/5` or `mon..fri 22:00`."},
 		{Name: "rate_mbps", Key: "rate", Place: settings.Whole{}, Form: settings.Number{Least: 1}, Doc: "The bandwidth limit in megabytes per second, not megabits. Defaults to no limit."},
 		{Name: "enabled", Key: "disable", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Doc: "Whether the job is enabled."},
+		{
+			Name: "freeze_fs", Key: "skip-freeze-fs", Place: settings.Whole{}, Form: settings.Negated, Absent: types.BoolValue(true), Policy: settings.ResetOnceConfigured, Since: "9.3",
+			Doc: "Whether the guest's file systems are frozen for each run, as far as the guest supports that. Without it, a replica is like a disk after a power failure. Needs Proxmox VE 9.3 or later.",
+		},
 		rows.Comment(settings.Comment),
 		{Name: "source", Key: "source", Place: settings.Whole{}, Source: settings.Reported, Form: settings.Text{}, Doc: "The node that the guest is on."},
 	}},

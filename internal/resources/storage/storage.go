@@ -98,6 +98,11 @@ var storage = objects.Kind{
 						"**creates the volume group on it** if the group does not exist. Removing the attribute from the configuration leaves the storage unchanged.",
 				},
 				{Name: "wipe_removed", Key: "saferemove", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether volumes are overwritten when they are deleted."},
+				{
+					Name: "discard_removed", Key: "on-volume-remove", Place: settings.Prop{Name: "discard"}, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+					Policy: settings.ResetOnceConfigured, Since: "9.3",
+					Doc: "Whether volumes are discarded (TRIM) when they are deleted, so that a thin-provisioned LUN frees their space. The device must support that. Needs Proxmox VE 9.3 or later.",
+				},
 			}},
 			{Name: "lvmthin", Doc: "An LVM thin pool.", Settings: []settings.Setting{
 				volumeGroup, rows.Checked(rows.Fixed("thin_pool", "thinpool", "The thin pool's name."), lvmName),

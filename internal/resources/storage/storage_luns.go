@@ -2,6 +2,8 @@ package storage
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -22,6 +24,22 @@ func checkBaseIsFree(ctx context.Context, c *objects.Change) {
 	if uses := clustercheck.LUNUses(ctx, c.Client, base, "the new volume group overwrites its data", at, c.Diags); len(uses) > 0 {
 		c.Diags.AddAttributeError(at, "Cannot build a storage on a LUN that is in use",
 			uses[0].String()+". Proxmox VE would overwrite it with a volume group. Choose another LUN, or detach this one first, in a separate apply."+clustercheck.SameLUN(base, uses[0].Volume))
+		return
+	}
+	warnOfImagesOnBase(ctx, c, base, at)
+}
+
+// warnOfImagesOnBase warns that PVE 9.3 creates no volume group on a LUN that guests could use. The plan cannot see
+// whether the LUN already has the group, which PVE accepts.
+func warnOfImagesOnBase(ctx context.Context, c *objects.Change, base string, at path.Path) {
+	if version, err := c.Client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 3) {
+		return
+	}
+	name, _, _ := strings.Cut(base, ":")
+	target, _ := c.Client.View.Planned().Object(ctx, proxmox.StoragesPath, "storage", name) // The apply reports a missing one.
+	if slices.Contains(codec.SplitList(target["content"]), "images") {
+		c.Diags.AddAttributeWarning(at, "The apply fails unless the LUN already has the volume group",
+			`Set content = ["none"] on storage `+name+", if no guest uses its LUNs directly. Proxmox VE creates no volume group on a target that offers images, which is the default.")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
 
@@ -74,7 +75,7 @@ func (a *vmApply) checkAttachedFree(ctx context.Context) error {
 func (a *vmApply) createFromSource(ctx context.Context) error {
 	switch {
 	case guests.IsRestored(a.Plan):
-		return a.Creation.Restore(ctx, storageRule(a.Job).OfClone())
+		return a.Creation.Restore(ctx, storageRule(a.Job).OfClone(), proxmox.RootCredentials{})
 	case vmmodel.IsClone(a.Plan):
 		return a.clone(ctx)
 	}

@@ -156,6 +156,7 @@ func objectSamples(t *testing.T, f files) map[string]sample {
 		"sdn_vnet.tag":   {required: true}, "sdn_vnet.alias": of("First", "Second"), "sdn_vnet.zone": of("lab", "other").after(post("/cluster/sdn/zones", "zone=other", "type=vlan", "bridge=vmbr1")),
 		"sdn_subnet.cidr": of("10.7.0.0/24", "10.7.0.0/23"), "sdn_subnet.gateway dhcp_dns_server": of("10.7.0.1", "10.7.0.2"), "dns_zone_prefix": of("one", "two"),
 		"pool_storage.pool": of("prod/web", "prod"), "pool_storage.storage": of("local-lvm", "local"),
+		"pool_vnet.pool": of("prod", "terraform"), "pool_vnet.vnet": of("web/20", "web"),
 		"sdn_subnet.vnet":   of("web", "db").after(post("/cluster/sdn/vnets", "vnet=db", "zone=front")),
 		"dhcp_ranges":       of([]any{o{"first": "10.7.0.10", "last": "10.7.0.20"}}, []any{o{"first": "10.7.0.30", "last": "10.7.0.40"}}),
 		"dhcp_ranges.first": of("10.7.0.10", "10.7.0.11"), "dhcp_ranges.last": of("10.7.0.20", "10.7.0.21"),

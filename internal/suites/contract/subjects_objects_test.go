@@ -16,6 +16,7 @@ var objectReads = map[string][]string{
 	"acl": {"/access/acl"}, "group": {"/access/groups"}, "pool": {"/pools"}, "realm": {"/access/domains/{realm}"}, "role": {"/access/roles"},
 	"user": {"/access/users?full=1"}, "user_token": {"/access/users?full=1"},
 	"pool_storage":      {"/pools?poolid=prod/web", "/pools?poolid=prod"},
+	"pool_vnet":         {"/pools?poolid=prod", "/pools?poolid=terraform"},
 	"network_interface": {"/nodes/{node}/network"},
 	"sdn_zone":          {"/cluster/sdn/zones"}, "sdn_controller": {"/cluster/sdn/controllers"}, "sdn_vnet": {"/cluster/sdn/vnets"},
 	"sdn_fabric": {objecttest.FabricsPath}, "sdn_fabric_node": {"/cluster/sdn/fabrics/all"},

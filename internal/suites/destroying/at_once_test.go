@@ -142,7 +142,7 @@ func objectConfig(t *testing.T, lab *protocol.Lab, course objecttest.Course, i i
 		own = object{"user_id": fmt.Sprintf("ann%d@pve", i)}
 	case "acl":
 		own = object{"path": fmt.Sprint("/pool/web", i)}
-	case "pool_storage":
+	case "pool_storage", "pool_vnet":
 		own = object{"pool": fmt.Sprint("web", i)}
 		objecttest.Post(t, lab, "/pools", byhand.Params{"poolid": own["pool"]})
 	case "backup_job":

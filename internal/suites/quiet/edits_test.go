@@ -45,6 +45,7 @@ var typeEdits = map[string]assignment{
 	"proxmox_pci_mapping":          commented,
 	"proxmox_pool":                 commented,
 	"proxmox_pool_storage":         {"storage", `"local-zfs"`},
+	"proxmox_pool_vnet":            {"vnet", `"web/*"`},
 	"proxmox_realm":                commented,
 	"proxmox_realm_sync":           {"triggers", `{ run = "2" }`},
 	"proxmox_replication_job":      commented,

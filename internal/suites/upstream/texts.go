@@ -102,7 +102,7 @@ var watched = map[string][]text{
 		{"textExists", `"Security group '$name' already exists"`},
 		{"textExists", `"address '$cidr' already exists"`},
 		{"textExists", `"alias '$param->{name}' already exists"`},
-		{"textVNetNotApplied", `"invalid vnet specified"`},
+		{"textVNetNotApplied", `"could not find vnet '$vnetid'"`},
 	},
 	"pve-guest-common": {
 		{"textNotFound, textNoConfig", `"Configuration file '$cfspath' does not exist\n"`},

@@ -92,6 +92,8 @@ type Update struct {
 	Runs bool
 	// IsReconfigured is set if the guest's configuration in PVE or its system changes, and not only the provider's settings.
 	IsReconfigured bool
+	// WritesMarker is set if the guest lacks its ownership marker, and gets it.
+	WritesMarker bool
 	// Failback is nil unless ha.failback is configured, and Group is "" unless ha.group is.
 	Failback *bool
 	Group    string

@@ -35,6 +35,13 @@ func DNSName() validator.String {
 	return matching("a DNS name: letters, digits and hyphens, with dots between labels", dnsName.MatchString)
 }
 
+// DNSNames accepts DNS names that are separated by single spaces.
+func DNSNames() validator.String {
+	return matching("a DNS name: letters, digits and hyphens, with dots between labels; or several, separated by single spaces", func(text string) bool {
+		return !slices.ContainsFunc(strings.Split(text, " "), func(name string) bool { return !dnsName.MatchString(name) })
+	})
+}
+
 // NodeName accepts the name of a node: one DNS label.
 func NodeName() validator.String {
 	return matching("a node's name: letters, digits and inner hyphens", nodeName.MatchString)

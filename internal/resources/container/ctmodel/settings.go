@@ -60,13 +60,13 @@ var Table = &settings.Group{
 			ByName: true, Secrecy: settings.Masked,
 			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +
 				"An image's value that was replaced when the container was created or reinstalled does not return. " +
-				"Do not put secrets here: they are stored in the container's configuration.",
+				"A token without `VM.Config.Options` cannot read them, and sees no drift. Do not put secrets here: they are stored in the container's configuration.",
 		},
 		{
 			Name: "ssh_keys", Source: settings.Local, Absent: types.ListNull(types.StringType),
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey()}},
 			Doc: "Public SSH keys for root inside the container. An entry may contain several keys, one per line, with blank lines and comments. " +
-				"They are set only when the container is created or reinstalled, and cannot be read back.",
+				"They are set only when the container is created or reinstalled, and cannot be read back. A clone cannot set them, and a container that is created from a backup needs Proxmox VE 9.3.",
 		},
 		{
 			Name: "password_wo", Source: settings.Secret,

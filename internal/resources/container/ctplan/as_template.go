@@ -88,9 +88,9 @@ func checkTemplateStorages(ctx context.Context, c *guestplan.Change, f *guestpla
 	wanted := storagesOf(c)
 	storages, _ := c.Client.View.Storages(ctx, c.Node) // The storage check reports any error.
 	for _, storage := range storages {
-		if at, used := wanted[storage.Storage]; used && storage.Features().Thick {
+		if at, used := wanted[storage.Storage]; used && storage.Features().Thick && !mayBeSince93(ctx, c) {
 			f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Storage %s cannot hold a container template", storage.Storage),
-				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory.", storage.Type)))
+				fmt.Sprintf("It is of type %s. Choose LVM-thin, ZFS, Ceph or a directory, or upgrade the node to 9.3, where such a template has full clones.", storage.Type)))
 		}
 	}
 }

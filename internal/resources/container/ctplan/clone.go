@@ -55,7 +55,7 @@ func knowsSource(c *guestplan.Change) bool {
 
 // checkCloned rejects settings that conflict with cloning or restoring, because they need an OS
 // template.
-func checkCloned(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
+func checkCloned(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if settings.IsTrue(c.Config.Values["linked_clone"]) && c.Creates() && !ctmodel.IsClone(c.Config) {
 		f.AddAttributeError(settings.At("linked_clone"), "A linked clone needs clone_from", "Set clone_from to a container template's vmid, or remove linked_clone.")
 	}
@@ -68,15 +68,31 @@ func checkCloned(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	if ctmodel.IsClone(c.Config) && !settings.IsNull(c.Config.Values["reinstall"]) {
 		f.AddAttributeError(settings.At("reinstall"), "Cannot use reinstall with clone_from", "A reinstall unpacks an OS template. Set template instead of clone_from, or remove reinstall.")
 	}
-	remedy := "Remove the attribute."
+	remedy := "Remove the attribute, or upgrade the node to 9.3, which also sets them in a restore."
 	if ctmodel.IsClone(c.Config) {
 		remedy = "Remove the attribute, and let a script in setup add keys to /root/.ssh/authorized_keys, or set the password with chpasswd."
 	}
 	for _, name := range []string{"ssh_keys", "password_wo"} {
-		if c.Creates() && !settings.IsNull(c.Config.Values[name]) {
+		if !c.Creates() || settings.IsNull(c.Config.Values[name]) {
+			continue
+		}
+		if !guests.IsRestored(c.Config) || !mayBeSince93(ctx, c) {
 			f.AddAttributeError(settings.At(name), "A cloned or restored container cannot set "+name, "Proxmox VE sets credentials only when it unpacks an OS template. A clone or a restored container keeps the credentials of its source. "+remedy)
 		}
 	}
+}
+
+// mayBeSince93 reports whether the container's node has PVE 9.3, or cannot be asked before the apply repeats the plan.
+func mayBeSince93(ctx context.Context, c *guestplan.Change) bool {
+	if c.Client == nil {
+		return true
+	}
+	if c.Node == "" {
+		version, _ := c.Client.Cluster.Version(ctx) // An unread version counts as an older one.
+		return version.AtLeast(9, 3)
+	}
+	version, _ := c.Client.View.NodeVersion(ctx, c.Node)
+	return version.AtLeast(9, 3)
 }
 
 // Resolve reads the container that a new one is cloned from, and plans the node if that follows from it.

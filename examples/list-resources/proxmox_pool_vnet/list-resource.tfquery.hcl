@@ -1,0 +1,3 @@
+list "proxmox_pool_vnet" "all" {
+  provider = proxmox
+}

@@ -1,0 +1,4 @@
+import {
+  to = proxmox_pool_vnet.web
+  id = "terraform:web"
+}
