@@ -6,11 +6,11 @@ const thisResource = "this resource"
 var simulatedOnly = map[string]string{
 	"resources/proxmox_vm": "ARM nodes, `replication` on OpenZFS, parts of `rolling_update`, " +
 		"`ms_cert` on a running VM, `lun` with a real iSCSI session, `agent.sync_time_on_resume`, and `ha.auto_rebalance`",
-	"resources/proxmox_container":            "`replication` and volumes on OpenZFS, parts of `rolling_update`, OCI images, ARM, and Ceph RBD through the kernel",
+	"resources/proxmox_container":            "`replication` and volumes on OpenZFS, parts of `rolling_update`, OCI images, ARM, templates on thick LVM, and Ceph RBD through the kernel",
 	"resources/proxmox_template":             "moving a template, ARM, and `customize` with a distribution other than Debian 13",
 	"resources/proxmox_image":                "OCI images",
 	"resources/proxmox_seed_iso":             "answer files for installers",
-	"resources/proxmox_storage":              "`encryption_key_wo` with a real Proxmox Backup Server, `snapshot_as_volume_chain` on LVM or under a running VM, iSCSI sessions, `managed_multipath`, and the content types of Proxmox VE 9.3",
+	"resources/proxmox_storage":              "`encryption_key_wo` with a real Proxmox Backup Server, `snapshot_as_volume_chain` on LVM or under a running VM, iSCSI sessions, `managed_multipath`, `lvm.discard_removed`, and the content types of Proxmox VE 9.3",
 	"resources/proxmox_ceph_fs":              "several nodes, and mounts through the kernel",
 	"resources/proxmox_ceph_mds":             "several nodes",
 	"resources/proxmox_zfs_pool":             thisResource,
@@ -21,7 +21,7 @@ var simulatedOnly = map[string]string{
 	"resources/proxmox_cluster_options":      "HA's automatic balancing, `token_policy`, `next_id.unique` and `next_id.enforce`",
 	"resources/proxmox_user_token":           "token policies",
 	"resources/proxmox_fence_action":         "`refence` with `require_durable`",
-	"resources/proxmox_replication_job":      "replication on OpenZFS, and removing a job whose target is down",
+	"resources/proxmox_replication_job":      "replication on OpenZFS, `freeze_fs`, and removing a job whose target is down",
 	"resources/proxmox_backup_job":           "the values that need Proxmox VE 9.3, and Proxmox Backup Server",
 	"resources/proxmox_acme_account":         "external account binding, and a public certificate authority",
 	"resources/proxmox_acme_plugin":          "a real DNS challenge",
