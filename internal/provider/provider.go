@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -157,8 +158,10 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.Endpoint, data.PreviousCluster = options.Endpoint, settings.previousCluster.value
 	cluster := &connectedCluster{client: client, previous: data.PreviousCluster, timeout: data.Timeouts.Read, destroys: data.Command.Destroys}
 	cluster.trusted = trustedCAs(options.Connection)
-	cluster.status, cluster.statusErr = client.StatusAtLogin(ctx)
+	var reads sync.WaitGroup // They follow the login, so that PVE logs rejected credentials only once.
+	reads.Go(func() { cluster.status, cluster.statusErr = client.StatusAtLogin(ctx) })
 	cluster.authority, cluster.caErr = client.CAAtLogin(ctx)
+	reads.Wait()
 	if nodes := cluster.status.Nodes; data.Defaults.Node == "" && len(nodes) == 1 {
 		data.Defaults.Node = nodes[0].Name
 	}
