@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/sharedread"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 	"terraform-provider-proxmox/internal/runfacts"
 )
@@ -109,6 +110,10 @@ func (v *View) dropsWrites(ctx context.Context, copied Copy, storage, plugin str
 // ProveCopy returns a [*DamagedCopyError] unless a copy is proven to be whole. Call it before the copy replaces data.
 // It makes one call for each storage that may drop its writes.
 func (c *Client) ProveCopy(ctx context.Context, copied Copy) error {
+	return c.judgeCopy(ctx, copied, c.currentUsage)
+}
+
+func (c *Client) judgeCopy(ctx context.Context, copied Copy, usage func(context.Context, nodeStorage) (NodeStorage, error)) error {
 	var unread error
 	lastFull := &runfacts.Of[copyTargets](c.Facts).lastFull
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(copied.Storages))) {
@@ -116,7 +121,7 @@ func (c *Client) ProveCopy(ctx context.Context, copied Copy) error {
 			continue
 		}
 		place := nodeStorage{copied.Node, name}
-		storage, err := c.currentUsage(ctx, place)
+		storage, err := usage(ctx, place)
 		if storage.Shared {
 			place.node = ""
 		}
@@ -141,7 +146,7 @@ func (c *Client) CheckCopy(ctx context.Context, copied Copy) error {
 	if isAfter(&targets.lastTimeout, copied.Node, c.Clock.Now().Add(-slowStoragesTTL)) {
 		return nil // The run has warned of this node, and each further request would block one of its workers.
 	}
-	err := c.ProveCopy(wire.WithoutTimeoutRetry(ctx), copied)
+	err := c.judgeCopy(wire.WithoutTimeoutRetry(ctx), copied, c.sharedUsage)
 	damaged, isDamaged := errors.AsType[*DamagedCopyError](err)
 	switch {
 	case !isDamaged || damaged.Unread == nil:
@@ -167,6 +172,15 @@ func (s NodeStorage) hasRunFull() bool {
 		return s.Avail <= 0
 	}
 	return codec.Size(s.Avail) < LeastRoom
+}
+
+var usageReads runfacts.Map[nodeStorage, *sharedread.Flight[NodeStorage]]
+
+// sharedUsage is [Client.currentUsage] with one read for all copies that have ended before it begins. The node forks
+// several processes for each.
+func (c *Client) sharedUsage(ctx context.Context, place nodeStorage) (NodeStorage, error) {
+	flight, _ := usageReads.Claim(c.Facts, place, &sharedread.Flight[NodeStorage]{})
+	return flight.Do(ctx, func(ctx context.Context) (NodeStorage, error) { return c.currentUsage(ctx, place) })
 }
 
 // currentUsage asks a node for the usage of a storage. The node probes all storages that pass the content filter, so the

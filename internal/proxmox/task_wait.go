@@ -65,7 +65,10 @@ func (s *TaskService) Wait(ctx context.Context, upid codec.UPID, o WaitOptions) 
 	w := &waiter{tasks: s, watch: s.c.watches.of(upid.Node), upid: upid, WaitOptions: o, start: now, lastLog: now, lastReport: now}
 	defer s.c.View.dropTask(upid)
 	defer w.watch.setWatched(w, false)
-	if w.watch.isSlow(upid.Type) {
+	if upid.Type == taskCreateContainer { // It unpacks a whole system, and each status call takes CPU time from that.
+		w.watch.setWatched(w, true)
+	}
+	if upid.Type == taskCreateContainer || w.watch.isSlow(upid.Type) {
 		if err := w.rest(ctx); err != nil {
 			return TaskResult{}, &apierrors.InterruptedError{UPID: upid, Err: err}
 		}

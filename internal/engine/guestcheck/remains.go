@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // checkRemains checks whether a deleted guest has left an HA resource, replication jobs or volumes under the configured
@@ -52,7 +53,8 @@ func warnOfEarlierBackups(ctx context.Context, c *guestplan.Change, f *guestplan
 	backup := c.Config.Values[guestschema.RestoreFromName]
 	mayBeRecovered := settings.IsUnknown(backup) || proxmox.BackupVMID(settings.TextOf(backup)) == strconv.Itoa(vmid)
 	isSuccessor := c.FollowsDestroy || c.OldVMID() == vmid
-	if mayBeRecovered || isSuccessor || c.Data.Command.Destroys {
+	isOfNoUse := c.Data.Command.Destroys || handover.IsRepeated(ctx)
+	if mayBeRecovered || isSuccessor || isOfNoUse {
 		return
 	}
 	if backups := c.Client.View.BackupsByVMID(ctx)[vmid]; len(backups) > 0 {
