@@ -46,6 +46,8 @@ var unmanagedVerbs = []PowerVerb{VerbStart, VerbStop, VerbShutdown}
 type PowerCommand struct {
 	Verb PowerVerb
 	VMID int
+	// Node is where a VM was last seen, or "".
+	Node string
 	// UID is the UID that the ownership marker must have, or "" to accept any marker.
 	UID string
 	// AllowUnmanaged allows starting, stopping and shutting down an unmanaged VM that the provider is allowed to fence.
@@ -55,7 +57,7 @@ type PowerCommand struct {
 
 // guest returns the identity of the VM that the command is for.
 func (p PowerCommand) guest() proxmox.Guest {
-	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, UID: p.UID}
+	return proxmox.Guest{Kind: guestconfig.KindVM, VMID: p.VMID, Node: p.Node, UID: p.UID}
 }
 
 func (p PowerCommand) report(format string, a ...any) {

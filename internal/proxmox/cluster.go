@@ -11,11 +11,16 @@ import (
 
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/sharedread"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // ClusterService reads cluster-wide information.
-type ClusterService struct{ c *Client }
+type ClusterService struct {
+	c *Client
+	// lists shares the reads of [ClusterService.AllGuests].
+	lists sharedread.Flight[[]Resource]
+}
 
 // Version is a PVE version.
 type Version struct {

@@ -57,7 +57,7 @@ func (s *ContainerService) Create(ctx context.Context, r CreateRequest) (codec.U
 	} {
 		setNonEmpty(params, name, value)
 	}
-	defer s.c.View.dropFor(r.Node, r.VMID)
+	defer s.c.View.dropGuest(r.Node, r.VMID)
 	upid, err := s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindContainer)), params)
 	grant{kind: s.kind, node: r.Node, vmid: r.VMID}.record(ctx, Write{Op: OpCreate, Update: ConfigUpdate{Set: r.Settings}}, err)
 	return upid, err

@@ -66,10 +66,16 @@ func (o *Owned) spendOn(scope FirewallScope) (FirewallScope, grant, error) {
 // Marked returns the identity of the managed guest with a VMID. It returns an [*OwnershipError]
 // unless the guest is in range and has this provider's marker.
 func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Guest, error) {
-	guest := Guest{Kind: kind, VMID: vmid}
+	return g.Identify(ctx, Guest{Kind: kind, VMID: vmid})
+}
+
+// Identify is [Gate.Marked] for a caller that may know which UID to expect, which saves a check of the quorum if the
+// guest has it. The result has the UID that was found.
+func (g *Gate) Identify(ctx context.Context, guest Guest) (Guest, error) {
 	if err := g.CheckRange(guest); err != nil {
 		return Guest{}, err
 	}
+	guest.Node = g.c.View.LikelyNode(guest.VMID)
 	s, err := g.Observe(ctx, guest)
 	if err != nil {
 		return Guest{}, err
@@ -82,7 +88,7 @@ func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Gue
 		return Guest{}, g.Refusal(guest, s)
 	}
 	return Guest{
-		Kind: kind, VMID: vmid, Node: s.node, UID: marker.UID,
+		Kind: guest.Kind, VMID: guest.VMID, Node: s.node, UID: marker.UID,
 		SMBIOSUUID: s.config.SMBIOSUUID(), CTime: s.config.CTime(), MACs: s.config.MACs(),
 	}, nil
 }

@@ -132,7 +132,7 @@ func TestFirewallPermissions(t *testing.T) {
 func TestGateMarked(t *testing.T) {
 	t.Parallel()
 	here := pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "web")})
-	c := script(t, here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})), here,
+	c := script(t, here, pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000})),
 		pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDA, VMID: 10000}, "description", "nobody's")))
 	guest, err := c.Gate.Marked(t.Context(), guestconfig.KindVM, 10000)
 	if err != nil || guest.UID != pvetest.UIDA || guest.Node != "pve1" || guest.SMBIOSUUID != pvetest.UUID {

@@ -234,8 +234,8 @@ func (s *GuestService) Clone(ctx context.Context, r CloneRequest) (codec.UPID, e
 		setNonEmpty(params, name, value)
 	}
 	setLimit(params, r.LimitKiB)
-	defer s.c.View.dropFor(r.TemplateNode, r.NewID)
-	defer s.c.View.dropFor(r.Target, r.NewID)
+	defer s.c.View.dropGuest(r.TemplateNode, r.NewID)
+	defer s.c.View.dropGuest(r.Target, r.NewID)
 	return s.c.startTask(ctx, http.MethodPost, s.path(r.TemplateNode, r.Template, "clone"), params)
 }
 
@@ -303,7 +303,7 @@ func (s *GuestService) Restore(ctx context.Context, r RestoreRequest) (codec.UPI
 		params.Set(key, value)
 	}
 	setLimit(params, r.LimitKiB)
-	defer s.c.View.dropFor(r.Node, r.VMID)
+	defer s.c.View.dropGuest(r.Node, r.VMID)
 	upid, err := s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(s.kind)), params)
 	if len(r.Settings) > 0 {
 		grant{kind: s.kind, node: r.Node, vmid: r.VMID}.record(ctx, Write{Op: OpCreate, Update: ConfigUpdate{Set: r.Settings}}, err)

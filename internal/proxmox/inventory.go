@@ -48,11 +48,12 @@ type Capacity struct {
 	Memory     codec.Size
 }
 
-// The cache keys of the nodes' sizes, and of the storages' free space and types: see [partOfInventory].
+// The cache keys of the nodes' sizes, and of the storages' free space, types and sharing: see [partOfInventory].
 var (
 	capacitiesKey   = viewKey[map[string]Capacity]{viewID{what: "capacities", ttl: time.Hour}}
 	freeKey         = viewKey[map[nodeStorage]codec.Size]{viewID{what: "free space"}}
 	storageTypesKey = viewKey[map[string]storageType]{viewID{what: "storage types", ttl: time.Hour}}
+	sharingKey      = viewKey[map[string]bool]{viewID{what: "shared storages"}}
 )
 
 // partOfInventory returns a part of the resource list that is also cached under a key of its own. It outlasts the list,
@@ -148,6 +149,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 	cacheValue(c.View, capacitiesKey, found.capacities)
 	cacheValue(c.View, freeKey, found.free)
 	cacheValue(c.View, storageTypesKey, storageTypes)
+	cacheValue(c.View, sharingKey, found.shared)
 	c.View.members.Store(new(found.nodes))
 	nodes.addUnlisted(found.Guests)
 	if wire.NeedOf(ctx) == wire.NeedsNothing && !nodes.majorityOnline() {

@@ -60,8 +60,14 @@ func (c *Client) withQuorum(ctx context.Context) context.Context {
 }
 
 // AllGuests lists the guests that the token can see, for a caller that relies on there being no other.
+// Concurrent callers share a read, but never one that began before their call.
 func (s *ClusterService) AllGuests(ctx context.Context) ([]Resource, error) {
-	return s.Resources(s.c.withQuorum(ctx), "vm")
+	list := func(ctx context.Context) ([]Resource, error) { return s.Resources(s.c.withQuorum(ctx), "vm") }
+	if wire.NeedOf(ctx) != wire.NeedsNothing { // A longer proof has demands of its own.
+		return list(ctx)
+	}
+	guests, err := s.lists.Do(ctx, list)
+	return slices.Clone(guests), err
 }
 
 // Resources lists the resources that the token can see, of one kind ("vm", "node", "storage",
@@ -91,6 +97,9 @@ func (s *ClusterService) Resources(ctx context.Context, kind string) ([]Resource
 			each.name, each.template = each.Name, bool(each.Template)
 			resources = append(resources, each.Resource)
 		}
+	}
+	if hasGuests := kind == "" || kind == "vm"; hasGuests && err == nil {
+		s.c.View.rememberPlaces(resources)
 	}
 	return resources, err
 }

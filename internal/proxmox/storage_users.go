@@ -12,6 +12,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // VolumeUser is a VM whose configuration refers to a volume.
@@ -58,42 +59,39 @@ const drivesTTL = 5 * time.Second
 // read again if it refers to the volume or is locked, and this client's own changes are seen
 // immediately.
 func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string) ([]VolumeUser, error) {
-	ctx = s.c.withQuorum(ctx)
-	guests, err := s.c.Cluster.Resources(ctx, "vm")
+	quorate := s.c.withQuorum(ctx) // It begins before the list, so that the list's check of the quorum serves it too.
+	guests, err := s.c.Cluster.AllGuests(ctx)
 	if err != nil {
 		return nil, err
 	}
+	cacheValue(s.c.View, searchedGuestsKey, guests)
 	inventory := &volumeSearch{c: s.c, volid: volid}
 	if !shared {
 		inventory.node = node
 	}
-	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
-		reachesVolume := shared || guest.Node == node
-		return guest.Type != string(guestconfig.KindVM) || !reachesVolume
-	})
-	readEach(guests, func(guest Resource) { inventory.checkVM(ctx, guest) })
+	readEach(vmsThatReach(guests, node, shared), func(guest Resource) { inventory.checkVM(quorate, guest) })
 	return inventory.result()
 }
 
 // SnapshotUsers describes the snapshots of VMs that refer to a volume, sorted. As with
 // [StorageService.VolumeUsers], guests that the token may not read are left out, and the
-// response of a VM without such a snapshot is reused for five seconds.
+// response of a VM without such a snapshot is reused for five seconds. So is that method's list of guests.
 func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNodes bool, volid string) ([]string, error) {
-	ctx = s.c.withQuorum(ctx)
-	guests, err := s.c.Cluster.Resources(ctx, "vm")
+	ctx = wire.RequireRecentQuorum(ctx)
+	guests, isCached := cached(s.c.View, searchedGuestsKey)
+	var err error
+	if !isCached {
+		guests, err = s.c.Cluster.AllGuests(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
-	guests = slices.DeleteFunc(guests, func(guest Resource) bool {
-		reachesVolume := onAllNodes || guest.Node == node
-		return guest.Type != string(guestconfig.KindVM) || !reachesVolume
-	})
 	var (
 		mu    sync.Mutex
 		users []string
 		errs  []error
 	)
-	readEach(guests, func(guest Resource) {
+	readEach(vmsThatReach(guests, node, onAllNodes), func(guest Resource) {
 		read := func(ctx context.Context) (map[string][]string, error) {
 			return s.c.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
 		}
@@ -113,6 +111,17 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 	})
 	slices.Sort(users)
 	return users, errors.Join(errs...)
+}
+
+// searchedGuestsKey has the list of the latest [StorageService.VolumeUsers].
+var searchedGuestsKey = viewKey[[]Resource]{viewID{what: "searched guests", ttl: drivesTTL}}
+
+// vmsThatReach selects the VMs that can refer to a volume of a node.
+func vmsThatReach(guests []Resource, node string, isShared bool) []Resource {
+	return slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool {
+		reachesVolume := isShared || guest.Node == node
+		return guest.Type != string(guestconfig.KindVM) || !reachesVolume
+	})
 }
 
 func snapshotsKey(node string, vmid int) viewKey[map[string][]string] {

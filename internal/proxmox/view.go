@@ -252,25 +252,35 @@ func cacheValue[T any](v *View, key viewKey[T], value T) {
 // Drop invalidates the live statuses and configurations of a node's guests after a change, along
 // with the cluster-wide guest, HA and replication lists. A read in progress still serves its
 // current waiters, but no later callers.
-func (v *View) Drop(node string) { v.drop(node, false) }
+func (v *View) Drop(node string) {
+	v.dropLists(node, false)
+	v.dropConfigs(node)
+}
 
-// drop implements [View.Drop]. ofNewGuest is set if the changed guest is one that this process creates.
-func (v *View) drop(node string, ofNewGuest bool) {
+// dropLists is the part of [View.Drop] for the lists. ofNewGuest is set if the changed guest is one that this process creates.
+func (v *View) dropLists(node string, ofNewGuest bool) {
 	keepsLists := ofNewGuest && v.c.IDs.CreatesInParallel()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for key, entry := range v.entries {
 		read := key.of()
-		isLiveOrConfig := read.what == "live" || read.what == "config"
-		ofNode := read.node == node && isLiveOrConfig && v.sources[key] == 0
-		isList := read.what == "guests" || (ofNode && read.what == "live")
+		isList := read.what == "guests" || (read.node == node && read.what == "live")
 		switch {
 		case isList && keepsLists:
 			entry.isOutdated = true
-		case isList, ofNode, read.what == "ha", read.what == "replication":
+		case isList, read.what == "ha", read.what == "replication":
 			delete(v.entries, key)
 		}
 	}
+}
+
+// dropConfigs invalidates the configurations of a node's guests, except those that are being cloned.
+func (v *View) dropConfigs(node string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	maps.DeleteFunc(v.entries, func(key anyKey, _ *viewEntry) bool {
+		return key.of().what == "config" && key.of().node == node && v.sources[key] == 0
+	})
 }
 
 // KeepSource keeps a guest's cached configuration through the changes of other guests while it is being
@@ -291,10 +301,10 @@ func (v *View) KeepSource(kind guestconfig.Kind, node string, vmid int) (release
 	}
 }
 
-// dropGuest is like [View.Drop], and also invalidates the changed guest's drives and snapshots, and its
-// configuration even while it is being cloned.
+// dropGuest invalidates the lists, and all that was read of one changed guest, even while it is being cloned. The other
+// guests' configurations stay, or each scan of them in an apply would read them again.
 func (v *View) dropGuest(node string, vmid int) {
-	v.dropFor(node, vmid)
+	v.dropLists(node, v.c.IDs.IsOurs(vmid))
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.entries, configKey(guestconfig.KindVM, node, vmid))
@@ -306,10 +316,15 @@ func (v *View) dropGuest(node string, vmid int) {
 // dropTask is [View.Drop] after a task, whose ID is usually its guest's VMID. Values read while the
 // task ran may be stale.
 func (v *View) dropTask(upid codec.UPID) {
-	if upid.Type == taskClone || upid.Type == taskCloneContainer {
-		v.drop(upid.Node, v.c.IDs.isOurTask(upid)) // The ID is that of the source.
-	} else {
-		vmid, _ := strconv.Atoi(upid.ID)
+	vmid, _ := strconv.Atoi(upid.ID)
+	switch upid.Type {
+	case taskClone, taskCloneContainer: // The ID is that of the source.
+		v.dropLists(upid.Node, v.c.IDs.isOurTask(upid))
+		v.dropConfigs(upid.Node)
+	case "qmmove", "move_volume": // The volume may have gone to another guest.
+		v.dropGuest(upid.Node, vmid)
+		v.dropConfigs(upid.Node)
+	default:
 		v.dropGuest(upid.Node, vmid)
 	}
 	if slices.Contains(slices.Concat(createTaskTypes[guestconfig.KindVM], createTaskTypes[guestconfig.KindContainer]), upid.Type) && !v.coversNewGuests() {

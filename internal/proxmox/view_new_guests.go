@@ -28,9 +28,6 @@ func (e *viewEntry) serves(ctx context.Context, now time.Time) bool {
 	return ctx.Value(ignoresNewKey{}) != nil && now.Sub(e.start) < outdatedTTL
 }
 
-// dropFor is [View.Drop] after a call that creates or changes one guest.
-func (v *View) dropFor(node string, vmid int) { v.drop(node, v.c.IDs.IsOurs(vmid)) }
-
 // InventoryToCreate returns the list from which a create learns the guests of others, and the reserved VMIDs.
 func (a *Allocator) InventoryToCreate(ctx context.Context) (Inventory, error) {
 	if a.c.options.ReservationPool == "" { // Otherwise each create changes the reservations.

@@ -58,7 +58,7 @@ func (s *VMService) Create(ctx context.Context, r CreateVMRequest) (codec.UPID, 
 		params.Set(key, value)
 	}
 	setNonEmpty(params, "pool", r.Pool)
-	defer s.c.View.dropFor(r.Node, r.VMID)
+	defer s.c.View.dropGuest(r.Node, r.VMID)
 	upid, err := s.c.startTask(ctx, http.MethodPost, at("nodes", r.Node, string(guestconfig.KindVM)), params)
 	grant{kind: s.kind, node: r.Node, vmid: r.VMID}.record(ctx, Write{Op: OpCreate, Update: ConfigUpdate{Set: r.Settings}}, err)
 	return upid, err

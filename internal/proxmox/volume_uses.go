@@ -15,11 +15,25 @@ import (
 // SharesStorage is like [View.IsShared], but prefers the cluster's resource list, which does not
 // make the node probe its storages.
 func (v *View) SharesStorage(ctx context.Context, node, storage string) (bool, error) {
-	found, err := v.Inventory(IgnoringNewGuests(ctx))
-	if isShared, listed := found.shared[storage]; err != nil || listed {
+	sharing, err := v.sharing(ctx)
+	if isShared, listed := sharing[storage]; err != nil || listed {
 		return isShared, err
 	}
 	return v.IsShared(ctx, node, storage)
+}
+
+// sharing reports for each storage in the cluster's resource list whether it is shared.
+func (v *View) sharing(ctx context.Context) (map[string]bool, error) {
+	return partOfInventory(ctx, v, sharingKey, func(i Inventory) map[string]bool { return i.shared })
+}
+
+// areLocal reports whether all volumes are known to be on storages that are not shared.
+func (v *View) areLocal(ctx context.Context, volids []string) bool {
+	sharing, _ := v.sharing(ctx) // A storage that is not listed may be shared.
+	return !slices.ContainsFunc(volids, func(volid string) bool {
+		isShared, isListed := sharing[codec.Disk{Volume: volid}.Storage()]
+		return isShared || !isListed
+	})
 }
 
 // DiskListing is what a storage reports about a VM's volume.
@@ -83,6 +97,14 @@ func (v *View) SnapshotsByVolume(ctx context.Context, kind guestconfig.Kind, nod
 	})
 }
 
+// SnapshotVolumes is the cached form of [GuestService.SnapshotVolumes]. The result is shared and must not be modified.
+func (v *View) SnapshotVolumes(ctx context.Context, guest Guest, snapshot Snapshot) ([]string, error) {
+	key := viewKey[[]string]{viewID{what: "snapshot", node: guest.Node, id: fmt.Sprint(guest.VMID, " ", snapshot.Name, " ", snapshot.Time)}}
+	return shared(ctx, v, key, func(ctx context.Context) ([]string, error) {
+		return v.c.Guests(guest.GuestKind()).SnapshotVolumes(ctx, guest.Node, guest.VMID, snapshot.Name)
+	})
+}
+
 // ForeignUse is a volume of one guest in a slot of another.
 type ForeignUse struct {
 	Volume, Slot string
@@ -100,18 +122,41 @@ func (u ForeignUse) String() string {
 // Volumes are deleted on its word, so it must not last for a whole apply.
 const foreignUsesTTL = 2 * time.Minute
 
-// ForeignUses returns where other guests have attached the volumes of a guest. All guests are read
-// once for all callers. Those that cannot be read are omitted.
+// useSurvey is what the guests of one node, or of all nodes, have attached.
+type useSurvey struct {
+	// byOwner has the uses of other guests' volumes, by the owner's VMID.
+	byOwner map[int][]ForeignUse
+	// isLocal is set for the guests whose volumes no other node can reach.
+	isLocal map[int]bool
+}
+
+// allNodes stands for the node of a [useSurvey] of the whole cluster.
+const allNodes = ""
+
+// ForeignUses returns where other guests have attached the volumes of a guest. The guests are read once for all
+// callers, and only those of its node if it has no shared volume. Those that cannot be read are omitted.
 func (v *View) ForeignUses(ctx context.Context, owner int) ([]ForeignUse, error) {
-	uses, err := v.usesByName(ctx, owner)
+	node, err := v.Locate(ctx, owner)
+	if err != nil {
+		return nil, err
+	}
+	survey, err := v.surveyUses(ctx, node)
+	if err == nil && !survey.isLocal[owner] {
+		survey, err = v.surveyUses(ctx, allNodes)
+	}
 	// A volume that its owner does not refer to outlives it.
-	return slices.DeleteFunc(uses, func(use ForeignUse) bool { return use.ownedOn == "" || !v.reaches(ctx, use, use.ownedOn) }), err
+	return slices.DeleteFunc(slices.Clone(survey.byOwner[owner]), func(use ForeignUse) bool { return use.ownedOn == "" || !v.reaches(ctx, use, use.ownedOn) }), err
 }
 
 // ForeignUsesOf is like [View.ForeignUses] for some of a VMID's volumes that a node has, whether or
 // not their owner refers to them.
 func (v *View) ForeignUsesOf(ctx context.Context, node string, owner int, volids []string) ([]ForeignUse, error) {
-	uses, err := v.usesByName(ctx, owner)
+	scope := allNodes
+	if v.areLocal(ctx, volids) {
+		scope = node
+	}
+	survey, err := v.surveyUses(ctx, scope)
+	uses := slices.Clone(survey.byOwner[owner])
 	return slices.DeleteFunc(uses, func(use ForeignUse) bool { return !slices.Contains(volids, use.Volume) || !v.reaches(ctx, use, node) }), err
 }
 
@@ -126,16 +171,17 @@ func (v *View) reaches(ctx context.Context, use ForeignUse, node string) bool {
 	return isShared || err != nil
 }
 
-func (v *View) usesByName(ctx context.Context, owner int) ([]ForeignUse, error) {
-	byOwner, err := shared(ctx, v, viewKey[map[int][]ForeignUse]{viewID{what: "foreign uses", ttl: foreignUsesTTL}}, v.foreignUses)
-	return slices.Clone(byOwner[owner]), err
+func (v *View) surveyUses(ctx context.Context, node string) (useSurvey, error) {
+	key := viewKey[useSurvey]{viewID{what: "foreign uses", node: node, ttl: foreignUsesTTL}}
+	return shared(ctx, v, key, func(ctx context.Context) (useSurvey, error) { return v.readUses(ctx, node) })
 }
 
-func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
+func (v *View) readUses(ctx context.Context, node string) (useSurvey, error) {
 	guests, err := v.Guests(ctx)
 	if err != nil {
-		return nil, err
+		return useSurvey{}, err
 	}
+	guests = slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool { return node != allNodes && guest.Node != node })
 	var mu sync.Mutex
 	configs := map[int]*guestconfig.Config{}
 	read := func(guest Resource) {
@@ -149,7 +195,11 @@ func (v *View) foreignUses(ctx context.Context) (map[int][]ForeignUse, error) {
 		}
 	}
 	readEach(guests, read) // One that is listed as a template may be a later guest with its VMID.
-	return v.usesByOwner(ctx, guests, configs), nil
+	survey := useSurvey{byOwner: v.usesByOwner(ctx, guests, configs), isLocal: map[int]bool{}}
+	for vmid, config := range configs {
+		survey.isLocal[vmid] = v.areLocal(ctx, slices.Collect(maps.Values(config.Volumes())))
+	}
+	return survey, nil
 }
 
 // usesByOwner returns the uses of other guests' volumes in the configurations, by the owner's VMID. A

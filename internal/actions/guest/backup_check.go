@@ -26,8 +26,10 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 	const unknown = "Cannot tell which older backups the action prunes"
 	r := backupRequest(ctx, client, config)
 	defaults, err := client.Storage.BackupDefaults(ctx, guest.Node, r.Storage)
-	if listed, _, _ := client.View.Guest(ctx, guest.VMID); cmp.Or(r.Mode, defaults.Mode) == backupjobs.StopMode && backupjobs.IsStartedByHA(ctx, client, listed) {
-		backupjobs.WarnOfStopMode(diags, "The action", guest.String())
+	if cmp.Or(r.Mode, defaults.Mode) == backupjobs.StopMode {
+		if listed, _, _ := client.View.Guest(ctx, guest.VMID); backupjobs.IsStartedByHA(ctx, client, listed) {
+			backupjobs.WarnOfStopMode(diags, "The action", guest.String())
+		}
 	}
 	keep := cmp.Or(r.Keep, defaults.Retention)
 	var backups []proxmox.Volume

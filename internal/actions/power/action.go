@@ -109,7 +109,10 @@ func (a *powerAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 		ShutdownTimeout: fenceconfig.Duration(config.ShutdownTimeout, lifecycle.DefaultShutdownTimeout.String()),
 		ForceStop:       config.ForceStop.ValueBool(), Progress: tfbase.Progress(resp),
 	}
-	err := a.command(ctx, client, command)
+	var err error
+	if command.Node, err = client.View.Locate(ctx, command.VMID); err == nil {
+		err = a.command(ctx, client, command)
+	}
 	explain.AddError(&resp.Diagnostics, fmt.Sprintf("%s %s %d", command.Verb, a.guest, command.VMID), err)
 }
 

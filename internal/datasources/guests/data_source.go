@@ -36,7 +36,7 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	state.warnOfUnknown(&resp.Diagnostics)
 }
 
-// read lists the guests. Their configurations take one call each, and are read only if needed.
+// read lists the guests. Their configurations take one call each for all data sources, and are read only if needed.
 func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	listed, err := client.View.Guests(ctx)
 	if err != nil {
@@ -157,7 +157,7 @@ func (m *model) readGuest(ctx context.Context, client *proxmox.Client, listed pr
 	if !m.Details.ValueBool() && m.Marked.IsNull() {
 		return g, nil
 	}
-	config, err := client.Pending(ctx, guestconfig.Kind(r.Type), r.Node, r.VMID)
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(r.Type), r.Node, r.VMID)
 	switch {
 	case apierrors.IsUnavailable(err):
 		g.silence = err

@@ -3,7 +3,6 @@ package seedconfig
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -31,34 +30,51 @@ func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string
 	return strings.Join(snapshots, "; "), err
 }
 
-// OnlyInSnapshot lists a VM's own seed images that only the given snapshot refers to. Call it before deleting the
-// snapshot, and call [DeleteUnused] afterwards.
-func OnlyInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
+// SeedsOfSnapshot lists a VM's own seed images that a snapshot refers to. Call it before deleting the snapshot, and call
+// [DeleteUnused] afterwards.
+func SeedsOfSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
 	if guest.GuestKind() != guestconfig.KindVM {
 		return nil
 	}
-	snapshots, err := client.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
+	volids, err := client.VMs.SnapshotVolumes(ctx, guest.Node, guest.VMID, snapshot)
+	if err != nil {
+		if all, unlisted := client.VMs.Snapshots(ctx, guest.Node, guest.VMID); unlisted == nil && !slices.Contains(proxmox.SnapshotNames(all), snapshot) {
+			return nil
+		}
+	}
 	explain.AddWarningAs(diags, "Cannot check for outdated seeds in snapshots", fmt.Sprintf("check for outdated seeds in the snapshots of %s", guest), err)
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(snapshots)), func(volid string) bool {
+	return slices.DeleteFunc(volids, func(volid string) bool {
 		name, isSeed := records.ParseSeed(volid)
-		return !isSeed || name.UID != guest.UID || slices.ContainsFunc(snapshots[volid], func(each string) bool { return each != snapshot })
+		return !isSeed || name.UID != guest.UID
 	})
 }
 
-// DeleteUnused deletes those of the given seed images of a VM that are not in any drive. The other images are deleted
-// by the VM's next update, or with the VM.
+// DeleteUnused deletes those of the given seed images of a VM that are in no drive, and in none of its snapshots. The
+// other images are deleted by the VM's next update, or with the VM.
 func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, volids []string, diags *diag.Diagnostics) {
 	for _, volid := range volids {
 		own, err := client.Gate.Own(ctx, guest)
 		if err != nil || own.Config().SlotOf(volid) != "" {
 			continue
 		}
-		users, err := Users(ctx, client, own.Config().Node, volid)
+		if guest.Node = own.Node(); mayBeInSnapshot(ctx, client, guest, volid) {
+			continue
+		}
+		users, err := Users(ctx, client, guest.Node, volid)
 		if err == nil && len(users) == 0 {
-			err = client.Storage.Delete(ctx, own.Config().Node, volid)
+			err = client.Storage.Delete(ctx, guest.Node, volid)
 		}
 		if !proxmox.IsUncheckedVMs(err) {
 			explain.AddWarningAs(diags, "Cannot delete an outdated seed", "delete the outdated seed "+volid, err)
 		}
 	}
+}
+
+// mayBeInSnapshot reports whether one of a VM's snapshots has an image, or cannot be read.
+func mayBeInSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, volid string) bool {
+	snapshots, err := client.VMs.Snapshots(ctx, guest.Node, guest.VMID)
+	return err != nil || slices.ContainsFunc(snapshots, func(snapshot proxmox.Snapshot) bool {
+		volids, err := client.View.SnapshotVolumes(ctx, guest, snapshot)
+		return err != nil || slices.Contains(volids, volid)
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // SnapshotExistsError reports that a guest already has a snapshot with that name, which this call
@@ -28,6 +29,21 @@ func (e *SnapshotExistsError) Error() string {
 	return fmt.Sprintf("%s already has a snapshot named %q", e.Guest, e.Name)
 }
 
+// snapshotTurns has a token for each VMID, which the run's one creation or deletion of a snapshot of that guest holds.
+var snapshotTurns runfacts.Map[int, chan struct{}]
+
+// awaitSnapshotTurn waits for the run's other changes to a guest's snapshots. Each locks the guest, so concurrent ones
+// would fail and be repeated, and their changing locks would look like one that no task holds.
+func awaitSnapshotTurn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (release func(), _ error) {
+	turn, _ := snapshotTurns.Claim(c.Facts, guest.VMID, make(chan struct{}, 1))
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("another snapshot of %s is still being created or deleted: %w", guest, ctx.Err())
+	}
+}
+
 // TakenSnapshot is the snapshot that [Snapshot] has created.
 type TakenSnapshot struct {
 	proxmox.Snapshot
@@ -39,6 +55,11 @@ type TakenSnapshot struct {
 // Snapshot creates a snapshot of a guest and returns it as read back from PVE. The snapshot's name is first recorded
 // in the holder VMs of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
 func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (TakenSnapshot, error) {
+	release, err := awaitSnapshotTurn(ctx, c, guest)
+	if err != nil {
+		return TakenSnapshot{}, err
+	}
+	defer release()
 	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
 	if err != nil {
 		return TakenSnapshot{}, err
@@ -150,6 +171,11 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 // has the name, it deletes nothing and returns false. It succeeds if no snapshot has the name.
 func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isExpected func(proxmox.Snapshot) bool) (same bool, _ error) {
 	same = true
+	release, err := awaitSnapshotTurn(ctx, c, guest)
+	if err != nil {
+		return same, err
+	}
+	defer release()
 	service := c.Guests(guest.GuestKind())
 	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
 	if err != nil {

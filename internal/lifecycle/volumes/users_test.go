@@ -270,15 +270,16 @@ func TestGrowVolumeOutlastsChangesToItsUser(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		isManaged bool
-		// before is the end of the path of the request before which the user changes.
+		// before is the end of the path of the request before which the user changes, and nth which of these it is.
 		before string
+		nth    int32
 		change []string
 	}{
-		"a managed user is destroyed":      {true, "/20001/resize", []string{"DELETE", userPath}},
-		"it is destroyed after the search": {true, "/100/snapshot", []string{"DELETE", userPath}},
-		"a managed user detaches it":       {true, "/20001/resize", []string{"PUT", userPath + "/config", "delete", "scsi1"}},
-		"an unmanaged user is destroyed":   {false, "/20001/status/current", []string{"DELETE", userPath}},
-		"another run has resized it":       {true, "/20001/resize", []string{"PUT", userPath + "/resize", "disk", "scsi1", "size", "2G"}},
+		"a managed user is destroyed":      {true, "/20001/resize", 1, []string{"DELETE", userPath}},
+		"it is destroyed after the search": {true, "/20001/pending", 3, []string{"DELETE", userPath}},
+		"a managed user detaches it":       {true, "/20001/resize", 1, []string{"PUT", userPath + "/config", "delete", "scsi1"}},
+		"an unmanaged user is destroyed":   {false, "/20001/status/current", 1, []string{"DELETE", userPath}},
+		"another run has resized it":       {true, "/20001/resize", 1, []string{"PUT", userPath + "/resize", "disk", "scsi1", "size", "2G"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -288,7 +289,11 @@ func TestGrowVolumeOutlastsChangesToItsUser(t *testing.T) {
 			if test.isManaged {
 				l.do("PUT", userPath+"/config", "description", markerOf(20001))
 			}
-			c := l.runUntil(func(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, test.before) }, func() {
+			var seen atomic.Int32
+			isDue := func(req *http.Request) bool {
+				return strings.HasSuffix(req.URL.Path, test.before) && seen.Add(1) == test.nth
+			}
+			c := l.runUntil(isDue, func() {
 				l.do(test.change[0], test.change[1], test.change[2:]...)
 			})
 			pvetest.NoError(t, GrowVolume(t.Context(), c, l.v, 2<<30))

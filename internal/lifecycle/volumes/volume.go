@@ -239,12 +239,12 @@ func growWhereAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, siz
 // ResizingUser returns the VM through which to resize a volume, or nil to resize it through its holder VM. It fails
 // if another running guest has the volume open, because resizing an open image can corrupt it.
 func ResizingUser(ctx context.Context, c *proxmox.Client, v HeldVolume) (*VolumeUser, error) {
-	users, err := VolumeUsers(ctx, c, v)
+	users, err := attachedGuests(ctx, c, v.Holder.Node, v.ID(), v.Holder.VMID)
 	if err != nil {
 		return nil, err
 	}
 	var through *VolumeUser
-	for _, user := range slices.DeleteFunc(users, func(u VolumeUser) bool { return u.Slot == "" }) {
+	for _, user := range users {
 		if through == nil && user.Guest.UID != "" && user.Guest.GuestKind() == guestconfig.KindVM {
 			through = &user
 			continue

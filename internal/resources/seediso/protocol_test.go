@@ -126,6 +126,7 @@ func TestImageOfAKilledUpdate(t *testing.T) {
 	for _, volid := range []string{"seeds:iso/" + uid + "-" + digest + ".iso", theirs} {
 		protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", volid, []byte("left")))
 	}
+	lab.NextRun(t)
 	if diagnostics := seed.Apply(t, nil); len(diagnostics) != 0 {
 		t.Error(diagnostics)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -35,25 +34,10 @@ func (r *Resource) checkReplacement(ctx context.Context, req resource.ModifyPlan
 func (r *Resource) checkDeletion(ctx context.Context, state model, diags *diag.Diagnostics) error {
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	if config, exists := r.guestWith(ctx, state); exists {
+	if config, _, exists, _ := state.findCached(ctx, r.Data.Client); exists { // The deletion reports any error.
 		return checkDeletable(ctx, r.Data.Client, config, state.Name.ValueString(), diags)
 	}
 	return nil
-}
-
-// guestWith returns the guest that is known to have the snapshot of a state. The deletion reports any error.
-func (r *Resource) guestWith(ctx context.Context, state model) (*guestconfig.Config, bool) {
-	client := r.Data.Client
-	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
-	if err != nil {
-		return nil, false
-	}
-	config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)
-	if err != nil {
-		return nil, false
-	}
-	found, exists, _ := volumes.FindSnapshot(ctx, client, config, state.Name.ValueString())
-	return config, exists && state.matches(found)
 }
 
 // checkDeletable returns an error if PVE would reject a deletion, or if it would reach a volume of another guest.

@@ -164,19 +164,12 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Read, r.Data.Timeouts.Read, diags)
 	defer cancel()
-	vmid, name := int(state.VMID.ValueInt64()), state.Name.ValueString()
-	label := fmt.Sprintf("The snapshot %q of guest %d", name, vmid)
-	guest, err := lifecycle.Find(ctx, client, vmid, state.UID.ValueString())
-	if isGuestGone(err) {
-		resp.State.RemoveResource(ctx)
-		return
-	}
-	var found proxmox.Snapshot
-	var exists bool
-	if err == nil {
-		found, exists, err = volumes.FindSnapshotWithQuorum(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: vmid}, name, state.matches)
-	}
+	name := state.Name.ValueString()
+	label := fmt.Sprintf("The snapshot %q of guest %d", name, state.VMID.ValueInt64())
+	guest, found, exists, err := state.find(ctx, client)
 	switch {
+	case isGuestGone(err):
+		resp.State.RemoveResource(ctx)
 	case apierrors.IsUnavailable(err), proxmox.HasOwnership(err, proxmox.Unreachable):
 		r.Data.WarnNotRefreshed(diags, "the snapshot "+name, err)
 	case err != nil:
@@ -255,9 +248,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	name, same := state.Name.ValueString(), true
 	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
-		outdated := seedconfig.OnlyInSnapshot(ctx, client, guest, name, diags)
+		seeds := seedconfig.SeedsOfSnapshot(ctx, client, guest, name, diags)
 		if same, err = volumes.DeleteSnapshot(ctx, client, guest, name, state.matches); err == nil && same {
-			seedconfig.DeleteUnused(ctx, client, guest, outdated, diags)
+			seedconfig.DeleteUnused(ctx, client, guest, seeds, diags)
 		}
 	}
 	switch {

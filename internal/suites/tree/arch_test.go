@@ -40,6 +40,7 @@ var arrows = map[string][]string{
 	"arm":         {},
 	"destroying":  {},
 	"together":    {},
+	"scans":       {},
 	"remedies":    {},
 	"generated":   {},
 	"recovery":    {},
