@@ -78,7 +78,7 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.Ma
 }
 
 // PVE deletes a volume even while another guest has it attached. Finding such guests takes a call
-// for each guest of the cluster, once for each run.
+// for each guest that can reach the volume's storage, once for each run.
 
 const (
 	// PlannedUsesChecked passes to a destroy the time, in Unix seconds, at which its plan checked that no other guest

@@ -136,6 +136,7 @@ func LookUpVolume(ctx context.Context, c *proxmox.Client, volid string) (HeldVol
 	if err := c.Gate.CheckRange(owner); err != nil {
 		return HeldVolume{}, fmt.Errorf("%s belongs to an unmanaged guest: %w", volid, err)
 	}
+	owner.Node = c.View.LikelyNode(owner.VMID)
 	s, err := c.Gate.Observe(ctx, owner)
 	switch {
 	case err != nil:

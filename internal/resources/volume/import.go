@@ -63,6 +63,7 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 	if err := client.Gate.CheckRange(owner); err != nil {
 		return volumes.HeldVolume{}, err
 	}
+	owner.Node = client.View.LikelyNode(owner.VMID)
 	s, err := client.Gate.Observe(ctx, owner)
 	if err != nil {
 		return volumes.HeldVolume{}, err
