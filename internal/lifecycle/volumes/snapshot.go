@@ -29,19 +29,17 @@ func (e *SnapshotExistsError) Error() string {
 	return fmt.Sprintf("%s already has a snapshot named %q", e.Guest, e.Name)
 }
 
-// snapshotTurns has a token for each VMID, which the run's one creation or deletion of a snapshot of that guest holds.
-var snapshotTurns runfacts.Map[int, chan struct{}]
+// snapshotTurns has a turn for each VMID.
+var snapshotTurns runfacts.Turns[int]
 
 // awaitSnapshotTurn waits for the run's other changes to a guest's snapshots. Each locks the guest, so concurrent ones
 // would fail and be repeated, and their changing locks would look like one that no task holds.
 func awaitSnapshotTurn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (release func(), _ error) {
-	turn, _ := snapshotTurns.Claim(c.Facts, guest.VMID, make(chan struct{}, 1))
-	select {
-	case turn <- struct{}{}:
-		return func() { <-turn }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("another snapshot of %s is still being created or deleted: %w", guest, ctx.Err())
+	release, err := snapshotTurns.Take(ctx, c.Facts, guest.VMID)
+	if err != nil {
+		return nil, fmt.Errorf("another snapshot of %s is still being created or deleted: %w", guest, err)
 	}
+	return release, nil
 }
 
 // TakenSnapshot is the snapshot that [Snapshot] has created.
