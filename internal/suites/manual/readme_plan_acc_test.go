@@ -35,8 +35,8 @@ func TestAccReadmeShowsARealPlan(t *testing.T) {
 	configure := func(settings string) {
 		acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_vm" "database" {`+"\nname = \"database\"\n"+settings+"\n}\n"))
 	}
-	configure("template = 9000\ncpu = { cores = 2 }\ndisks = { scsi1 = { size_gib = 100 } }")
+	configure("template = 9000\nstorage = \"local-lvm\"\ncpu = { cores = 2 }\ndisks = { scsi1 = { size_gib = 100 } }")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	configure("template = 9001\ncpu = { cores = 4 }")
+	configure("template = 9001\nstorage = \"local-lvm\"\ncpu = { cores = 4 }")
 	showsOutput(t, string(checkout.Read(t, "README.md")), acctest.MustRun(t, workspace, "plan"))
 }
