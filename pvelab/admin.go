@@ -305,6 +305,7 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 			SkipCloudInit  *bool   `json:"skip_cloud_init"`
 			Frozen         *bool   `json:"frozen"`
 			Halted         *string `json:"halted"`
+			Crash          bool    `json:"crash"`
 			RefuseUnplug   *bool   `json:"refuse_unplug"`
 			FailNICPlugs   *int    `json:"fail_nic_plugs"`
 
@@ -336,6 +337,9 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 		}
 		if err == nil && body.Halted != nil {
 			err = a.lab.faults.HaltVM(vmid, *body.Halted)
+		}
+		if err == nil && body.Crash {
+			a.lab.faults.Crash(vmid)
 		}
 		if err == nil && body.Frozen != nil {
 			a.lab.faults.FreezeGuest(vmid, *body.Frozen)

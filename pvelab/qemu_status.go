@@ -114,6 +114,15 @@ func (f *Faults) HaltVM(vmid int, state string) error {
 	return nil
 }
 
+// Crash ends a guest's processes without a task, as the OOM killer does.
+func (f *Faults) Crash(vmid int) {
+	f.lab.locked(func() {
+		if g := f.lab.guests[vmid]; g != nil {
+			f.lab.setRun(g, nil)
+		}
+	})
+}
+
 func (g *guest) name() string {
 	return orDefault(g.conf["name"], fmt.Sprintf("VM %d", g.vmid))
 }

@@ -43,10 +43,10 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 	if err != nil {
 		return before, err
 	}
-	if err := awaitRestart(ctx, c, guest, o); err != nil {
-		return before, &NotRestartedError{Err: err}
+	if err = awaitRestart(ctx, c, guest, o); err != nil && ctx.Err() == nil {
+		err = &NotRestartedError{Err: err}
 	}
-	return before, nil
+	return before, err
 }
 
 // NotRestartedError reports a guest that has not started again in a reboot.

@@ -160,7 +160,9 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 	}
 	if err = a.Power.Set(ctx, lifecycle.PowerStopped); err == nil {
 		a.NextBoot.forget()
-		err = change(ctx)
+		if err = change(ctx); err == nil {
+			err = a.Undo.begin(ctx)
+		}
 	} else if ctx.Err() != nil {
 		return err // The shutdown may still succeed, so the guest has to stay marked as unfinished.
 	}

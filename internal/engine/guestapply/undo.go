@@ -48,12 +48,13 @@ type Undo struct {
 // findOutTimeout limits the reads that tell whether a failed update has left its guest down.
 const findOutTimeout = 30 * time.Second
 
-// begin is called before a running guest goes down.
+// begin is called before a running guest goes down, and again if its settings are written while it is down.
 func (u *Undo) begin(ctx context.Context) error {
 	isWritten := false
 	err := u.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		marker, _ := config.Marker()
-		if recordsReinstall := marker.WasFinished() && !marker.IsReopened(); recordsReinstall {
+		recordsReinstall := marker.WasFinished() && !marker.IsReopened()
+		if isFenced := u.isMarked && !marker.IsReopened(); isFenced || recordsReinstall {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		isWritten = true
@@ -103,6 +104,7 @@ func (u *Undo) settle(update context.Context, cause error) error {
 	switch {
 	case err != nil, isUp && mayStillStop, u.isCalledOff():
 		return cause
+	case errors.Is(cause, lifecycle.ErrStopped) && lifecycle.WasStoppedOnPurpose(ctx, u.Client, u.Guest):
 	case !isUp, u.rollsBack(cause):
 		return u.undo(update, cause, isUp)
 	}
@@ -140,7 +142,7 @@ func (u *Undo) rollsBack(cause error) bool {
 	return isNotReady && u.Plan.Text(guestschema.OnWaitTimeoutName) == guestschema.OnTimeoutRollback
 }
 
-// end closes the marker of a guest that is back.
+// end closes the marker of a guest that is back, or that somebody has stopped.
 func (u *Undo) end(ctx context.Context) error {
 	if !u.isMarked {
 		return nil
@@ -182,6 +184,9 @@ func (u *Undo) restart(ctx context.Context, result *undoneError) error {
 	u.undone, result.unfinished = u.putBack(ctx)
 	result.putBack = u.undone
 	u.Volumes.recordUndo(u.undone.detached)
+	if result.isFenced = u.isCalledOff(); result.isFenced {
+		return errors.New("it was fenced meanwhile")
+	}
 	if err := lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx)); err != nil {
 		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
 	}

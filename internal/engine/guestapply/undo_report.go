@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -20,6 +22,8 @@ type undoneError struct {
 	wasUp bool
 	// isMarked is set if the marker makes the next apply start the guest.
 	isMarked bool
+	// isFenced is set if a fence has prevented the start.
+	isFenced bool
 	putBack  putBackResult
 	// notStarted and notReady are why the guest is not back with its earlier values. unfinished has the errors of the
 	// undo's other steps.
@@ -36,6 +40,9 @@ func (e *undoneError) Unwrap() error { return e.cause }
 func (e *undoneError) report(end ending) bool {
 	summary, result := e.outcome(end)
 	paragraphs := slices.Concat([]string{describeCause(e.cause)}, e.changes(), []string{result})
+	if end.writes().Sets(passwordKey) && !slices.Contains(e.putBack.keys, passwordKey) {
+		paragraphs = append(paragraphs, "The new cloud-init password stays, because Proxmox VE does not reveal the earlier one.")
+	}
 	if e.unfinished != nil {
 		paragraphs = append(paragraphs, "A part of the rollback failed: "+e.unfinished.Error()+".")
 	}
@@ -51,6 +58,8 @@ func (e *undoneError) outcome(end ending) (summary, result string) {
 		failure = "it did not become ready"
 	}
 	switch {
+	case e.isFenced:
+		return failure + ", and was fenced during its rollback", fmt.Sprintf("The %s is not started again. %s", end.Kind, remedy)
 	case e.notStarted != nil && e.isMarked:
 		return failure + ", and does not start with its earlier settings either",
 			"The start with the earlier settings failed too. " + describeCause(e.notStarted) + "\n\nFix the cause, and apply again, which starts the " + end.Kind.String() + "."
@@ -62,7 +71,7 @@ func (e *undoneError) outcome(end ending) (summary, result string) {
 			fmt.Sprintf("The %s was started again. %s.\n\n%s%s", end.Kind, describeFailure(e.notReady), remedy, end.quorumRemedy)
 	case len(e.putBack.keys) == 0:
 		return failure + " at the first attempt",
-			fmt.Sprintf("The %s runs again, and no setting had to be put back. Apply again if the plan still shows a change.", end.Kind)
+			fmt.Sprintf("The %s runs again, and the apply had no earlier setting to put back. Apply again if the plan still shows a change.", end.Kind)
 	}
 	return failure + ", so the update was rolled back", fmt.Sprintf("The %s runs again with its earlier settings. %s", end.Kind, remedy)
 }
@@ -88,6 +97,9 @@ func describeCause(err error) string {
 	if down, isDown := errors.AsType[*lifecycle.NotRestartedError](err); isDown {
 		err = down.Err
 	}
+	if task, hasFailed := errors.AsType[*apierrors.TaskError](err); hasFailed {
+		err = task
+	}
 	text := strings.ReplaceAll(describeFailure(err), lifecycle.HAErrorSuffix, "")
-	return "The cause: " + strings.TrimSuffix(text, ".") + "." + explain.TaskLog(err)
+	return strings.TrimSuffix(consequences.Capitalized(text), ".") + "." + explain.TaskLog(err)
 }

@@ -26,6 +26,10 @@ const (
 // They come from the journal, and from the marker in config, the guest's configuration as it is now.
 func (u *Undo) earlierValues(config *guestconfig.Config) map[string]string {
 	earlier, staying := map[string]string{}, map[string]bool{}
+	if marker, _ := config.Marker(); !u.State.Provisioned() { // An earlier apply has taken the guest down.
+		earlier = marker.EarlierValues()
+		maps.DeleteFunc(earlier, func(key, value string) bool { return !u.trustsMarker(config, key, value) })
+	}
 	note := func(from *guestconfig.Config, keys ...string) {
 		for _, key := range slices.Concat(keys, from.PendingKeys()) {
 			if _, isNoted := earlier[key]; !isNoted && !staying[key] {
@@ -52,10 +56,6 @@ func (u *Undo) earlierValues(config *guestconfig.Config) map[string]string {
 		}
 	}
 	note(config)
-	if !u.State.Provisioned() { // An earlier apply has taken the guest down.
-		marker, _ := config.Marker()
-		maps.Copy(earlier, marker.EarlierValues())
-	}
 	maps.DeleteFunc(earlier, func(key, value string) bool {
 		isMasked := key == passwordKey && value != ""
 		return isMasked || guests.IsDetached(key)
@@ -63,12 +63,30 @@ func (u *Undo) earlierValues(config *guestconfig.Config) map[string]string {
 	return earlier
 }
 
+// trustsMarker reports whether a value from the marker may be written. Whoever may edit the notes can put one there, so
+// it must not give the guest a program or device of the node, or another guest's volume.
+func (u *Undo) trustsMarker(config *guestconfig.Config, key, value string) bool {
+	switch volid := codec.VolumeIn(value); {
+	case value == "", guestconfig.NetworkSlots.Has(key):
+		return true
+	case u.Kind.IsDevice(key):
+		seed, isSeed := records.ParseSeed(volid)
+		return volid != "" && (config.RefersTo(volid) || isCloudInitDrive(value) || (isSeed && seed.UID == u.Guest.UID))
+	}
+	return key != "hookscript" && !u.isConfidential(key)
+}
+
+func (u *Undo) isConfidential(key string) bool {
+	return slices.ContainsFunc(u.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.IsConfidential() })
+}
+
+func isCloudInitDrive(device string) bool {
+	return codec.Disk{Volume: codec.VolumeIn(device)}.IsCloudInit()
+}
+
 // withoutSecrets returns the values that the marker may have. It cannot have the notes, of which it is a part.
 func (u *Undo) withoutSecrets(values map[string]string) map[string]string {
-	maps.DeleteFunc(values, func(key, value string) bool {
-		isSecret := value != "" && slices.ContainsFunc(u.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.IsConfidential() })
-		return isSecret || key == notesKey
-	})
+	maps.DeleteFunc(values, func(key, value string) bool { return key == notesKey || (value != "" && u.isConfidential(key)) })
 	return values
 }
 
@@ -108,6 +126,7 @@ func (u *Undo) putBack(ctx context.Context) (result putBackResult, _ error) {
 	if unread != nil {
 		return result, errors.Join(err, unread)
 	}
+	u.RecordLatest(after)
 	return u.describePutBack(before, after, earlier), err
 }
 
@@ -153,10 +172,9 @@ func differingKeys(config *guestconfig.Config, values map[string]string) []strin
 func (u *Undo) valuesToPutBack(config *guestconfig.Config, earlier map[string]string) map[string]string {
 	wanted := maps.Clone(earlier)
 	maps.DeleteFunc(wanted, func(slot, _ string) bool { return !u.canPutBack(config, earlier, slot) })
-	for slot, device := range wanted {
-		volid, size := codec.VolumeIn(device), guestconfig.SizeIn(config.Wanted(slot))
-		if hasGrown := volid == codec.VolumeIn(config.Wanted(slot)) && size > guestconfig.SizeIn(device); hasGrown && guestconfig.IsDrive(slot) {
-			wanted[slot], _ = settings.Prop{Name: "size"}.Put(device, size.String())
+	for key, value := range wanted {
+		if value != "" {
+			wanted[key] = u.adapted(key, value, config.Wanted(key))
 		}
 	}
 	if order := (&guestconfig.Config{Current: earlier}).BootOrder(); len(order) > 0 {
@@ -181,15 +199,34 @@ func (u *Undo) valuesToPutBack(config *guestconfig.Config, earlier map[string]st
 	return wanted
 }
 
+// adapted returns the earlier value of a device, with what stays of the value that it has now.
+func (u *Undo) adapted(slot, device, now string) string {
+	volume, size := codec.Disk{Volume: codec.VolumeIn(device)}, guestconfig.SizeIn(now)
+	isSameVolume := guestconfig.IsDrive(slot) && volume.Volume == codec.VolumeIn(now)
+	linkDown := settings.Prop{Name: "link_down"}
+	isDown, _ := linkDown.Get(now)
+	switch {
+	case isSameVolume && size > guestconfig.SizeIn(device):
+		device, _ = settings.Prop{Name: "size"}.Put(device, size.String())
+	case isCloudInitDrive(device) && !isSameVolume: // PVE has deleted it, and generates it again.
+		device, _ = codec.NewVolume(volume.Storage(), "cloudinit")
+	case isDown == "1" && guestconfig.NetworkSlots.Has(slot) && !settings.IsTrue(settings.Field(u.Kind.DeviceIn(u.Managed, slot), linkDown.Name)):
+		device, _ = linkDown.Put(device, isDown) // A fence has disconnected it.
+	}
+	return device
+}
+
 // canPutBack reports whether a key can get its earlier value. A slot keeps its device if its earlier volume was moved
-// or deleted, and so does the slot that a cloud-init drive has moved to.
+// or deleted, and a cloud-init drive stays where it has moved to.
 func (u *Undo) canPutBack(config *guestconfig.Config, earlier map[string]string, slot string) bool {
-	isCloudInit := func(device string) bool { return codec.Disk{Volume: codec.VolumeIn(device)}.IsCloudInit() }
+	hasDrive := func(values map[string]string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(values)), isCloudInitDrive)
+	}
 	switch device := earlier[slot]; {
 	case !guestconfig.IsDrive(slot):
 		return true
-	case isCloudInit(device), isCloudInit(config.Wanted(slot)) && slices.ContainsFunc(slices.Collect(maps.Values(earlier)), isCloudInit):
-		return false
+	case isCloudInitDrive(device), isCloudInitDrive(config.Wanted(slot)):
+		return !hasDrive(earlier) || !hasDrive(config.WantedValues())
 	default:
 		return !u.Kind.IsOwnVolume(config.VMID, slot, device) || config.RefersTo(codec.VolumeIn(device))
 	}

@@ -91,6 +91,14 @@ func (s *seedWork) put(ctx context.Context, node string, name records.Seed, made
 	return nil
 }
 
+// forgetUploadTime keeps a failed update from recording the new image's time for the image that the state may keep. The
+// next refresh reads it again.
+func (s *seedWork) forgetUploadTime() {
+	if s.uploaded.Node != "" {
+		s.saved.CTime = 0
+	}
+}
+
 // buildImage builds the planned image for a node and the VM's network devices, and returns it with its name.
 func (s *seedWork) buildImage(ctx context.Context, config *guestconfig.Config, node string) (records.Seed, seedconfig.Image, error) {
 	prior, _ := vmmodel.SeedOf(ctx, s.State.Values["seed"], s.Diags)

@@ -101,6 +101,7 @@ func (a *vmApply) wait(ctx context.Context) error {
 // saveUpdate writes the result of an update to the state, also after an error.
 func (a *vmApply) saveUpdate(ctx context.Context, finished bool) {
 	if a.Diags.HasError() {
+		a.seed.forgetUploadTime()
 		a.SaveFailed(ctx, a.seed.saveSwapped)
 		a.seed.savePrivate(ctx)
 		return

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -183,13 +182,19 @@ func TestVolumeIsDeletedOnlyOnceTheGuestIsUp(t *testing.T) {
 	})
 }
 
+// preventStarts lets each start fail at once, until the returned function is called.
+func (w *world) preventStarts() (mend func()) {
+	fault, err := w.Faults().AddTask(pvelab.TaskFault{Type: "qmstart|vzstart", Exit: "storage is not online", Times: -1})
+	protocol.Must(w.t, err)
+	return func() { w.Faults().Remove(fault) }
+}
+
 // leaveStopped lets an update fail whose earlier settings do not start either.
 func (w *world) leaveStopped() {
 	w.set(needsRestart(w))
-	fault, err := w.Faults().AddTask(pvelab.TaskFault{Type: "qmstart|vzstart", Exit: "storage is not online", Times: -1})
-	protocol.Must(w.t, err)
+	mend := w.preventStarts()
 	w.try().Single(w.t, "does not start with its earlier settings either", "apply again, which starts")
-	if w.Faults().Remove(fault); w.isUp() {
+	if mend(); w.isUp() {
 		w.t.Fatal("the guest is up")
 	}
 }
@@ -237,10 +242,11 @@ func TestNoApplyStartsAFencedGuest(t *testing.T) {
 func (w *world) killAfterStop() {
 	plan := w.guest.Save(w.t, protocol.Step{Config: w.config})
 	before := *w.guest
+	defer w.preventStarts()()
 	ctx, kill := context.WithCancel(w.t.Context())
 	go func() {
 		for w.isUp() {
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond)
 		}
 		kill()
 	}()
@@ -254,10 +260,10 @@ func TestUpdateIsUndoneAfterAKill(t *testing.T) {
 	forBothKinds(t, o{"power": nil}, func(w *world) {
 		earlier, lines := w.config, w.lines()
 		w.set(needsRestart(w))
-		cause := w.failStarts(map[guestconfig.Kind]int{vm: 2, container: 1}[w.kind]) // PVE tries to end a VM's reboot.
 		if w.killAfterStop(); w.isUp() {
 			w.t.Fatal("the guest is up")
 		}
+		cause := w.failStarts(1)
 		w.try().Single(w.t, "was rolled back", cause)
 		w.wantRunningWith(lines)
 		w.wantEditAgain(earlier)
@@ -360,7 +366,7 @@ func TestGuestThatDiesAfterItsUpdateIsUndone(t *testing.T) {
 		lines := w.lines()
 		w.set(needsRestart(w))
 		w.muteUntilUndone()
-		w.later(func() { w.do("POST", w.path("status/stop"), nil) })
+		w.later(func() { w.Faults().Crash(vmid) })
 		w.try().Single(w.t, "was rolled back", "the guest has stopped")
 		w.wantRunningWith(lines)
 	})
