@@ -85,6 +85,21 @@ func Services(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	checkExistingJobs(ctx, c, f)
 	if c.ServiceChanged(guestschema.Replication) {
 		checkReplication(ctx, c, f)
+		checkFreeze(ctx, c, f)
+	}
+}
+
+// checkFreeze rejects freeze_fs before PVE 9.3. The apply would fail only after it has created the guest.
+func checkFreeze(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	jobs := settings.Entries(c.Config.Values[guestschema.Replication.Name])
+	for _, target := range guests.ReplicaTargets(c.Config) {
+		if !settings.IsKnown(settings.Field(jobs[target], "freeze_fs")) {
+			continue
+		}
+		at := settings.At(guestschema.Replication.Name).AtMapKey(target).AtName("freeze_fs")
+		if version, err := c.Client.Cluster.Version(ctx); err == nil && !version.AtLeast(9, 3) {
+			f.Forecast(forecast.Settings.Finds(at, fmt.Sprintf("PVE %s does not support %s", version.Release, at), "It requires PVE 9.3. Remove it, or upgrade the cluster."))
+		}
 	}
 }
 

@@ -116,6 +116,8 @@ func objectSubjects(t *testing.T) (subjects []*subject) {
 		switch kind {
 		case "cluster_options":
 			subjects = append(subjects, s.onPVE93(nil, "next_id.unique", "next_id.enforce", "token_policy"))
+		case "replication_job":
+			subjects = append(subjects, s.onPVE93(nil, "freeze_fs"))
 		case "notification_matcher":
 			subjects = append(subjects, s.onPVE93(o{"match_fields": nil, "match_severities": nil, "match_calendars": nil, "mode": nil, "invert": nil}, "expression"))
 		}
@@ -128,8 +130,10 @@ func objectSubjects(t *testing.T) (subjects []*subject) {
 			}
 			maps.Copy(changed, each)
 			for name, value := range each {
-				if name == "iscsi" {
-					subjects = append(subjects, s.onPVE93(changed, name))
+				if name == "iscsi" || name == "lvm" {
+					newest := s.onPVE93(changed, name)
+					newest.variant = name
+					subjects = append(subjects, newest)
 				} else if _, isType := value.(o); isType {
 					subjects = append(subjects, s.as(name, changed, name))
 				}

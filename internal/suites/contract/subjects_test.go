@@ -140,7 +140,8 @@ func guestSubjects() []*subject {
 	destroyed := o{"size_gib": 1, "storage": "local-zfs", "on_removal": "destroy"}
 	return []*subject{
 		&vm, &container, &template, detached, onIDE(vm.as("ide", nil, "disks.model")), onIDE(template.as("ide", nil, "disks.model")),
-		vm.onPVE93(nil, "agent.sync_time_on_resume"), template.onPVE93(nil, "agent.sync_time_on_resume"),
+		vm.onPVE93(nil, "agent.sync_time_on_resume", "replication.freeze_fs"), template.onPVE93(nil, "agent.sync_time_on_resume"),
+		container.onPVE93(nil, "replication.freeze_fs"),
 		onPVE8(vm.as("8.4", nil, "ha.group")), onPVE8(container.as("8.4", nil, "ha.group")),
 		again(vm.as("pending", o{"reboot": "never"}, "cpu$", "memory$", "bios", "disks$", "serial$", "efi_disk$", "cloud_init$"), nil),
 		again(container.as("pending", o{"reboot": "never"}, "features$", "mount_points$", "dns$", "hostname"), nil),

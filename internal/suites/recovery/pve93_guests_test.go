@@ -198,6 +198,10 @@ func TestAReplicationThatDoesNotFreeze(t *testing.T) {
 	t.Parallel()
 	lab := newLabOn(t, "9.3", "full")
 	config := containerOn(lab.DiskStorage("zfspool")).With(t, "vmid", 20010).With(t, "replication", object{"pve2": object{"freeze_fs": false}})
+	older := newLabOn(t, "9.2", "full")
+	older.DiskStorage("zfspool")
+	_, diagnostics := older.Manage(t, "proxmox_container").Plan(t, config)
+	diagnostics.Errors().Single(t, "freeze_fs", "requires PVE 9.3")
 	wantSkipped := func(want bool) {
 		t.Helper()
 		var job struct {
