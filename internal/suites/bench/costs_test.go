@@ -83,14 +83,21 @@ func (r row) check(t *testing.T, size, unrelated int) (results []result) {
 	t.Helper()
 	t.Run(fmt.Sprint(size, "_beside_", unrelated), func(t *testing.T) {
 		protocol.OnFakeClock(t, func(t *testing.T) { results = live(t, r, size, unrelated) })
+		for operation := range r.exceptions {
+			if !slices.ContainsFunc(results, func(each result) bool { return each.operation == operation }) && !t.Failed() {
+				t.Errorf("the row has an exception for %s, which it does not run", operation)
+			}
+		}
 		for _, each := range results {
 			limit := maxTimes
 			if excepted, ok := r.exceptions[each.operation]; ok {
 				limit = excepted.times
 			}
 			text := fmt.Sprintf("%s takes %d calls in %d rounds, %.1f times its fewest %d", each.label(), each.calls, each.rounds, each.times(), each.fewest)
-			if *showPaths {
-				t.Logf("%s, and the limit is %.1f times: %s", text, limit, each.paths())
+			if each.times() > limit {
+				t.Errorf("%s, and the limit is %.1f times: %s", text, limit, each.paths())
+			} else if *showPaths {
+				t.Logf("%s: %s", text, each.paths())
 			}
 		}
 	})

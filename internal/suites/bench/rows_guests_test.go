@@ -20,8 +20,11 @@ var (
 	destroyGuests = calls{once: 6, each: 4, perGuest: 1}
 	// A running guest also takes a task to shut down, and the gate again.
 	destroyRunningGuests = calls{once: 6, each: 7, perGuest: 1}
-	// The gate, the task and the guest's state afterwards. The plan and the apply each list the guests and HA's resources.
-	actOnGuests = calls{once: 4, each: 4}
+	// The plan's check of the guest, then the gate, the task and the guest's state before and after it. The plan and the apply
+	// each list the guests and HA's resources.
+	actOnGuests = calls{once: 4, each: 6}
+	// Both plans check the guest, its snapshots and its storages' support. The apply has the gate, the task and the result.
+	takeSnapshots = calls{once: 4, each: 2*3 + 4}
 )
 
 // guestChecks is what the plan of a new guest reads, and the apply again: the guests, nodes, storages, bridges, pools, HA
@@ -42,7 +45,7 @@ func stoppedVM(_ *world, i int) o {
 }
 
 func runningVM(_ *world, i int) o {
-	return o{"name": fmt.Sprint("vm-", i+1), "vmid": managedID(i), "template": template, "linked_clone": true, "memory": o{"size_mib": 512}}
+	return o{"name": fmt.Sprint("vm-", i+1), "vmid": managedID(i), "template": template, "linked_clone": true, "memory": o{"mib": 512}}
 }
 
 func container(power string) func(*world, int) o {
@@ -79,7 +82,7 @@ func guestRows() []row {
 			// The clone's task, the gate, the settings and the result. A VMID is free only by a fresh list.
 			create:  calls{once: guestChecks, each: 5, perTen: 1},
 			refresh: refreshGuests, change: changeGuests, destroy: destroyGuests,
-			list: &calls{once: 4, perNode: 1, perGuest: 1},
+			list: &calls{once: 4, each: 1, perNode: 1},
 			sources: []use{
 				{kind: "vm", config: numbered(o{}, "name", "vm-%d"), fewest: refreshGuests},
 				{kind: "guests", fewest: calls{once: 2, perNode: 1}},
@@ -91,7 +94,11 @@ func guestRows() []row {
 				// The log is read from its end, so its length comes first.
 				{kind: "firewall_log", config: ofGuest(nil), fewest: calls{once: 1, each: 2}},
 			},
-			actions: []use{{kind: "migrate", config: ofGuest(o{"node": "pve2"}), fewest: calls{once: 6, each: 5}}}, // Also PVE's preconditions.
+			// Each plan of a migration reads the guest, and asks PVE whether it is possible.
+			actions: []use{{kind: "migrate", config: ofGuest(o{"node": "pve2"}), fewest: calls{once: 6, each: 2*2 + 4}}},
+			exceptions: except{
+				"import": {2, importsTwice}, "list": {2.8, listsByImport}, "data.vm": {2, ownPower}, "action.migrate": {2.1, stepsReread},
+			},
 		},
 		{
 			kind: "vm", variant: "running", config: runningVM, edit: retag,
@@ -106,16 +113,20 @@ func guestRows() []row {
 				{kind: "guest_command", config: ofGuest(o{"command": []any{"echo"}}), fewest: actOnGuests},
 				{kind: "vm_power", config: ofGuest(o{"command": "reboot"}), fewest: actOnGuests},
 			},
+			exceptions: except{"action.vm_power": {2.3, stepsReread}, "data.guest_file": {1.8, stepsReread}},
 		},
 		{
 			kind: "container", config: container("stopped"), edit: retag,
-			create:  calls{once: guestChecks, each: 5, perTen: 1}, // As for a VM: the second write ends the record "unfinished".
-			refresh: refreshGuests, change: changeGuests, destroy: destroyGuests,
+			create:  calls{once: guestChecks, each: 5, perTen: 1},                       // As for a VM: the second write ends the record "unfinished".
+			refresh: refreshGuests, change: changeGuests, destroy: destroyRunningGuests, // An action has started them.
 			list:    &calls{once: 4, each: 1, perNode: 1},
 			sources: []use{{kind: "container", config: numbered(o{}, "hostname", "ct-%d"), fewest: refreshGuests}},
 			actions: []use{
-				{kind: "backup", config: ofGuest(o{"storage": "local"}), fewest: calls{once: 6, each: 4}},
+				{kind: "backup", config: ofGuest(o{"storage": "local"}), fewest: calls{once: 6, each: 6}},
 				{kind: "container_power", config: ofGuest(o{"command": "start"}), fewest: actOnGuests},
+			},
+			exceptions: except{
+				"import": {2, importsTwice}, "list": {2.8, listsByImport}, "data.container": {2, ownPower}, "action.backup": {2, stepsReread},
 			},
 		},
 		{
@@ -124,28 +135,37 @@ func guestRows() []row {
 			// As for a VM, and the gate and the task of the conversion.
 			create:  calls{once: guestChecks, each: 8, perTen: 1},
 			refresh: refreshGuests, change: changeGuests, destroy: destroyGuests,
-			sources: []use{{kind: "template", config: numbered(o{}, "name", "golden-%d"), fewest: calls{once: 1, each: 1}}},
+			sources:    []use{{kind: "template", config: numbered(o{}, "name", "golden-%d"), fewest: calls{once: 1, each: 1}}},
+			exceptions: except{"import": {2, importsTwice}},
 		},
 		{
 			kind: "snapshot", prepare: withVMs(stoppedVM), config: ofGuest(o{"name": "before"}), edit: set(o{"description": "Changed"}),
 			// The marker tells whose snapshot it is, and the list has the snapshot.
 			refresh: calls{once: 1, each: 2},
-			// The plan checks the guest. The apply has the gate, the task and the result.
-			create: calls{once: 4, each: 5}, change: calls{once: 1, each: 2}, destroy: calls{once: 1, each: 4},
+			create:  takeSnapshots, change: calls{once: 1, each: 2},
+			// A deletion or a rollback can reach a volume that another guest has attached, so the plan and the apply read all guests.
+			destroy: calls{once: 1, each: 4, perGuest: 2},
 			actions: []use{
-				{kind: "rollback", config: ofGuest(o{"snapshot": "before"}), fewest: calls{once: 4, each: 5}}, // Also the snapshot.
-				{kind: "snapshot", config: ofGuest(o{}), fewest: calls{once: 4, each: 5}},
+				{kind: "rollback", config: ofGuest(o{"snapshot": "before"}), fewest: calls{once: 4, each: 6 + 2, perGuest: 2}}, // Also the snapshot, twice.
+				{kind: "snapshot", config: ofGuest(nil), fewest: takeSnapshots},
+			},
+			exceptions: except{
+				"create": {1.9, stepsReread}, "import": {2.9, importsTwice}, "action.rollback": {2.5, stepsReread}, "destroy": {2, stepsReread},
 			},
 		},
 		{
 			kind: "snapshot", variant: "one_guest", size: 3, prepare: func(w *world) { w.provide("vm", 1, stoppedVM) },
 			config:  numbered(o{"vmid": managedID(0)}, "name", "s%d"),
-			refresh: calls{once: 3}, create: calls{once: 5, each: 4}, destroy: calls{once: 1, each: 4},
+			refresh: calls{once: 3}, create: calls{once: 4 + 2*3, each: 4}, destroy: calls{once: 1, each: 4, perGuest: 2},
+			exceptions: except{
+				"create": {4.5, stepsReread}, "plan": {5.5, sharesNothing}, "import": {22, sharesNothing}, "destroy": {2.5, stepsReread},
+			},
 		},
 		{
 			kind: "guest_command", prepare: withVMs(runningVM), config: ofGuest(o{"command": []any{"echo"}}),
 			// A refresh reads whether the guest was reinstalled. A destroy does nothing.
 			refresh: calls{once: 1, each: 1}, create: actOnGuests,
+			exceptions: except{"create": {2.4, stepsReread}},
 		},
 		{
 			kind: "fence_action", size: 3, config: fence(o{"action": "vm.stop"}),
@@ -180,18 +200,23 @@ func fileRows() []row {
 			refresh: calls{once: 2, each: 1},
 			change:  calls{once: 4, each: 4, perGuest: scans}, destroy: calls{once: 4, each: 4, perGuest: scans},
 			list: &calls{once: 2, each: 1},
+			exceptions: except{
+				"import": {3.2, importsTwice}, "list": {4.2, listsByImport}, "change": {2.9, stepsReread}, "destroy": {2.6, stepsReread},
+			},
 		},
 		{
 			kind: "image", config: image,
 			// The upload's task. The name must be free before it, and the file there after it.
 			create:  calls{once: 6, each: 2, perTen: 2},
 			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans}, list: &listFiles,
-			sources: []use{{kind: "storage", config: set(o{"name": "seeds", "node": node, "content": "iso"}), fewest: calls{once: 4}}},
+			sources:    []use{{kind: "storage", only: o{"name": "seeds", "node": node, "content": "iso"}, fewest: calls{once: 2}}},
+			exceptions: except{"create": {2.1, listsEach}, "destroy": {1.9, listsEach}},
 		},
 		{
 			kind: "seed_iso", config: numbered(o{"storage": "seeds"}, "host_name", "seed-%d"),
 			create:  calls{once: 6, each: 2, perTen: 2},
 			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans}, list: &listFiles,
+			exceptions: except{"destroy": {1.8, listsEach}},
 		},
 	}
 }
@@ -224,6 +249,9 @@ func firewallRows() []row {
 			refresh: calls{once: 1, each: 1}, change: calls{once: 2, each: 3},
 			destroy: calls{once: 4, each: 1 + 5 + 1, perGuest: 1, perNode: 1},
 			list:    &calls{once: 7, each: 1, perNode: 2, perGuest: 5}, filter: o{"foreign": true},
+			exceptions: except{
+				"import": {2, importsTwice}, "list": {1.7, listsByImport}, "change": {2.4, readsAgain}, "destroy": {2.2, provesEachRule},
+			},
 		},
 		{
 			kind: "firewall", variant: "guests", prepare: withVMs(stoppedVM), edit: otherLastPort,
@@ -239,7 +267,8 @@ func firewallRows() []row {
 			},
 			edit:    func(w *world, _ int) o { return o{"rules": firewallRules(w.size, 2000)} },
 			refresh: calls{once: 2}, create: calls{once: 6, each: 1}, change: calls{once: 3, each: 2},
-			destroy: calls{once: 6, each: 2, perGuest: 1, perNode: 1},
+			destroy:    calls{once: 6, each: 2, perGuest: 1, perNode: 1},
+			exceptions: except{"change": {3.5, provesEachRule}},
 		},
 		{
 			kind: "firewall", variant: "ip_sets", sizedBy: entries, config: ipSets(1), edit: ipSets(2),

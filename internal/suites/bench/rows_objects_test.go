@@ -8,23 +8,25 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// What the operations on most objects need. PVE's list has all their settings, and PVE itself rejects a name that exists.
+// What the operations on most objects need. PVE's list has all their settings. A change reads its own object instead, because
+// a list for each change would make the run's bytes quadratic.
 var (
 	oneList = calls{once: 1}
 	// listAndItems is for a type whose list lacks some settings.
 	listAndItems = calls{once: 1, each: 1}
-	// The plan and the apply each check the name against the list.
-	createObjects = calls{once: 2, each: 1}
+	// The plan and the apply each check the name against the list. That omits what the token may not see, so the object's own
+	// read precedes the write: after a lost response, nothing else tells whose object it is.
+	createObjects = calls{once: 2, each: 2}
 	// An update reads its object first, for the digest and for entries that somebody has added since the plan.
 	changeObjects = calls{each: 2}
 )
 
 // createChecking is [createObjects] for a type whose plan checks more lists, such as that of the nodes.
-func createChecking(lists int) calls { return calls{once: 2 + 2*lists, each: 1} }
+func createChecking(lists int) calls { return calls{once: 2 + 2*lists, each: 2} }
 
-// destroyObjects is for a type whose dependents are in some lists. The plan reads those once. The apply needs a fresh read of
-// them and of the objects' own list, which the deletions that wait together can share.
-func destroyObjects(lists int) calls { return calls{once: lists, each: 1, perTen: 1 + lists} }
+// destroyObjects is for a type whose dependents are in some lists. The plan reads those, and the apply again, with a proof of
+// quorum. A name is no identity, so each object is read before its deletion.
+func destroyObjects(lists int) calls { return calls{once: 2*lists + quorum, each: 2} }
 
 // destroyUnderGuests is for a type that PVE would delete under its guests. The plan and the apply each read all guests.
 func destroyUnderGuests(lists int) calls {
@@ -86,6 +88,13 @@ func accessRows() []row {
 			},
 			// Only a pool's own read has its storages.
 			refresh: calls{each: 1}, create: calls{once: 4, each: 2}, destroy: calls{each: 1}, list: &calls{once: 4, each: 1},
+			exceptions: except{"create": {2.5, checksAgain}},
+		}),
+		fromCourse(row{
+			kind: "pool_vnet", config: named("vnet", "web/%d"),
+			// The pool's own read has its VNets. The plan and the apply each check the VNets.
+			refresh: oneList, create: createChecking(1), destroy: destroyObjects(0), list: &calls{once: 3},
+			exceptions: except{"create": {2.1, checksAgain}},
 		}),
 		fromCourse(row{
 			kind: "realm", size: 3, config: named("name", "realm%d"), edit: recomment,
@@ -100,6 +109,7 @@ func accessRows() []row {
 			},
 			// The plan and the apply each read the realm and the log of a dry run, which shows what the real run would remove.
 			refresh: oneList, create: calls{once: 2, each: 2*4 + 2}, change: calls{once: 2, each: 2*4 + 2},
+			exceptions: except{"import": {28, dryRun}, "destroy": {5, sharesNothing}},
 		}),
 	}
 }
@@ -135,10 +145,11 @@ func networkRows() []row {
 			},
 			refresh: oneList, list: &calls{once: 1, perNode: 1},
 			create: calls{once: lockout, each: 1, perTen: reload}, change: calls{once: lockout, each: 1, perTen: reload},
-			destroy: calls{once: lockout, each: 1, perTen: reload, perGuest: 2},
+			destroy:    calls{once: lockout, each: 1, perTen: reload, perGuest: 2},
+			exceptions: except{"create": {10, reloadsEach}, "change": {9.5, reloadsEach}, "destroy": {10.5, reloadsEach}},
 		},
 		{
-			kind: "node_network", size: 30, sizedBy: entries, prepare: addPort, config: vlans(nil), edit: vlans(o{"comment": "Changed"}),
+			kind: "node_network", size: 10, sizedBy: entries, prepare: addPort, config: vlans(nil), edit: vlans(o{"comment": "Changed"}),
 			refresh: oneList, list: &calls{once: 1, perNode: 1},
 			create: calls{once: lockout + reload, each: 1}, change: calls{once: lockout + reload, each: 1},
 			destroy: calls{once: lockout + reload, each: 1, perGuest: 2},
@@ -146,19 +157,19 @@ func networkRows() []row {
 		fromCourse(row{
 			// The plan checks the bridge on each node. VNets depend on a zone.
 			kind: "sdn_zone", config: named("name", "z%d"), edit: set(o{"mtu": 1400}),
-			refresh: oneList, create: calls{once: 4, each: 1, perNode: 2}, change: changeObjects, destroy: destroyObjects(1), list: &oneList,
+			refresh: oneList, create: calls{once: 4, each: 2, perNode: 2}, change: changeObjects, destroy: destroyObjects(1), list: &oneList,
 			sources: plural("sdn_zones", oneList),
 		}),
 		fromCourse(row{
 			// The zones. A VNet has its own list of subnets, and its own firewall.
 			kind: "sdn_vnet", edit: set(o{"alias": "Changed"}), config: func(_ *world, i int) o { return o{"name": fmt.Sprint("v", i+1), "tag": i + 2} },
-			refresh: oneList, create: createChecking(1), change: changeObjects, destroy: calls{once: 1, each: 3, perTen: 2, perGuest: 2}, list: &oneList,
+			refresh: oneList, create: createChecking(1), change: changeObjects, destroy: calls{once: 2 + quorum, each: 4, perGuest: 2}, list: &oneList,
 			sources: plural("sdn_vnets", oneList),
 		}),
 		fromCourse(row{
-			// The VNets and zones. The IPAM has the addresses that guests use.
+			// The VNets and zones. The apply of a destroy reads all guests, because any may have an address in the subnet.
 			kind: "sdn_subnet", edit: set(o{"dns_zone_prefix": "changed"}), config: numbered(o{"gateway": nil, "snat": nil, "dhcp_ranges": nil}, "cidr", "10.7.%d.0/24"),
-			refresh: calls{once: 2}, create: createChecking(2), change: changeObjects, destroy: destroyObjects(1), list: &calls{once: 2},
+			refresh: calls{once: 2}, create: createChecking(2), change: changeObjects, destroy: calls{once: 2 + quorum, each: 2, perGuest: 1}, list: &calls{once: 2},
 			sources: plural("sdn_subnets", calls{once: 2}),
 		}),
 		fromCourse(row{
@@ -174,6 +185,7 @@ func networkRows() []row {
 				return o{"name": fmt.Sprint("f", i+1), "ipv4_prefix": fmt.Sprintf("10.200.%d.0/24", i)}
 			},
 			refresh: oneList, create: createObjects, change: changeObjects, destroy: destroyObjects(3), list: &oneList, sources: plural("sdn_fabrics", oneList),
+			exceptions: except{"destroy": {1.8, sharesNothing}},
 		}),
 		fromCourse(row{
 			kind: "sdn_fabric_node", size: 1, sizedBy: nodes, edit: set(o{"interfaces": nil}),
@@ -182,13 +194,15 @@ func networkRows() []row {
 			},
 			// Each node's interfaces are checked.
 			refresh: oneList, create: calls{once: 6, each: 3}, change: changeObjects, destroy: destroyObjects(0), list: &oneList,
-			sources: plural("sdn_fabric_nodes", oneList),
+			sources:    plural("sdn_fabric_nodes", oneList),
+			exceptions: except{"create": {1.9, checksAgain}},
 		}),
 		{
 			// The pending zones, VNets, controllers and fabrics, in the plan, before the apply and after it. Each node has pending
 			// changes of its own, reloads in a task, and reports the result.
 			kind: "sdn_apply", sizedBy: entries, prepare: zones, config: set(o{"apply_waiting": true}),
 			refresh: calls{once: 4}, create: calls{once: 3*4 + 4 + lockout, perNode: 5},
+			exceptions: except{"plan": {2, checksNodes}, "destroy": {4.5, checksNodes}},
 		},
 	}
 }
@@ -207,10 +221,9 @@ func storageRows() []row {
 			config: func(_ *world, i int) o {
 				return o{"name": fmt.Sprint("dir", i+1), "dir": o{"path": fmt.Sprint("/srv/dir", i+1)}, "content": []any{"iso"}}
 			},
-			// A new storage is activated to prove that it works. A destroy lists the directory on each of the three nodes, and
-			// the backup jobs and pools.
-			refresh: oneList, create: calls{once: 4, each: 2}, change: changeObjects, list: &oneList,
-			destroy: calls{once: 3, each: 1 + 3, perTen: 4, perGuest: 2},
+			// The plan of a destroy and its apply each list the directory on all three nodes, and the backup jobs, pools and guests.
+			refresh: oneList, create: createChecking(1), change: changeObjects, list: &oneList,
+			destroy: calls{once: 2*3 + quorum, each: 2 + 2*3, perGuest: 2},
 		},
 		fromCourse(row{
 			// The storages, pools and guests.
@@ -221,31 +234,36 @@ func storageRows() []row {
 		{
 			kind: "replication_job", prepare: withUnmanagedVMs, edit: recomment,
 			config: func(_ *world, i int) o { return o{"id": fmt.Sprint(unmanagedID(i), "-0"), "target": "pve2"} },
-			// The plan checks each guest's volumes. PVE removes a job in the background, so the destroy waits for that.
-			refresh: oneList, create: calls{once: 6, each: 3}, change: changeObjects, destroy: calls{once: 1, each: 2, perTen: 2}, list: &oneList,
-			sources: []use{{kind: "replication", config: func(_ *world, i int) o { return o{"vmid": unmanagedID(i)} }, fewest: calls{once: 3}}},
+			// The plan and the data source check each guest's volumes. PVE removes a job in the background, so the destroy waits for that.
+			refresh: oneList, create: calls{once: 6, each: 4}, change: changeObjects, destroy: calls{once: 1 + quorum, each: 2, perTen: 2}, list: &oneList,
+			sources:    []use{{kind: "replication", config: func(_ *world, i int) o { return o{"vmid": unmanagedID(i)} }, fewest: calls{once: 6, each: 1}}},
+			exceptions: except{"change": {2.6, checksAgain}, "data.replication": {4.8, sharesNothing}, "destroy": {14, waitsAlone}},
 		},
 		fromCourse(row{
 			// Each change is a task. Only a pool's status has all its settings and its usage. Storages and file systems depend on it.
-			kind: "ceph_pool", size: 2, config: named("name", "pool%d"), edit: set(o{"size": 4}),
+			kind: "ceph_pool", size: 2, config: numbered(o{"pg_num": 8, "pg_num_min": nil}, "name", "pool%d"), edit: set(o{"size": 4}),
 			refresh: listAndItems, create: calls{once: 6, each: 3}, change: calls{once: 4, each: 4}, destroy: calls{once: 2, each: 3, perTen: 3},
-			list: &calls{once: 2, each: 1},
+			list:       &calls{once: 2, each: 1},
+			exceptions: except{"create": {2.2, checksAgain}, "destroy": {7.5, waitsAlone}},
 		}),
 		fromCourse(row{
 			kind: "ceph_mds", size: 2, config: named("name", "mds%d"),
 			refresh: calls{once: 2}, create: calls{once: 4, each: 2}, destroy: calls{once: 1, each: 2, perTen: 2}, list: &calls{once: 2},
+			exceptions: except{"create": {2.4, checksAgain}},
 		}),
 		fromCourse(row{
-			kind: "ceph_fs", size: 1, config: named("name", "fs%d"),
+			// The size counts further metadata servers, because systemd would not restart one for each of ten destroys.
+			kind: "ceph_fs", size: 1, sizedBy: entries, config: named("name", "fs%d"),
 			edit: set(o{"data_pool": o{"size": 4, "min_size": 2, "crush_rule": "replicated_rule"}}),
 			prepare: func(w *world) {
 				for i := range w.size {
 					w.post(fmt.Sprint("/nodes/pve3/ceph/mds/mds", i))
 				}
 			},
-			// A file system has two pools, each set in a task. Its destroy stops and starts its metadata server in tasks.
-			refresh: calls{once: 3}, create: calls{once: 8, each: 2 + 2*2 + 1}, change: calls{once: 4, each: 4}, destroy: calls{once: 4, each: 3*2 + 3},
-			list: &calls{once: 3},
+			// A file system has two pools, each set in a task. Its destroy stops and starts each metadata server in tasks.
+			refresh: calls{once: 3}, create: calls{once: 8 + 2 + 2*2 + 2}, change: calls{once: 8}, destroy: calls{once: 4 + quorum + 2*4 + 2 + 3, each: 4},
+			list:       &calls{once: 3},
+			exceptions: except{"create": {1.7, readsAgain}, "destroy": {4, waitsAlone}},
 		}),
 		{
 			kind: "zfs_pool", size: 1, sizedBy: nodes,
@@ -257,6 +275,7 @@ func storageRows() []row {
 			config: numbered(o{"name": "tank", "raid_level": "single", "disks": []any{"S1"}, "on_destroy": "wipe"}, "node", "pve%d"),
 			// Each node has its own pools and disks, and only a pool's own read has its devices.
 			refresh: calls{once: 1, each: 3}, create: calls{once: 2, each: 2*2 + 2 + 2}, destroy: calls{once: 2, each: 4}, list: &calls{once: 1, each: 2, perNode: 1},
+			exceptions: except{"destroy": {1.9, readsAgain}},
 		},
 	}
 }
@@ -269,6 +288,10 @@ func clusterRows() []row {
 			refresh: oneList, create: createChecking(3), change: changeObjects, destroy: destroyUnderGuests(0), list: &oneList,
 		})
 	}
+	pci := mapping("pci", named("name", "gpu%d"), use{kind: "pci_devices", only: o{"node": node}, fewest: calls{once: 2}})
+	// Only the list for one node shows whether a mapping matches that node's devices.
+	pci.refresh, pci.list = calls{once: 4}, &calls{once: 4}
+	pci.exceptions = except{"create": {2.1, checksAgain}, "change": {2.2, checksAgain}}
 	onNode := named("node", "pve%d")
 	tags := func(format string) func(*world, int) o {
 		return func(w *world, _ int) o {
@@ -289,24 +312,28 @@ func clusterRows() []row {
 			},
 			// The guests and HA's resources.
 			refresh: oneList, create: createChecking(2), change: calls{once: 4, each: 2}, destroy: destroyObjects(0), list: &oneList,
-			sources: plural("ha", calls{once: 4}),
+			sources:    plural("ha", calls{once: 4}),
+			exceptions: except{"create": {3.3, checksAgain}, "change": {2, checksAgain}, "destroy": {1.7, readsAgain}},
 		},
 		fromCourse(row{
 			kind: "ha_group", size: 3, config: named("name", "group%d"), edit: recomment,
 			refresh: oneList, create: createChecking(1), change: changeObjects, destroy: destroyObjects(1), list: &oneList, sources: plural("ha_groups", oneList),
+			exceptions: except{"change": {2.1, checksAgain}},
 		}),
-		mapping("pci", named("name", "gpu%d"), use{kind: "pci_devices", only: o{"node": node}, fewest: calls{once: 2}}),
+		pci,
 		mapping("usb", named("name", "usb%d")),
 		mapping("directory", named("name", "dir%d")),
 		fromCourse(row{
+			// A change reaches the guests that use the model, so the plan reads all guests to name them.
 			kind: "cpu_model", size: 3, config: named("name", "model%d"), edit: set(o{"hidden": true}),
-			refresh: oneList, create: createObjects, change: changeObjects, destroy: destroyUnderGuests(0), list: &oneList,
+			refresh: oneList, create: createChecking(2), change: calls{each: 2, perGuest: 2}, destroy: destroyUnderGuests(0), list: &oneList,
 		}),
 		plain("notification_matcher", "name", "matcher%d", recomment),
 		fromCourse(row{
 			// Each of the four types has a list. Matchers depend on a target.
-			kind: "notification_target", config: named("name", "target%d"), edit: recomment,
+			kind: "notification_target", size: 2, config: named("name", "target%d"), edit: recomment,
 			refresh: calls{once: 2}, create: createObjects, change: changeObjects, destroy: destroyObjects(1), list: &calls{once: 4},
+			exceptions: except{"plan": {4.2, itemsOnly}, "import": {7.5, itemsOnly}, "list": {6, itemsOnly}},
 		}),
 		fromCourse(row{
 			kind: "metric_server", size: 3, config: named("name", "server%d"), edit: set(o{"port": 8087}),
@@ -328,7 +355,8 @@ func clusterRows() []row {
 			// A node's certificates and its configuration. An order writes the domains, runs a task, and reads the result.
 			kind: "certificate", size: 1, sizedBy: nodes, config: acmeDomain("a"), edit: acmeDomain("b"),
 			refresh: calls{once: 1, each: 2}, create: calls{once: 6, each: 2*2 + 5}, change: calls{once: 4, each: 2 + 5}, destroy: calls{each: 4},
-			list: &calls{once: 1, perNode: 2},
+			list:       &calls{once: 1, perNode: 2},
+			exceptions: except{"change": {1.7, readsAgain}, "list": {2, listsByImport}},
 		}),
 		fromCourse(row{
 			// The time zone, DNS, hosts and options each have a call. A write of the last three needs a read.
@@ -339,11 +367,13 @@ func clusterRows() []row {
 				{kind: "node", config: named("name", "pve%d"), fewest: calls{once: 1, each: 2}},
 				{kind: "nodes", fewest: calls{once: 1, perNode: 2}},
 			},
+			exceptions: except{"create": {1.7, readsAgain}, "destroy": {1.8, readsAgain}, "data.node": {2, sharesNothing}},
 		}),
 		fromCourse(row{
 			// A repository is addressed by its place in a file, so each write needs a read.
 			kind: "apt_repository", alwaysExists: true, size: 1, sizedBy: nodes, config: onNode, edit: set(o{"enabled": false}),
 			refresh: listAndItems, create: calls{once: 2, each: 4}, change: calls{once: 1, each: 2}, destroy: calls{each: 2},
+			exceptions: except{"change": {2.1, readsAgain}},
 		}),
 		{
 			kind: "cluster_options", alwaysExists: true, sizedBy: entries, config: tags("a%d"), edit: tags("b%d"),
@@ -353,6 +383,7 @@ func clusterRows() []row {
 			// It reports the nodes, storages, pools, HA and the guests, and each node's storages and bridges.
 			kind: "connection", size: 1, config: set(o{}),
 			refresh: calls{once: 5, perNode: 2}, create: calls{once: 2 * 5, perNode: 2 * 2},
+			exceptions: except{"create": {3.5, sharesNothing}, "plan": {6.5, sharesNothing}, "destroy": {5.5, sharesNothing}},
 		},
 	}
 }

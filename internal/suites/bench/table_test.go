@@ -49,7 +49,7 @@ type row struct {
 	// sources are read once the resources exist. actions are invoked, in order, before the destroy.
 	sources, actions []use
 	// exceptions has the operations that cost more than the limits, by name.
-	exceptions map[string]exception
+	exceptions except
 }
 
 // unit is what the size of a row counts.
@@ -93,8 +93,12 @@ func (c calls) at(s scale) int {
 // and the nodes' health.
 const session = 4
 
-// exception replaces the limit of an operation's calls.
-type exception struct {
+// quorum is the proof that precedes an absence, such as that of an object's dependents: the cluster's status, and a call that
+// only a node with quorum serves.
+const quorum = 2
+
+// except replaces the limits of some operations' calls.
+type except map[string]struct {
 	// times is how many times its fewest calls the operation may take.
 	times  float64
 	reason string
