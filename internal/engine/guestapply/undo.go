@@ -102,7 +102,7 @@ func (u *Undo) settle(update context.Context, cause error) error {
 	isUp, err := u.isUp(ctx)
 	mayStillStop := update.Err() != nil && !u.Power.Started
 	switch {
-	case err != nil, isUp && mayStillStop, u.isCalledOff():
+	case err != nil, isUp && mayStillStop, u.isCalledOff(), u.isLockedByOwnTask(cause):
 		return cause
 	case errors.Is(cause, lifecycle.ErrStopped) && lifecycle.WasStoppedOnPurpose(ctx, u.Client, u.Guest):
 	case !isUp, u.rollsBack(cause):
@@ -134,6 +134,12 @@ func (u *Undo) isCalledOff() bool {
 	isFenced := u.isMarked && !u.isReopened()
 	stops := guests.Stops(u.Plan, u.State) || guests.HAPower(u.Plan) == guests.PowerStopped
 	return isFenced || stops
+}
+
+// isLockedByOwnTask reports whether a task that has outlasted the update, such as a volume's move, still locks the guest.
+func (u *Undo) isLockedByOwnTask(cause error) bool {
+	_, isRunning := errors.AsType[*apierrors.InterruptedError](cause)
+	return isRunning && u.Latest.Lock() != ""
 }
 
 // rollsBack reports whether on_wait_timeout asks for the undo of an update whose guest runs.
@@ -190,11 +196,21 @@ func (u *Undo) restart(ctx context.Context, result *undoneError) error {
 	if err := lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx)); err != nil {
 		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
 	}
-	if err := u.Power.Set(ctx, lifecycle.PowerRunning); err != nil {
+	if err := u.start(ctx); err != nil {
 		return err
 	}
 	result.unfinished = errors.Join(result.unfinished, u.Location.returnToNode(ctx))
 	return nil
+}
+
+// start starts the guest, and a container twice if necessary. PVE reports a container's failed start before its systemd
+// unit has ended. A start in between does nothing, and fails once the unit is gone.
+func (u *Undo) start(ctx context.Context) error {
+	err := u.Power.Set(ctx, lifecycle.PowerRunning)
+	if task, hasFailed := errors.AsType[*apierrors.TaskError](err); hasFailed && task.UPID.Type == "vzstart" && !u.writes().Has(proxmox.OpHA) {
+		return u.Power.Set(ctx, lifecycle.PowerRunning)
+	}
+	return err
 }
 
 // awaitReady waits for the guest as it is with its earlier values, which may lack the planned addresses or agent.

@@ -101,6 +101,17 @@ func TestUpdateThatDoesNotStartIsUndone(t *testing.T) {
 	}
 }
 
+func TestUndoOutlastsTheEndOfAFailedContainerStart(t *testing.T) {
+	t.Parallel()
+	inWorld(t, container, nil, func(w *world) {
+		lines := w.lines()
+		w.set(needsRestart(w))
+		w.failStarts(2)
+		w.try().Single(w.t, "so the update was rolled back")
+		w.wantRunningWith(lines)
+	})
+}
+
 func TestSettingsThatWerePendingAreUndone(t *testing.T) {
 	t.Parallel()
 	forBothKinds(t, nil, func(w *world) {
