@@ -228,6 +228,8 @@ func TestEachRule(t *testing.T) {
 	// PVE would create this VM, and reject the same settings in a clone or an update.
 	run("proxmox_vm", blank, []planCase{{o{"memory": o{"balloon_mib": 4096}}, "balloon_mib is 4096, but memory.mib is 2048"}})
 	run("proxmox_container", container, containerCases)
+	lab = newLab(t, "9.3")
+	run("proxmox_vm", blank, []planCase{{machine("pc-i440fx-4.2"), "no VM with a machine version below 5.0"}})
 	for _, rule := range startcheck.Rules() {
 		if !broken[rule] {
 			t.Errorf("no case breaks the rule %q", rule)

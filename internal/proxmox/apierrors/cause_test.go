@@ -108,6 +108,8 @@ var unrecorded = []string{
 	`(?i)unable to connect to VM \d+ qga socket`,
 	`Agent error: failed to open file '.*': The system cannot find the (file|path) specified`,
 	`^invalid vnet specified`,
+	// A real node of 9.3 responds with this text.
+	`^could not find vnet '`,
 	`no sdn vnet ID specified`,
 	`(?i)not enough (free )?space`,
 	`(?i)free space in thin pool \S+ reached threshold`,
