@@ -119,6 +119,10 @@ func (u *Undo) isUp(ctx context.Context) (bool, error) {
 	if err := u.Permission.readLatest(ctx); err != nil {
 		return false, err
 	}
+	if u.Power.Started { // A hung VM that has started looks like one that is starting.
+		status, err := u.Client.Status(ctx, u.Kind.Kind, u.Guest.Node, u.Guest.VMID)
+		return status.IsUp(), err
+	}
 	status, err := lifecycle.AwaitStart(ctx, u.Client, u.Guest)
 	return status.IsUp(), err
 }
