@@ -156,7 +156,7 @@ func writtenPorts(ctx context.Context, c *guestplan.Change) []guestnet.Port {
 }
 
 func listsBridge(ctx context.Context, c *guestplan.Change, name string) bool {
-	if c.Node == "" {
+	if c.Node == "" || c.FollowsDestroy { // The guest is down, and a read that has failed would be repeated.
 		return false
 	}
 	bridges, _ := c.Client.View.Bridges(ctx, c.Node) // Bridges reports the error.
