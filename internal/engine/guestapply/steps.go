@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/predict"
@@ -104,7 +105,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 			return err
 		}
 	}
-	if a.restartsToMigrate() && a.isServing() {
+	if isLeftToHA := !settings.IsNull(a.State.Values[guestschema.HA.Name]); a.restartsToMigrate() && a.isServing() && !isLeftToHA {
 		if err := a.Undo.begin(ctx); err != nil {
 			return err
 		}

@@ -27,9 +27,7 @@ func TestSnapshotIsCheckedAgainstTheUpdatedGuest(t *testing.T) {
 			}
 
 			update, create := plan(each.at("pve1 local-lvm local-lvm"))
-			if len(create.Planning) > 0 {
-				t.Fatal(create.Planning)
-			}
+			create.Planning.Warnings().Single(t, "is taken after its guest is changed")
 			lab.NextRun(t)
 			if failed := slices.Concat(update.Apply(t), create.Apply(t)).Errors(); len(failed) > 0 {
 				t.Fatal(failed)
