@@ -135,12 +135,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	warnInsecure(options, &resp.Diagnostics)
-	warnDamaged("ca", string(options.CAPEM), options.CAFile, &resp.Diagnostics)
-	warnDamaged("client_certificate", options.ClientCertificatePEM, options.ClientCertificateFile, &resp.Diagnostics)
-	warnReadable("token_secret_file", options.TokenSecretFile, &resp.Diagnostics)
-	warnReadable("client_key_file", options.ClientKeyFile, &resp.Diagnostics)
-	warnReadable("password_file", options.PasswordFile, &resp.Diagnostics)
+	warnOfConnection(options, &resp.Diagnostics)
 	if err := client.CheckLogin(ctx); err != nil {
 		explain.AddError(&resp.Diagnostics, "log in to Proxmox VE", err)
 		return
@@ -172,6 +167,16 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 		Client: client.Templates(), Facts: client.Facts.Branch(), VMIDRange: options.TemplateRange, Defaults: data.Defaults, Timeouts: data.Timeouts, ForTemplates: true,
 		CloneRange: options.VMIDRange, RangeIgnored: overlap, Endpoint: data.Endpoint, Command: data.Command, IgnoredChecks: data.IgnoredChecks,
 	}
+}
+
+// warnOfConnection warns of unverified TLS, of damaged certificates, and of secrets that others can read.
+func warnOfConnection(options proxmox.Options, diags *diag.Diagnostics) {
+	warnInsecure(options, diags)
+	warnDamaged("ca", string(options.CAPEM), options.CAFile, diags)
+	warnDamaged("client_certificate", options.ClientCertificatePEM, options.ClientCertificateFile, diags)
+	warnReadable("token_secret_file", options.TokenSecretFile, diags)
+	warnReadable("client_key_file", options.ClientKeyFile, diags)
+	warnReadable("password_file", options.PasswordFile, diags)
 }
 
 // unknownAttributes returns the attributes whose values are unknown because they depend on

@@ -52,14 +52,12 @@ type row struct {
 	exceptions except
 }
 
-// unit is what the size of a row counts.
+// unit is what the size of a row counts. The zero value stands for instances of the type.
 type unit int
 
 const (
-	// resources are instances of the type.
-	resources unit = iota
 	// entries are the parts of a single resource, such as its rules.
-	entries
+	entries unit = iota + 1
 	// nodes have one resource each.
 	nodes
 )
