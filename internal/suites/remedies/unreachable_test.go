@@ -88,7 +88,7 @@ func TestATimeoutNamesAnOldCPU(t *testing.T) {
 		{set("cpu.type", "kvm64"), unfinished, false},
 	} {
 		story(t, vm, omit("template"), set("storage", "local-lvm", "disks.scsi0.import_from", cloudImage, "agent.enabled", true),
-			set("wait_for", "cloud-init", "timeouts.create", "2m"), test.edit, func(u *user) {
+			set("wait_for", "cloud-init", "cloud_init.user", "admin", "timeouts.create", "2m"), test.edit, func(u *user) {
 				u.lab.InjectFault(u.t, pvelab.Fault{Path: ".*/agent/file-read", Status: http.StatusInternalServerError, Text: test.response, Times: -1})
 				said := u.finish(u.plan())
 				if !said.Contains("timed out") || said.Contains("do not boot on the CPU type kvm64") != test.isNamed {
