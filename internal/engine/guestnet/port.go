@@ -29,7 +29,8 @@ func (p Port) ForbiddenPath(permissions proxmox.Permissions, version proxmox.Ver
 	for _, object := range p.objects(version) {
 		allowed := false
 		for zone := range zones {
-			allowed = allowed || permissions.Holds(zonesPath+zone+"/"+object, UsePrivilege)
+			isInPool := permissions.Has(zonesPath+zone+"/"+p.Bridge+"/*", UsePrivilege) // Such a member has the VNet and all its VLANs.
+			allowed = allowed || isInPool || permissions.Holds(zonesPath+zone+"/"+object, UsePrivilege)
 		}
 		if !allowed {
 			return zonesPath + localZone + "/" + object

@@ -2,6 +2,7 @@ package records
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"reflect"
 	"strings"
@@ -83,6 +84,16 @@ func TestReleasedMarkers(t *testing.T) {
 
 		marked + " creating reinstall:0123456789abcdef-again:" + lvmDisk + " stopped": {"", creating("reinstall:0123456789abcdef-again:"+lvmDisk, true)},
 	})
+}
+
+func TestReopenedMarkerHasTheEarlierValues(t *testing.T) {
+	t.Parallel()
+	const progress = "changing:args=&mp0=%2Fsrv%2Fa+b%2Cmp%3D%2Fdata"
+	earlier := map[string]string{"args": "", "mp0": "/srv/a b,mp=/data"}
+	marker, _ := ParseMarker(marked+" creating "+progress, 20001)
+	if !marker.IsReopened() || !maps.Equal(marker.EarlierValues(), earlier) || Reopened(earlier) != progress {
+		t.Errorf("read %v, and wrote %s", marker.EarlierValues(), Reopened(earlier))
+	}
 }
 
 func TestReleasedProgressIsToldApart(t *testing.T) {
