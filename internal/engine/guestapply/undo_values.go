@@ -210,7 +210,7 @@ func (u *Undo) adapted(slot, device, now string) string {
 		device, _ = settings.Prop{Name: "size"}.Put(device, size.String())
 	case isCloudInitDrive(device) && !isSameVolume: // PVE has deleted it, and generates it again.
 		device, _ = codec.NewVolume(volume.Storage(), "cloudinit")
-	case isDown == "1" && guestconfig.NetworkSlots.Has(slot) && !settings.IsTrue(settings.Field(u.Kind.DeviceIn(u.Managed, slot), linkDown.Name)):
+	case isDown == "1" && guestconfig.NetworkSlots.Has(slot) && !settings.IsTrue(settings.Field(u.Kind.DeviceIn(u.Managed, slot), "link_down")):
 		device, _ = linkDown.Put(device, isDown) // A fence has disconnected it.
 	}
 	return device
