@@ -2,6 +2,7 @@ package pvelab
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -133,7 +134,7 @@ func (l *Lab) grantedTo(id, path string) map[string]bool {
 	return privs
 }
 
-// withPools adds the roles on pools that contain the path's guest or storage. NoAccess on the path
+// withPools adds the roles on pools that contain the path's guest, storage or VNet. NoAccess on the path
 // or on a pool overrides all other roles, and roles from pools do not propagate.
 func (l *Lab) withPools(id, path string, roles map[string]bool) map[string]bool {
 	if _, ok := roles[roleNoAccess]; ok {
@@ -155,8 +156,11 @@ func (l *Lab) withPools(id, path string, roles map[string]bool) map[string]bool 
 	return roles
 }
 
-// containsPath reports whether the path is /vms/<id> or /storage/<id> of a member.
+// containsPath reports whether the path is that of a member.
 func (p *pool) containsPath(path string) bool {
+	if strings.HasPrefix(path, "/sdn/") {
+		return slices.ContainsFunc(p.networks, func(n poolNetwork) bool { return n.covers(path) })
+	}
 	if id, ok := strings.CutPrefix(path, "/vms/"); ok {
 		return p.vms[params{"vmid": id}.integer("vmid")]
 	}

@@ -26,6 +26,9 @@ func (p *pool) memberPaths() []string {
 	}
 	for _, network := range p.networks {
 		out = append(out, network.aclPath())
+		if network.tag == "*" {
+			out = append(out, network.aclPath()+"/*")
+		}
 	}
 	return out
 }

@@ -16,6 +16,11 @@ func (n poolNetwork) aclPath() string {
 	return "/sdn/zones" + strings.TrimSuffix(strings.TrimPrefix(n.String(), "vnet"), "/*")
 }
 
+// covers reports whether the pool's roles apply to a path. The member with all VLANs also has the path that ends in "*".
+func (n poolNetwork) covers(path string) bool {
+	return path == n.aclPath() || (n.tag == "*" && strings.HasPrefix(path, n.aclPath()+"/"))
+}
+
 func (n poolNetwork) asAPI() map[string]any {
 	label := strings.TrimSuffix(n.vnet+"."+n.tag, ".") + " (" + n.zone + ")"
 	return map[string]any{"type": "network", "network-type": "vnet", "id": "network/" + n.String(), "network": n.String(), "text": label}

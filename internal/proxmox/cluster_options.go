@@ -93,13 +93,6 @@ func (v *View) FillsTokenExpiry(ctx context.Context) (bool, error) {
 	if filledTokenExpiry.Has(v.c.Facts, struct{}{}) {
 		return true, nil
 	}
-	type tokenPolicy struct {
-		MaxLifetime codec.Int  `json:"max-lifetime"`
-		IsDefault   codec.Bool `json:"default-to-max-lifetime"`
-	}
-	if mayHave, err := v.c.Cluster.mayHaveOptionsOf93(ctx); !mayHave {
-		return false, err
-	}
-	policy, err := clusterOption[tokenPolicy](ctx, v, "token-policy")
-	return bool(policy.IsDefault) && policy.MaxLifetime > 0, err
+	policy, err := v.TokenPolicy(ctx)
+	return policy.FillsExpiry(), err
 }

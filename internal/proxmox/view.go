@@ -100,7 +100,7 @@ func (v *View) Guest(ctx context.Context, vmid int) (Resource, bool, error) {
 // PoolExists reports whether a pool exists. Pools that the token can see are found in
 // the cached resource list.
 func (v *View) PoolExists(ctx context.Context, id string) (bool, error) {
-	if v.seesPlanned(poolsPath, id) {
+	if v.seesPlanned(PoolsPath, id) {
 		return true, nil
 	}
 	found, err := v.Inventory(IgnoringNewGuests(ctx))

@@ -25,7 +25,7 @@ const (
 	HARulesPath    ObjectPath = "/cluster/ha/rules"
 	haGroupsPath   ObjectPath = "/cluster/ha/groups"
 	zonesPath      ObjectPath = "/cluster/sdn/zones"
-	poolsPath      ObjectPath = "/pools"
+	PoolsPath      ObjectPath = "/pools"
 )
 
 // UnknownValue stands for a planned value that is unknown until apply. It permits whatever it could turn out to permit.

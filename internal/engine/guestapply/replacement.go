@@ -24,7 +24,7 @@ func checkSuccessor(ctx context.Context, client *proxmox.Client, state settings.
 	return checkSuccessorBackup(ctx, client, state, private, diags)
 }
 
-// checkSuccessorNeeds checks that the node, storages and template of the replacement guest are still available. The
+// checkSuccessorNeeds checks that the [guests.Needs] of the replacement guest are still available. The
 // create cannot switch to another allowed node than the plan showed. The plan shows the node because Terraform
 // configurations depend on it, for example in the keys of for_each.
 func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private guests.PrivateState, diags *diag.Diagnostics) error {
@@ -42,6 +42,9 @@ func checkSuccessorNeeds(ctx context.Context, client *proxmox.Client, private gu
 	}
 	if obstacle := s.ofSource(ctx); obstacle != "" {
 		return fmt.Errorf("the guest is kept, because guest %d, from which its replacement is to be cloned, %s", needs.Source, obstacle)
+	}
+	if s.lacksPool(ctx) {
+		return fmt.Errorf("the guest is kept, because the pool %s of its replacement no longer exists. Create it again or choose another, and plan again", needs.Pool)
 	}
 	return nil
 }
@@ -81,13 +84,34 @@ func (s successorNeeds) onNode(ctx context.Context, node string) string {
 			return fmt.Sprintf("where the storage %q is no longer available for the content type %s. Restore that storage or choose another, and plan again", need.Name, need.Content)
 		}
 	}
-	if s.OSTemplate == "" {
-		return ""
+	for _, volid := range slices.Concat([]string{s.OSTemplate}, s.Images) {
+		if s.lacksFile(ctx, node, volid) {
+			return "which no longer has " + volid + ". Download it again or choose another, and plan again"
+		}
 	}
-	if _, exists, err := s.client.View.File(ctx, node, s.OSTemplate); err == nil && !exists {
-		return "which no longer has the template " + s.OSTemplate + ". Download it again or choose another, and plan again"
+	for _, name := range s.Bridges {
+		bridges, err := s.client.View.Bridges(ctx, node)
+		if _, isListed := bridges.Lookup(name); err == nil && !isListed {
+			return "which no longer has the bridge " + name + ". Create it again or choose another, and plan again"
+		}
 	}
 	return ""
+}
+
+func (s successorNeeds) lacksFile(ctx context.Context, node, volid string) bool {
+	if volid == "" {
+		return false
+	}
+	_, exists, err := s.client.View.File(ctx, node, volid)
+	return err == nil && !exists
+}
+
+func (s successorNeeds) lacksPool(ctx context.Context) bool {
+	if s.Pool == "" {
+		return false
+	}
+	exists, err := s.client.View.PoolExists(ctx, s.Pool)
+	return err == nil && !exists
 }
 
 func (s successorNeeds) ofSource(ctx context.Context) string {

@@ -2,6 +2,7 @@ package guestcheck
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -102,6 +103,26 @@ func storageIsUnknown(c *guestplan.Change) bool {
 // the bridges and VLANs of the network devices that are written.
 func InheritedAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	requirePrivileges(ctx, c, f, "configure the "+c.Kind.String(), spaceForExistingVolumes(c), writtenPorts(ctx, c))
+	checkUnknownVLANs(ctx, c, f)
+}
+
+// checkUnknownVLANs rejects a replacement with a VLAN that is unknown, if the token may use only some VLANs of the
+// bridge. The VLAN is known only once the old guest is destroyed.
+func checkUnknownVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	if c.OldVMID() == 0 || c.FollowsDestroy {
+		return
+	}
+	for slot, device := range c.Elements("network") {
+		bridge, isKnown := c.After().Wanted.Get(slot).Property("bridge")
+		if !isKnown || (settings.IsFullyKnown(device["vlan"]) && settings.IsFullyKnown(device["trunks"])) {
+			continue
+		}
+		if granted, err := c.Client.View.Permissions(ctx); err == nil && guestnet.GrantsOnlySomeVLANs(granted, bridge) {
+			f.Forecast(forecast.Privileges.Finds(settings.At("network").AtMapKey(slot), "Cannot check the token's privilege on a VLAN that is unknown",
+				fmt.Sprintf("The token may use only some VLANs of %s, and the VLAN of %s is known only after the old guest is destroyed. "+
+					"Apply the resource that it comes from first, with -target.", bridge, slot)))
+		}
+	}
 }
 
 // spaceForExistingVolumes returns the privileges on the storages of volumes that grow or are recreated.

@@ -1,6 +1,7 @@
 package guestnet
 
 import (
+	"path"
 	"strconv"
 	"strings"
 
@@ -19,11 +20,13 @@ func (p Port) ForbiddenPath(permissions proxmox.Permissions, version proxmox.Ver
 	if p.Bridge == "" {
 		return ""
 	}
-	zones := map[string]bool{localZone: true}
+	zones, ownZone := map[string]bool{localZone: true}, localZone
 	for granted := range permissions {
 		if below, ok := strings.CutPrefix(granted, zonesPath); ok {
-			zone, _, _ := strings.Cut(below, "/")
-			zones[zone] = true
+			zone, rest, _ := strings.Cut(below, "/")
+			if zones[zone] = true; zone != localZone && strings.HasPrefix(rest+"/", p.Bridge+"/") {
+				ownZone = zone
+			}
 		}
 	}
 	for _, object := range p.objects(version) {
@@ -33,10 +36,22 @@ func (p Port) ForbiddenPath(permissions proxmox.Permissions, version proxmox.Ver
 			allowed = allowed || isInPool || permissions.Holds(zonesPath+zone+"/"+object, UsePrivilege)
 		}
 		if !allowed {
-			return zonesPath + localZone + "/" + object
+			return zonesPath + ownZone + "/" + object
 		}
 	}
 	return ""
+}
+
+// GrantsOnlySomeVLANs reports whether the token has [UsePrivilege] on a VLAN of a bridge, but not on all of them.
+func GrantsOnlySomeVLANs(permissions proxmox.Permissions, bridge string) bool {
+	const noVLAN = "0" // No entry names it, so only a grant for all VLANs covers it.
+	for granted := range permissions {
+		isOnVLAN := strings.HasPrefix(granted, zonesPath) && path.Base(path.Dir(granted)) == bridge
+		if isOnVLAN && permissions.Has(granted, UsePrivilege) {
+			return Port{Bridge: bridge, VLAN: noVLAN}.ForbiddenPath(permissions, proxmox.Version{}) != ""
+		}
+	}
+	return false
 }
 
 // objects returns the port's ACL paths below its zone.

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
-// recordNeeds records the nodes, storages and template that a new guest needs, so that the destroy of the guest that it
+// recordNeeds records the nodes, storages, template and more that a new guest needs, so that the destroy of the guest that it
 // replaces can check them first. It omits what the run creates or changes, because that may happen after the destroy.
 // It also omits what ignore_checks names.
 func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.PrivateWriter) {
@@ -38,7 +38,49 @@ func (d *Draft) recordNeeds(ctx context.Context, planner Planner, to tfbase.Priv
 	if !slices.Contains(d.ignoredChecks, forecast.Storage) {
 		needs.Storages = d.existingStorages(planner, osTemplate)
 	}
+	if d.OldVMID() != 0 && !d.FollowsDestroy && len(needs.Nodes) > 0 {
+		needs.Images, needs.Bridges, needs.Pool = d.existingImages(ctx, needs.Nodes[0]), d.existingBridges(ctx, needs.Nodes[0]), d.existingPool(ctx)
+	}
 	guests.PlannedNeeds.Set(ctx, to, needs, d.Diags)
+}
+
+// existingImages returns the images that a new VM imports, except those that the run downloads.
+func (d *Draft) existingImages(ctx context.Context, node string) (volids []string) {
+	for _, disk := range d.Config.Disks() {
+		volid := settings.TextOf(settings.Field(disk, "import_from"))
+		if _, isDownloaded := d.Client.View.PlannedFile(node, volid); volid == "" || isDownloaded {
+			continue
+		}
+		if _, exists, _ := d.Client.View.File(ctx, node, volid); exists {
+			volids = append(volids, volid)
+		}
+	}
+	return slices.Sorted(slices.Values(volids))
+}
+
+// existingBridges returns the bridges and VNets of a new guest that its node lists, except those that the run changes.
+func (d *Draft) existingBridges(ctx context.Context, node string) (names []string) {
+	view, devices := d.Client.View, d.After().Wanted
+	for _, slot := range devices.Keys(guestconfig.NetworkSlots) {
+		name, _ := devices.Get(slot).Property("bridge")
+		if name == "" || view.ChangesInterface(node, name) || view.IsPlanned(proxmox.VNetsPath, name) {
+			continue
+		}
+		bridges, _ := view.Bridges(ctx, node)
+		if _, isListed := bridges.Lookup(name); isListed {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// existingPool returns the pool of a new guest, or "" if it has none or the run changes it.
+func (d *Draft) existingPool(ctx context.Context) string {
+	pool := guests.PoolOf(d.Plan, d.Defaults)
+	if pool == "" || d.Client.View.IsPlanned(proxmox.PoolsPath, pool) || !d.Client.View.SeesPool(ctx, pool) {
+		return ""
+	}
+	return pool
 }
 
 // followsSource reports whether the planned node of a clone depends on the node of its source: see [Draft.PlanClone].

@@ -46,6 +46,10 @@ type Needs struct {
 	Storages []StorageNeed
 	// OSTemplate is the volume ID of a container's template, or "" if it has none or the run downloads it.
 	OSTemplate string
+	// Images, Bridges and Pool are what a replacement imports, is connected to and joins. They have only what the plan
+	// has found, and the run does not change.
+	Images, Bridges []string
+	Pool            string
 }
 
 // StorageNeed is a storage, with the content type that a new guest needs of it.

@@ -267,8 +267,8 @@ func grantRemedy(where string, lacking []string) string {
 	if slices.Contains(lacking, "Datastore.Allocate") {
 		text.WriteString("It also allows deleting backups, templates and disks: grant it on a dedicated storage that contains only seeds.\n\n")
 	}
-	if strings.HasPrefix(where, "/sdn/zones/localnetwork/") {
-		text.WriteString("If this is a VNet, it is not applied yet, and needs no such privilege once it is: name its proxmox_sdn_apply in the guest's depends_on.\n\n")
+	if bridge, isLocal := strings.CutPrefix(where, "/sdn/zones/localnetwork/"); isLocal && !strings.HasPrefix(bridge, "vmbr") {
+		text.WriteString("For a VNet, write its zone in place of localnetwork. If the VNet is not applied yet, name its proxmox_sdn_apply in the guest's depends_on.\n\n")
 	}
 	if strings.HasPrefix(where, "/vms/") {
 		text.WriteString("If the guest is in a pool, grant it on /pool/<pool> instead: that applies to all guests in the pool, including a replacement of this " +
