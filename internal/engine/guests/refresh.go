@@ -198,6 +198,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(recorded.Applied, f.State).Object()))
 	f.nameUnnamed(state)
 	f.RecordOutgrown(ctx, state)
+	f.spareSwappedVolumes(state)
 	if f.Inherited {
 		f.kind.Inherit(state, config, r.IsOnARMNode, settings.IsNull)
 	}

@@ -79,22 +79,28 @@ func HookScript(doc string) settings.Setting {
 	}
 }
 
+// OnRemovalName is the name of the setting [OnRemoval].
+const OnRemovalName = "on_removal"
+
 // OnRemoval returns the on_removal setting.
 func OnRemoval(doc string) settings.Setting {
 	return settings.Setting{
-		Name: "on_removal", Source: settings.Local, Absent: types.StringValue(removalDetach), Form: settings.Choice(removalDetach, removalDestroy), Doc: doc,
+		Name: OnRemovalName, Source: settings.Local, Absent: types.StringValue(removalDetach), Form: settings.Choice(removalDetach, removalDestroy), Doc: doc,
 	}
 }
 
 // DestroysOnRemoval reports whether removing a device destroys its volume.
 func DestroysOnRemoval(device attr.Value) bool {
-	return settings.TextOf(settings.Fields(device)["on_removal"]) == removalDestroy
+	return settings.TextOf(settings.Fields(device)[OnRemovalName]) == removalDestroy
 }
+
+// RebootName is the name of the setting [Reboot].
+const RebootName = "reboot"
 
 // Reboot returns the reboot setting.
 func Reboot(kind string) settings.Setting {
 	return settings.Setting{
-		Name: "reboot", Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, RebootAuto),
+		Name: RebootName, Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, RebootAuto),
 		Doc: fmt.Sprintf("Whether an update may reboot a running %s to apply pending changes. "+
 			"With `never`, `reboot_required` lists them; with `auto`, the plan announces the reboot.", kind),
 	}
