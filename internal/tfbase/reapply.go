@@ -27,7 +27,7 @@ const Reapply = "reapply"
 // ReapplyAttribute returns the schema of [Reapply].
 func ReapplyAttribute() schema.Attribute {
 	return computed.Bool("Triggers an update that no other attribute shows: the plan then has `(known after apply)`. If a guest that this resource refers to may be replaced, " +
-		"the update restores what Proxmox VE deletes together with the old guest. After an import, it may only record which options are configured. Always null in the state.")
+		"the update restores what Proxmox VE deletes together with the old guest. It may also only record what is configured: the options after an import, or firewall rules that were added by hand. Always null in the state.")
 }
 
 // IsReplaced reports whether this run replaces or destroys any of the guests. It makes no API call.

@@ -92,7 +92,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 					byHand(t, target.Hand, http.MethodPut, at+"/options", byhand.Params{"policy_in": "ACCEPT", "ndp": 0})
 					byHand(t, target.Hand, http.MethodPost, at+"/ipset/blocked", byhand.Params{"cidr": "198.51.100.0/24"})
 				},
-				Config: firewall(target, vmid, second), ConfigPlanChecks: empty,
+				Config: firewall(target, vmid, second+"\nownership = \"exclusive\""), ConfigPlanChecks: empty,
 				Check: check(func() {
 					wantRules(t, target.Hand, at, "in DROP +blocked", "in ACCEPT SSH +admins # administration", "in ACCEPT HTTPS # public", "| out DROP tcp 25 net0")
 					wantOptions(t, target.Hand, at, map[string]string{"enable": "1", "policy_in": "REJECT", "policy_out": "ACCEPT", "radv": "0", "ndp": "0"})

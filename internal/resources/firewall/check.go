@@ -31,8 +31,6 @@ type check struct {
 	diags          *diag.Diagnostics
 	// sharesRules is set if the firewall already has rules, all of which are configured.
 	sharesRules bool
-	// added is [privateAdded].
-	added []string
 }
 
 // run checks a plan that changes something.
@@ -50,14 +48,11 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	c.privileges(ctx)
 	c.names(ctx)
 	c.inUse(ctx)
-	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
-	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
-	if c.state.ruleset().managed && c.planned.Scope.Equal(c.state.Scope) {
-		c.addedRules()
-	}
 	if data.Command.Destroys { // The CLI discards this plan, and an error would block the destroy.
 		return
 	}
+	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
+	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
 	c.forwardInterfaces(ctx)
 	c.logRateLimit(ctx)
 	c.betweenNodes(ctx, creates)
@@ -154,31 +149,8 @@ func (c *check) privileges(ctx context.Context) {
 // isOfUnlocatedGuest reports whether the firewall belongs to a guest whose node is not known.
 func (c *check) isOfUnlocatedGuest() bool { return c.scope.IsGuest() && c.scope.Node == "" }
 
-// nodeLockout warns about node rules that may block the provider, since they are evaluated before
-// the cluster's rules. Whether the node's firewall is active depends on the cluster's.
-func (c *check) nodeLockout(ctx context.Context, run *plannedDefinitions) {
-	managesNodeRules := c.scope.Kind == proxmox.FirewallNode && c.want.managed
-	if !managesNodeRules || c.planned.AcceptRisk.ValueBool() || !c.fullyKnown() {
-		return
-	}
-	from, err := c.client.LocalAddress(ctx)
-	if err != nil {
-		return
-	}
-	port := newDefinitions().blockedPort(from, c.want.rules, actionAccept)
-	// The rules may name groups, sets and aliases. Those that cannot be read may block anything.
-	if planned, undecided := run.merged(); port != 0 && !undecided && planned.fill(ctx, c.client, c.want.rules) == nil {
-		port = planned.blockedPort(from, c.want.rules, actionAccept)
-	}
-	if port != 0 {
-		c.diags.AddAttributeWarning(path.Root("rules"), "The node's rules may lock the provider out",
-			fmt.Sprintf("The rules block TCP port %d for %s, where the provider runs, or pass that traffic to a security group that may block it. Add a rule before them that accepts this traffic. If something else keeps the node reachable, set accept_lockout_risk = true.", port, from))
-	}
-}
-
-// lockout warns if the cluster's firewall will be active and is not known to allow the provider's
-// API and SSH traffic. If this resource enables the firewall, the error is raised at apply, because
-// a failing plan would also block a destroy.
+// lockout rejects a change after which the cluster's firewall is active, and is not known to allow the provider's
+// API and SSH traffic. If this resource enables the firewall, the plan only warns, and the apply fails.
 func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bool) {
 	isGroup := c.scope.Kind == proxmox.FirewallGroup
 	if !isGroup && c.scope.Kind != proxmox.FirewallCluster {
@@ -204,7 +176,7 @@ func (c *check) lockout(ctx context.Context, run *plannedDefinitions, creates bo
 	case why != "" && enables:
 		c.diags.AddAttributeWarning(path.Root("options").AtName("enabled"), lockoutSummary, "The apply will fail. "+why)
 	case why != "":
-		c.diags.AddWarning("This change of the cluster's firewall may lock the provider out",
+		c.diags.AddError("This change of the cluster's firewall may lock the provider out",
 			fmt.Sprintf("The firewall is enabled, and after this change to %s, %s. Keep the provider's address in the rule, IP set or alias that "+
 				"allows it now, or first add a new rule for it in a separate apply. If something else keeps the nodes reachable, set accept_lockout_risk = true.", c.scope, why))
 	}

@@ -61,18 +61,11 @@ func TestClusterLayout(t *testing.T) {
 		wantEmpty(t, lab, step.resource, step.config)
 	}
 
-	for _, change := range []struct {
-		resource *protocol.Resource
-		config   object
-		says     []string
-	}{
-		{sets, office("192.0.2.0/24"), []string{"may lock the provider out", "port 8006"}},
-		{group, adminGroup("admin", "8006"), []string{"may lock the provider out", "port 22"}},
-		{sets, ofCluster(object{"aliases": object{"lan": "127.0.0.0/8"}, "ip_sets": object{"bureau": []any{"dc/lan"}}}), []string{"IP set office is used by security_group/admin"}},
-	} {
-		lab.NextRun(t)
-		planned(t, change.resource, change.config).WantContains(t, change.says...)
-	}
+	refusedPlan(t, lab, sets, office("192.0.2.0/24")).WantContains(t, "may lock the provider out", "port 8006")
+	refusedPlan(t, lab, group, adminGroup("admin", "8006")).WantContains(t, "may lock the provider out", "port 22")
+	lab.NextRun(t)
+	renamed := ofCluster(object{"aliases": object{"lan": "127.0.0.0/8"}, "ip_sets": object{"bureau": []any{"dc/lan"}}})
+	planned(t, sets, renamed).WantContains(t, "IP set office is used by security_group/admin")
 	lab.NextRun(t)
 	for _, resource := range []*protocol.Resource{rules, group, sets} {
 		apply(t, resource, nil)

@@ -52,8 +52,8 @@ type job struct {
 	// inherited names the imported values that have not been configured since. Unlike a guest's
 	// inherited settings, they appear in plan and state.
 	inherited []string
-	// added is [privateAdded].
-	added []string
+	// applied is [privateApplied].
+	applied *appliedRules
 }
 
 // current is the firewall as read from PVE.

@@ -36,7 +36,10 @@ func TestEntriesAddedAfterThePlanAreNotDeleted(t *testing.T) {
 			saved.Apply(t).Single(t, "changed since the plan", "rule 0 (in DROP from 10.0.0.8)", "10.0.0.9 in IP set blocked", "10.1.0.0/16 of alias lan")
 			wantRules(t, lab.Hand, at(20000), "in DROP 10.0.0.8", "in ACCEPT HTTPS")
 
-			if next := wall.Run(t, step); len(next.Diagnostics().Without("not in the configuration are removed by this apply")) != 0 {
+			if after != nil {
+				step.Config = after.With(t, "ownership", "exclusive")
+			}
+			if next := wall.Run(t, step); len(next.Diagnostics()) != 0 {
 				t.Errorf("the next plan shows the entries, but: %s", next.Diagnostics())
 			}
 			wall.WantSettled(t, step)

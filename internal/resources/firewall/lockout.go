@@ -63,6 +63,9 @@ func (c *check) newBlockReason(ctx context.Context, planned definitions) (why st
 	if err := now.fillOptions(ctx, c.client); err != nil || now.options[keyEnable] != "1" {
 		return "", err
 	}
+	// A removed set or alias stays while a rule uses it, but PVE's use of the management set does not keep that.
+	maps.DeleteFunc(planned.sets, func(name string, set members) bool { return set == nil && name != managementSet })
+	maps.DeleteFunc(planned.aliases, func(_, cidr string) bool { return cidr == "" })
 	after := newDefinitions()
 	maps.Copy(after.options, now.options)
 	if after.put(planned); after.options[keyEnable] != "1" {

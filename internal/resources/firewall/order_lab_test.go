@@ -45,7 +45,7 @@ var scopes = map[string]scope{
 		direction: "in", hasPolicy: true, hasNames: true, filters: []filter{{"ebtables", "ebtables", true, true}},
 	},
 	"node": {
-		config: shares(object{"node": "pve2"}, nil), path: "/nodes/pve2/firewall", direction: "in", isEnabledByDefault: true,
+		config: shares(object{"node": "pve2"}, object{"accept_lockout_risk": true}), path: "/nodes/pve2/firewall", direction: "in", isEnabledByDefault: true,
 		filters: []filter{
 			{"no_smurfs", "nosmurfs", true, true},
 			{"tcp_flags", "tcpflags", true, false},

@@ -36,18 +36,23 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	r.warnWithoutEffect(ctx, req.Config, d.diags)
 	guestReplaced := r.IsReplaced(d.guestID(ctx))
-	if !d.changes() && !guestReplaced {
+	applied := privateApplied.Get(ctx, req.Private, d.diags)
+	if !d.changes() && !guestReplaced && applied == nil {
 		resp.Plan.Raw = req.State.Raw
 		d.warnOfOpenRules(d.plan["rules"])
 		return
 	}
 	d.diags.Append(req.Config.Get(ctx, &d.wanted)...)
+	reapplies := guestReplaced
 	if d.state != nil {
 		d.diags.Append(req.State.Get(ctx, &d.before)...)
-		inherited := privateInherited.Get(ctx, req.Private, d.diags)
-		inherited = d.wanted.unconfigured(inherited)
-		tfbase.RecordDecision(ctx, resp.Private, decision{Inherited: inherited}, d.diags)
-		d.keepInherited(inherited)
+		decided := decision{Inherited: d.wanted.unconfigured(privateInherited.Get(ctx, req.Private, d.diags))}
+		d.keepInherited(decided.Inherited)
+		if isInDestroy := r.Ready() && r.Data.Command.Destroys; !guestReplaced && !isInDestroy {
+			reapplies = d.adoptsAddedRules(applied)
+			decided.KeepsAddedRules = d.keepAddedRules(applied)
+		}
+		tfbase.RecordDecision(ctx, resp.Private, decided, d.diags)
 	}
 	want := d.finalize(ctx)
 	if d.diags.HasError() {
@@ -55,7 +60,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	d.warnOfOpenRules(fields(req.Config.Raw)["rules"])
 	d.warnOfKeptRules()
-	if guestReplaced {
+	if reapplies {
 		d.planReapply(req.Config.Raw)
 	}
 	resp.Plan.Raw = tftypes.NewValue(req.Config.Raw.Type(), d.plan)
@@ -75,7 +80,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags, added: privateAdded.Get(ctx, req.Private, d.diags)}
+	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags}
 	c.run(ctx, r.Data, d.state == nil)
 	if d.state == nil {
 		r.planNextOwner(ctx, &c, req.Private)
@@ -86,6 +91,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 type decision struct {
 	// Inherited names the imported values that are still not configured.
 	Inherited []string `json:"inherited,omitempty"`
+	// KeepsAddedRules is set if the plan has the state's rules instead of the configured ones.
+	KeepsAddedRules bool `json:"keeps_added_rules,omitempty"`
 }
 
 // draft is a plan under construction. It starts as a copy of the configuration.

@@ -12,7 +12,7 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// TestNodeFirewall checks a node's firewall, and that the plan warns if it may lock the provider out.
+// TestNodeFirewall checks a node's firewall, and that the plan fails if it would lock the provider out.
 func TestNodeFirewall(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
@@ -35,11 +35,7 @@ func TestNodeFirewall(t *testing.T) {
 		wantEmpty(t, lab, firewall, config(size))
 	}
 	shut := object{"rules": []any{object{"direction": "in", "action": "DROP", "protocol": "tcp"}}}
-	plan, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut))
-	if plan == nil {
-		t.Fatal(diagnostics)
-	}
-	diagnostics.Warnings().WantContains(t, "may lock the provider out", "port 8006 for 127.0.0.1")
+	refusedPlan(t, lab, firewall, shares(object{"node": "pve2"}, shut)).WantContains(t, "would lock the provider out", "port 8006 for 127.0.0.1")
 	shut["accept_lockout_risk"] = true
 	if _, diagnostics := firewall.Plan(t, shares(object{"node": "pve2"}, shut)); len(diagnostics.Without(withoutEffect)) != 0 {
 		t.Errorf("with accept_lockout_risk: got %s, want no diagnostics", diagnostics)

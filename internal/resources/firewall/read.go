@@ -69,7 +69,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 			state.trim()
 			j.inherited = state.filled()
 		} else {
-			j.recordAdded(had, has)
+			j.recordApplied(had, has)
 		}
 		state.restoreNulls(before)
 		state.ID = types.StringValue(state.identifier(j.scope))

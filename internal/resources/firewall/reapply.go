@@ -23,9 +23,9 @@ func (d *draft) guestID(ctx context.Context) int {
 	return 0
 }
 
-// planReapply plans an update because the guest is being replaced; see [tfbase.Reapply]. If the
-// plan already has a known change, the attribute stays null, which is valid whatever the order of
-// the apply.
+// planReapply plans an update because the guest is being replaced, or added rules are adopted; see
+// [tfbase.Reapply]. If the plan already has a known change, the attribute stays null, which is valid
+// whatever the order of the apply.
 func (d *draft) planReapply(config tftypes.Value) {
 	if !d.changes() || !config.IsFullyKnown() {
 		d.plan["reapply"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)

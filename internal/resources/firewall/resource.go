@@ -100,7 +100,10 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	defer cancel()
 
 	j.load(ctx, req.Private)
-	j.inherited, j.added = decided.Inherited, nil
+	j.inherited = decided.Inherited
+	if !decided.KeepsAddedRules {
+		j.applied = nil
+	}
 	j.update = &update{planned: planned.without(j.inherited), state: state.without(j.inherited)}
 	j.want, j.was = j.update.planned.ruleset(), j.update.state.ruleset()
 	j.takeover = &takeover{client: j.client, planned: j.update.planned, state: j.update.state}
@@ -202,7 +205,7 @@ func (j *job) load(ctx context.Context, from tfbase.PrivateReader) {
 	j.createdGroup = privateCreatedGroup.Get(ctx, from, j.diags)
 	j.kept = privateKept.Get(ctx, from, j.diags)
 	j.inherited = privateInherited.Get(ctx, from, j.diags)
-	j.added = privateAdded.Get(ctx, from, j.diags)
+	j.applied = privateApplied.Get(ctx, from, j.diags)
 }
 
 func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
@@ -212,7 +215,7 @@ func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	privateCreatedGroup.Set(ctx, to, j.createdGroup, j.diags)
 	privateKept.Set(ctx, to, j.kept, j.diags)
 	privateInherited.Set(ctx, to, j.inherited, j.diags)
-	privateAdded.SetOrDrop(ctx, to, j.added, j.diags)
+	privateApplied.SetOrDrop(ctx, to, j.applied, j.diags)
 }
 
 // clear removes everything that the resource manages. It also deletes the security group if the

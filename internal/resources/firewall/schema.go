@@ -44,7 +44,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 				Validators: []validator.String{stringvalidator.OneOf(ownsAll, ownsTagged)},
 				MarkdownDescription: "Which rules this resource manages. `exclusive` manages the whole list of rules and removes all others. `tagged` manages only the rules whose comment ends with the `tag`, and leaves the " +
 					"others and their order unchanged. If omitted, the resource manages the whole list too, but the plan fails if it would delete rules, members of IP sets or addresses of aliases that " +
-					"existed before the resource managed them. Only a written `exclusive` allows that.",
+					"existed before the resource managed them, and rules that somebody adds later stay. Only a written `exclusive` deletes those.",
 			},
 			"tag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{nameLike("a tag")},
@@ -83,8 +83,8 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			"accept_lockout_risk": schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Whether to enable the cluster's firewall even if no rule is known to keep the API (port 8006) and SSH reachable from where the provider runs. Access " +
-					"then depends on Proxmox VE's built-in exceptions for the nodes' local network and the IP set `management`. `true` also turns off the lockout warnings for changes to the cluster's firewall, a node's rules or a security group, " +
-					"and allows such a change to block traffic between the nodes.",
+					"then depends on Proxmox VE's built-in exceptions for the nodes' local network and the IP set `management`. `true` also allows a change of the cluster's firewall, a node's rules or a security group " +
+					"that blocks this access, or traffic between the nodes.",
 			},
 		},
 	}

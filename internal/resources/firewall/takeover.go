@@ -136,13 +136,17 @@ func (t takeover) lost(parts, has ruleset) []entry {
 	if len(lost) == 0 {
 		return nil
 	}
-	lost = withoutEntries(lost, slices.Concat(parts.entries(), t.state.ruleset().entries()))
-	for _, planned := range t.planned.Rules.Elements() {
+	return t.planned.withoutUnknownRules(withoutEntries(lost, slices.Concat(parts.entries(), t.state.ruleset().entries())))
+}
+
+// withoutUnknownRules deletes the rules from a list that a planned rule with unknown values may turn out to be.
+func (m model) withoutUnknownRules(list []entry) []entry {
+	for _, planned := range m.Rules.Elements() {
 		if rule, _ := planned.(types.Object); hasUnknown(rule) {
-			lost = slices.DeleteFunc(lost, func(each entry) bool { return each.isRule() && mayBecome(rule, each.rule) })
+			list = slices.DeleteFunc(list, func(each entry) bool { return each.isRule() && mayBecome(rule, each.rule) })
 		}
 	}
-	return lost
+	return list
 }
 
 // mayBecome reports whether a planned rule with unknown values may turn out to be an existing one.

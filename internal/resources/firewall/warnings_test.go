@@ -47,15 +47,16 @@ func TestNodeLockoutWarning(t *testing.T) {
 	node := lab.Manage(t, "proxmox_firewall")
 	planCases{
 		"a group accepts":              {dropsTheRest(usesGroup("admin")), ""},
-		"the group is disabled":        {dropsTheRest(usesGroup("admin").With(t, "enabled", false)), warning},
 		"the group is missing":         {dropsTheRest(usesGroup("missing")), warning},
 		"a later group is missing":     {dropsTheRest(usesGroup("admin"), usesGroup("missing")), ""},
-		"a group has an action's name": {dropsTheRest(drops("127.0.0.1"), usesGroup("drop")), warning},
 		"a set of the SDN comes first": {dropsTheRest(port("80", object{"source": "+sdn/web-all"}), usesGroup("admin")), ""},
 		"TCP by its number":            {dropsTheRest(port("22,8006", object{"protocol": "6"})), ""},
 		"only one source port":         {dropsTheRest(port("22,8006", object{"source_port": "1000"})), warning},
 		"an unknown rule":              {dropsTheRest(protocol.Unknown), ""},
 	}.check(t, lab, node)
+	for _, closed := range []object{dropsTheRest(usesGroup("admin").With(t, "enabled", false)), dropsTheRest(drops("127.0.0.1"), usesGroup("drop"))} {
+		refusedPlan(t, lab, node, closed).Single(t, "would lock the provider out")
+	}
 
 	// A group proves nothing if the run may change its set, or if a read fails.
 	lab.NextRun(t)
@@ -73,7 +74,7 @@ func TestLockoutWarningIsOnlyForANewBlock(t *testing.T) {
 	applied(t, lab, adminGroup("admin", "22,8006"))
 	rules := applied(t, lab, enabledWithGroup)
 	elsewhere := office("192.0.2.0/24")
-	planCases{"access ends": {elsewhere, "may lock the provider out"}}.check(t, lab, sets)
+	refusedPlan(t, lab, sets, elsewhere).Single(t, "may lock the provider out")
 	disabled := ofCluster(object{"options": object{"enabled": false}, "rules": []any{}})
 	planCases{"the firewall is disabled too": {disabled, ""}}.check(t, lab, rules)
 	mustApply(t, sets, elsewhere)
@@ -109,7 +110,7 @@ func TestAddedRuleWarningIsOnlyForAnExclusiveList(t *testing.T) {
 	byHand(t, lab.Hand, http.MethodPost, clusterFirewall+"/rules", byhand.Params{"type": "in", "action": "DROP", "comment": "[terraform:mine]"})
 	all.Refresh(t)
 	planCases{
-		"exclusive":         {exclusive, "1 rule of cluster will be removed"},
+		"exclusive":         {exclusive, addedRulesStay},
 		"unknown rules":     {ofCluster(object{"rules": protocol.Unknown}), ""},
 		"no longer managed": {ofCluster(nil), "stay in effect"},
 	}.check(t, lab, all)

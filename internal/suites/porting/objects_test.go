@@ -24,7 +24,7 @@ func TestNodeLockoutReadsGroups(t *testing.T) {
 		saved := lab.Manage(t, "proxmox_firewall").Save(t, protocol.Step{Config: object{
 			"scope": object{"node": "pve1"}, "foreign": true, "rules": []any{object{"direction": "group", "action": name}},
 		}})
-		if saved.Verb != protocol.Create || saved.Planning.Contains("lock the provider out") != (action == "DROP") {
+		if isOpen := action != "DROP"; (saved.Verb == protocol.Create) != isOpen || saved.Planning.Contains("lock the provider out") == isOpen {
 			t.Errorf("group %s: %v %s", name, saved.Verb, saved.Planning)
 		}
 	}
