@@ -29,7 +29,7 @@ func TestAnotherNetworkNeedsARestartForItsLease(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				lab := labWithVersion(t, version)
 				guest := lab.Manage(t, "proxmox_container")
-				first := leasing(t, test.family, test.method).With(t, "network.net0."+test.option, test.from)
+				first := leasing(t, test.family, test.method).With(t, "network.net0."+test.option, test.from).With(t, "reboot", "never")
 				moved := first.With(t, "network.net0."+test.option, test.to)
 				apply(t, guest, first)
 				attribute := test.family + "_address"

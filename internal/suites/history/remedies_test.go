@@ -44,6 +44,7 @@ var remedies = []struct {
 			}
 		}
 	}},
+	{regexp.MustCompile(`To restart it yourself, set reboot = "never"`), func(r refusal) { r.edit("reboot", "never") }},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
 	{regexp.MustCompile(`Remove (\w+) from replication for this apply`), func(r refusal) {

@@ -98,13 +98,13 @@ func TestADefaultRouteWaitsForARestart(t *testing.T) {
 		"host-managed":   {do(firstGateway, set("network.net0.host_managed", true)), set("network.net0.ipv4", object{"method": "dhcp"}), "network", "dhcp"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			edited := do(test.first, apply, later, test.edit)
+			edited := do(set("reboot", "never"), test.first, apply, later, test.edit)
 			restarts := do(set("reboot", "auto"), planSays("restarted"), appliesQuietly, awaitsStart(), routesThrough(test.want))
 			story(t, container, edited, restarts)
 			story(t, container, edited, planSays(pendingInContainer, test.says), appliesQuietly, awaitsStart("net0"), announces(), restarts)
 		})
 	}
-	lost := do(dhcp, secondGateway, apply, later, omit("network.net1"), apply, routesThrough())
+	lost := do(set("reboot", "never"), dhcp, secondGateway, apply, later, omit("network.net1"), apply, routesThrough())
 	story(t, container, lost, secondGateway, isNotTold(pendingInContainer), ends, awaitsStart(), routesThrough("10.20.0.1"))
 }
 

@@ -201,14 +201,14 @@ func TestAContainerWaitsForARestart(t *testing.T) {
 		"host-managed":  {dhcp, set("network.net0.host_managed", true), "net0"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			edited, restarts := do(test.first, apply, later, test.edit), do(set("reboot", "auto"), planSays("restarted"), appliesQuietly, awaits())
+			edited, restarts := do(set("reboot", "never"), test.first, apply, later, test.edit), do(set("reboot", "auto"), planSays("restarted"), appliesQuietly, awaits())
 			story(t, container, edited, restarts)
 			story(t, container, edited, planSays(pending), appliesQuietly, awaits(test.key), announces(), restarts)
 		})
 	}
 	story(t, container, static, set("reboot", "auto"), reverts(do(set("network.net0.mtu", 1500), announces()), announces()), awaits())
 	story(t, container, static, reverts(set("network.net0.mtu", 1400), announces()), awaits())
-	toDHCP := do(static, apply, later, dhcp, planSays("no address from DHCP until"), apply, has("ipv4_address", "<nil>"))
+	toDHCP := do(set("reboot", "never"), static, apply, later, dhcp, planSays("no address from DHCP until"), apply, has("ipv4_address", "<nil>"))
 	story(t, container, toDHCP, static, isNotTold(pending), ends, awaits())
 	story(t, container, toDHCP, post("status/reboot", nil), later, awaits(), has("ipv4_address", "."))
 	story(t, container, toDHCP, set("node", "pve2"), ends, awaits())

@@ -34,6 +34,7 @@ var checks = guestplan.Checks{
 		checkMoves,
 		guestcheck.Protection,
 		checkAddresses,
+		rejectCutOff,
 		checkDescription,
 		checkCreateOnly,
 		checkSetup,
