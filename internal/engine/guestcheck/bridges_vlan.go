@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
 
@@ -106,6 +107,20 @@ func KeptVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 				"which gives it its VLAN again, and then repeat the apply.", port.Bridge, before.Node, plannedName(c))
 		}
 		f.AddAttributeError(settings.At("network").AtMapKey(slot), summary, detail)
+	}
+}
+
+// ConnectedVLANs keeps an apply from connecting a guest with a VLAN just before its bridge stops being VLAN-aware.
+func ConnectedVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	after := c.After()
+	if after.Up == predict.No {
+		return
+	}
+	for _, slot := range after.Current.Keys(guestconfig.NetworkSlots) {
+		if port := pluggedPort(c, after.Current.Get(slot)); port.VLAN != "" && port.VLAN != "1" {
+			err := guestnet.NodeBridge{Node: c.Plan.Node(), Name: port.Bridge}.Connect(ctx, c.Client.Facts, plannedName(c))
+			explain.AddError(&f.Diagnostics, "wait for the reload of bridge "+port.Bridge, err)
+		}
 	}
 }
 

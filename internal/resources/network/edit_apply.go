@@ -66,6 +66,10 @@ func (e *networkEdit) writeAndReload(ctx context.Context) error {
 	}
 	e.refuseDeletedLines(current, changes)
 	e.recheckTraffic(ctx, s.before, current.with(changes))
+	for _, bridge := range e.unfilteredBridges(current, current.with(changes)) {
+		end := e.beginEndOfFiltering(bridge)
+		defer end()
+	}
 	if e.diags.HasError() {
 		return nil
 	}

@@ -129,18 +129,34 @@ func (e *networkEdit) mayChangeInRun(device guestDevice) bool {
 	return isMarked && e.data.VMIDRange.Contains(device.guest.VMID) && !isUnchanged
 }
 
-// checkEndOfFiltering calls [networkEdit.refuseUntaggedGuests] for the bridges whose vlan_aware is known to be turned off.
-func (e *networkEdit) checkEndOfFiltering(ctx context.Context, current, final layout) {
+// unfilteredBridges returns the bridges whose vlan_aware is known to be turned off.
+func (e *networkEdit) unfilteredBridges(current, final layout) []string {
 	before, after := current.model(), final.model()
-	losesVLANs := func(bridge string) bool {
+	return slices.DeleteFunc(final.names(), func(bridge string) bool {
 		isUnknown := settings.IsUnknown(settings.Field(e.planned[bridge].Values["bridge"], "vlan_aware"))
-		return !isUnknown && before.IsVLANAware(bridge) && after.IsPlainBridge(bridge)
-	}
-	if !slices.ContainsFunc(final.names(), losesVLANs) {
+		return isUnknown || !before.IsVLANAware(bridge) || !after.IsPlainBridge(bridge)
+	})
+}
+
+// checkEndOfFiltering calls [networkEdit.refuseUntaggedGuests] for the [networkEdit.unfilteredBridges].
+func (e *networkEdit) checkEndOfFiltering(ctx context.Context, current, final layout) {
+	bridges := e.unfilteredBridges(current, final)
+	if len(bridges) == 0 {
 		return
 	}
-	devices := slices.DeleteFunc(e.readGuests(ctx, current, final), func(device guestDevice) bool { return !losesVLANs(device.bridge) })
-	e.refuseUntaggedGuests(ctx, before, after, devices)
+	devices := slices.DeleteFunc(e.readGuests(ctx, current, final), func(device guestDevice) bool { return !slices.Contains(bridges, device.bridge) })
+	e.refuseUntaggedGuests(ctx, current.model(), final.model(), devices)
+}
+
+// beginEndOfFiltering rejects the reload of a bridge to which the apply has already connected a guest with a VLAN.
+// Later guests wait until end is called.
+func (e *networkEdit) beginEndOfFiltering(bridge string) (end func()) {
+	earlier, end := guestnet.NodeBridge{Node: e.node, Name: bridge}.BeginEndOfFiltering(e.data.Client.Facts)
+	if len(earlier) > 0 && !e.diags.HasError() {
+		summary, detail := guestnet.ExposureError(e.node, bridge, objects.JoinNames(earlier))
+		e.diags.AddAttributeError(e.pathOf(bridge), summary, "The node's network was not changed. "+detail)
+	}
+	return end
 }
 
 // refuseUntaggedGuests rejects the end of VLAN filtering under a running guest with a VLAN.
@@ -276,7 +292,7 @@ func (d guestDevice) effectOnFiltering(before, after netmodel.Network) guestEffe
 	}
 	return guestEffect{
 		summary: guestsAreUntagged, what: "lose their VLAN with the reload", onlyIfConnected: true,
-		remedy: "A guest that needs a VLAN has to start, or get its new VLAN, after the reload: name this resource in its depends_on, or stop it in an earlier apply.",
+		remedy: "A guest that needs a VLAN has to start, or get its new VLAN, after the reload, or the apply fails: name this resource in its depends_on, or stop it in an earlier apply.",
 	}
 }
 

@@ -85,6 +85,7 @@ var checks = guestplan.Checks{
 		guestcheck.RoomForVolumes,
 	},
 	Last: []guestplan.Check{
+		guestcheck.ConnectedVLANs,
 		guestcheck.Reverts,
 		guestcheck.Backups,
 		guestcheck.Namesake,

@@ -123,6 +123,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.RoomForVolumes,
 		},
 		Last: []guestplan.Check{
+			guestcheck.ConnectedVLANs,
 			guestcheck.Reverts,
 			v.warnOfOtherFirmware,
 			v.warnOfRollbackHardware,
