@@ -51,6 +51,20 @@ func (c *Change) describePowerCut(of consequences.Consequence) string {
 	return ""
 }
 
+// rejectForcedStop fails an edit that has HA shut a VM down, if the configuration forbids cutting its power.
+func (c *Change) rejectForcedStop(f *Findings) {
+	at := settings.At("stop").AtName("force")
+	if !settings.IsFalse(c.Config.At(at)) || !c.Kind.IsForcedByHA(c.State) || !guests.WasSeenUp(c.State) {
+		return
+	}
+	editsPower := c.Differs("power") || c.ServiceChanged(guestschema.HA)
+	if c.Decided.StopsToMove || (editsPower && c.After().ShutsDown == predict.Yes) {
+		f.RejectLoss(c, at, "HA would ignore stop.force = false",
+			fmt.Sprintf(`HA cuts the power of %s if it does not shut down in time. To accept that, set stop.force = true. `+
+				`To shut it down without HA, first apply ha.state = "ignored".`, c.who()))
+	}
+}
+
 // operations returns what an update is certain to do to its guest, in the order of the apply.
 func (c *Change) operations() []gueststate.Operation {
 	var all []gueststate.Operation
@@ -116,6 +130,7 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	if !c.UpdatesInPlace() || c.Unfinished() || c.IsLost() {
 		return gueststate.Steps{}
 	}
+	c.rejectForcedStop(f)
 	steps := c.stopOptions().Steps(c.operations()...)
 	judged := judge(ctx, c.Client, c.Kind.Found(c.State, c.states), steps, c.WasRead())
 	switch refused := judged.Refusal(); {
