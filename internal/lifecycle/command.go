@@ -276,7 +276,7 @@ func CommandContainer(ctx context.Context, c *proxmox.Client, p PowerCommand) er
 	if p.Verb == VerbPause || p.Verb == VerbResume {
 		return &NotPossibleError{Command: string(p.Verb), Permanent: true, Reason: ErrNoPause.Error()}
 	}
-	guest, err := findMarked(ctx, c, guestconfig.KindContainer, p.VMID, p.UID)
+	guest, _, err := findMarked(ctx, c, guestconfig.KindContainer, p.VMID, p.UID)
 	if err != nil {
 		return err
 	}

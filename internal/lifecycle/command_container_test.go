@@ -45,7 +45,7 @@ func TestCommandContainer(t *testing.T) {
 		"stop when stopped":     {VerbStop, pvetest.Steps(found("stopped"), pvetest.On("POST "+ctAt+"stop").Fail(500, "CT 10000 not running"), ctNow("stopped"))},
 		"shut down": {VerbShutdown, pvetest.Steps(found("running"), pvetest.On("POST "+ctAt+"shutdown").With("timeout", "60").With("forceStop", "").Data(upid),
 			pvetest.TaskSteps(upid, "OK"), ctNow("stopped"))},
-		"reboot": {VerbReboot, pvetest.Steps(found("running"), ctNow("running"), ends("POST "+ctAt+"reboot", upid), ctOurs, ctNow("running"), ctNow("running"))},
+		"reboot": {VerbReboot, pvetest.Steps(found("running"), ctNow("running"), ends("POST "+ctAt+"reboot", upid), ctNow("running"), ctNow("running"))},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -63,7 +63,7 @@ func TestCommand(t *testing.T) {
 			VerbShutdown, forced,
 			pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), pvetest.On(shutdown).With("forceStop", "1").Data(shutdownUPID), pvetest.TaskSteps(shutdownUPID, "OK"), statusStep("stopped")),
 		},
-		"reboot": {VerbReboot, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), statusStep("running"), ends(reboots, qmreboot), pvetest.OursHere, statusStep("running"), statusStep("running"))},
+		"reboot": {VerbReboot, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), statusStep("running"), ends(reboots, qmreboot), statusStep("running"), statusStep("running"))},
 		"pause":  {VerbPause, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("running"), statusStep("running"), pvetest.OursHere, ends(suspends, qmsuspend), statusStep("paused"))},
 		"resume": {VerbResume, minute, pvetest.Steps(pvetest.Found(pvetest.OursHere), statusStep("paused"), alreadyUp, statusStep("paused"), pvetest.OursHere, ends(resumes, qmresume), statusStep("running"))},
 	}

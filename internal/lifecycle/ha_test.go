@@ -30,8 +30,8 @@ func TestPowerWaitsForHA(t *testing.T) {
 		steps []pvetest.Step
 		says  string
 	}{
-		"stops": {pvetest.Steps(asked, pvetest.OursHere, status("running", "started"), pvetest.OursHere, status("running", "request_stop"), pvetest.OursHere, status("stopped", "stopped")), ""},
-		"fails": {pvetest.Steps(asked, pvetest.OursHere, status("running", "started"), pvetest.OursHere, status("running", "error")), `HA state is now "error"`},
+		"stops": {pvetest.Steps(asked, status("running", "started"), status("running", "request_stop"), status("stopped", "stopped")), ""},
+		"fails": {pvetest.Steps(asked, status("running", "started"), status("running", "error")), `HA state is now "error"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

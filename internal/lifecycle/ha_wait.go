@@ -215,6 +215,11 @@ func haKeeps(state string, power PowerState) bool {
 // statusAnywhere reads a guest's status on whichever node it is now, because HA may start it on
 // another node. The status is empty if the guest is not found.
 func statusAnywhere(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (_ proxmox.GuestStatus, node string, _ error) {
+	if guest.Node != "" {
+		if status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID); err == nil {
+			return status, guest.Node, nil
+		}
+	}
 	s, err := c.Gate.Observe(ctx, guest)
 	if err != nil || s.Config() == nil {
 		return proxmox.GuestStatus{}, "", err

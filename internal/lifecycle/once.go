@@ -8,55 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
-
-// Find finds a managed VM or container by VMID. uid is the UID that its ownership marker must have, or "" to accept
-// any.
-func Find(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
-	if seen, isSeen := c.View.LastSeen(vmid); isSeen {
-		// What seems unmanaged may be a successor of the other kind.
-		if guest, err := findMarked(ctx, c, seen.Kind, vmid, uid); !proxmox.HasOwnership(err, proxmox.Unmanaged) {
-			return guest, err
-		}
-	}
-	kind := guestconfig.KindVM
-	_, err := c.FindWithQuorum(ctx, func(ctx context.Context) (bool, error) {
-		listed, there, err := c.View.Guest(ctx, vmid)
-		if there {
-			kind = guestconfig.Kind(listed.Type)
-		}
-		return there, err
-	})
-	if err != nil {
-		return proxmox.Guest{}, err
-	}
-	return findMarked(ctx, c, kind, vmid, uid)
-}
-
-// FindCached returns the PVE configuration of a managed guest as the run has cached it, which is enough for a plan.
-// If the result isFound is false, only [Find] can tell whether the guest exists.
-func FindCached(ctx context.Context, c *proxmox.Client, vmid int, uid string) (_ *guestconfig.Config, isFound bool, _ error) {
-	listed, isListed, err := c.View.Guest(ctx, vmid)
-	if !isListed || !c.VMIDRange().Contains(vmid) {
-		return nil, false, err
-	}
-	config, err := c.View.GuestConfig(ctx, guestconfig.Kind(listed.Type), listed.Node, vmid)
-	return config, err == nil && proxmox.OwnershipOf(proxmox.Guest{UID: uid}, config).Owned(), err
-}
-
-// findMarked returns the managed guest with a VMID. Unless uid is "", it returns an error if the guest's ownership
-// marker has a different UID.
-func findMarked(ctx context.Context, c *proxmox.Client, kind guestconfig.Kind, vmid int, uid string) (proxmox.Guest, error) {
-	guest, err := c.Gate.Identify(ctx, proxmox.Guest{Kind: kind, VMID: vmid, UID: uid})
-	if err != nil || uid == "" || uid == guest.UID {
-		return guest, err
-	}
-	return proxmox.Guest{}, &proxmox.OwnershipError{
-		Ownership: proxmox.Unmanaged, Kind: kind, VMID: vmid, Node: guest.Node, UID: uid,
-		Detail: "its description has the ownership marker of a different guest, uid " + guest.UID,
-	}
-}
 
 // lostTaskPolls is how many times to check the task list after a lost response. PVE lists a task a few milliseconds
 // after it starts.

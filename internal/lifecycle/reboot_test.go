@@ -25,7 +25,7 @@ func TestRebootNeverRestartsTwice(t *testing.T) {
 	}
 	checked := pvetest.Steps(pvetest.OursHere, up(3600))
 	lost := pvetest.Steps(checked, pvetest.On(reboot).Cut(), pvetest.OursHere)
-	runs := pvetest.Steps(pvetest.OursHere, up(0))
+	runs := up(0)
 	idle := pvetest.On(active).Data(nil)
 	again := pvetest.Steps(pvetest.On(reboot).Data(running), pvetest.TaskSteps(running, "OK"))
 	const stillRunning = "VM quit/powerdown failed - got timeout"
@@ -63,10 +63,10 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 	status := func(status string, ha map[string]any) pvetest.Step {
 		return pvetest.On("GET /nodes/pve1/qemu/10000/status/current").Data(responding(map[string]any{"vmid": 10000, "status": status, "ha": ha}))
 	}
-	down := pvetest.Steps(pvetest.OursHere, status("stopped", nil))
+	down := status("stopped", nil)
 	var forLong []pvetest.Step
 	for range int(restartTimeout/pollInterval) + 2 {
-		forLong = append(forLong, down...)
+		forLong = append(forLong, down)
 	}
 	managed := func(state string) map[string]any { return map[string]any{"managed": 1, "state": state} }
 	rebooted := pvetest.Steps(pvetest.OursHere, status("running", nil), pvetest.On("POST /nodes/pve1/qemu/10000/status/reboot").Data(reboot), pvetest.TaskSteps(reboot, "OK"))
@@ -74,10 +74,10 @@ func TestRebootWaitsForTheStart(t *testing.T) {
 		steps []pvetest.Step
 		says  string
 	}{
-		"starts late":  {pvetest.Steps(rebooted, down, down, pvetest.OursHere, status("running", nil)), ""},
+		"starts late":  {pvetest.Steps(rebooted, down, down, status("running", nil)), ""},
 		"fails":        {pvetest.Steps(rebooted, forLong, pvetest.OursHere, pvetest.On(startCall).Data(begun), pvetest.TaskSteps(begun, tooMany)), tooMany},
-		"HA starts it": {pvetest.Steps(rebooted, pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("running", managed("started"))), ""},
-		"HA fails":     {pvetest.Steps(rebooted, pvetest.OursHere, status("stopped", managed("started")), pvetest.OursHere, status("stopped", managed("error"))), `HA state is now "error"`},
+		"HA starts it": {pvetest.Steps(rebooted, status("stopped", managed("started")), status("stopped", managed("started")), status("running", managed("started"))), ""},
+		"HA fails":     {pvetest.Steps(rebooted, status("stopped", managed("started")), status("stopped", managed("error"))), `HA state is now "error"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -38,7 +38,7 @@ func exerciseService(ctx context.Context, s *subject) error {
 }
 
 func exerciseGuestFile(ctx context.Context, s *subject) error {
-	guest, err := agent.FindVM(ctx, s.Client, s.bench.agentVMID, "")
+	guest, _, err := agent.FindVM(ctx, s.Client, s.bench.agentVMID, "")
 	if err == nil {
 		_, err = agent.ReadFile(ctx, s.Client, guest, agent.FileRequest{Path: benchFile})
 	}
@@ -46,7 +46,7 @@ func exerciseGuestFile(ctx context.Context, s *subject) error {
 }
 
 func exerciseGuestCommand(ctx context.Context, s *subject) error {
-	guest, err := agent.FindVM(ctx, s.Client, s.bench.agentVMID, "")
+	guest, _, err := agent.FindVM(ctx, s.Client, s.bench.agentVMID, "")
 	if err == nil {
 		_, err = agent.RunCommand(ctx, s.Client, guest, agent.GuestCommand{Arguments: []string{"true"}})
 	}

@@ -322,18 +322,16 @@ func TestListSkipsUnreadableResources(t *testing.T) {
 	t.Parallel()
 
 	for _, status := range []int{http.StatusForbidden, 595} {
-		for skip := 1; skip <= 2; skip++ { // The reads are: the marker, the import, the refresh.
-			lab := newListLab(t)
-			labtest.Inject(t, lab.Lab, pvelab.Fault{
-				Path: "/nodes/pve2/qemu/20001/pending", Skip: skip, Times: -1, Status: status, Text: "Permission check failed (/vms/20001, VM.Audit)",
-			})
-			found, diagnostics := lab.List(t, "proxmox_vm", nil, 0, true)
-			if len(diagnostics) != 1 || !strings.Contains(diagnostics.Warnings().String(), "Cannot read web (20001), so it is not listed") {
-				t.Errorf("%d after %d: %s", status, skip, diagnostics)
-			}
-			if len(found) != 2 || found[0].Resource["name"] != "half" || found[1].Resource["name"] != "db" {
-				t.Errorf("%d after %d: found %v", status, skip, found)
-			}
+		lab := newListLab(t)
+		labtest.Inject(t, lab.Lab, pvelab.Fault{ // Only the refresh reads the status: in the node's list, or else by itself.
+			Path: "/nodes/pve2/qemu(/20001/status/current)?", Times: -1, Status: status, Text: "Permission check failed (/vms/20001, VM.Audit)",
+		})
+		found, diagnostics := lab.List(t, "proxmox_vm", nil, 0, true)
+		if len(diagnostics) != 1 || !strings.Contains(diagnostics.Warnings().String(), "Cannot read web (20001), so it is not listed") {
+			t.Errorf("%d: %s", status, diagnostics)
+		}
+		if len(found) != 2 || found[0].Resource["name"] != "half" || found[1].Resource["name"] != "db" {
+			t.Errorf("%d: found %v", status, found)
 		}
 	}
 }

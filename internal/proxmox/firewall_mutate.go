@@ -66,31 +66,28 @@ func (o *Owned) spendOn(scope FirewallScope) (FirewallScope, grant, error) {
 // Marked returns the identity of the managed guest with a VMID. It returns an [*OwnershipError]
 // unless the guest is in range and has this provider's marker.
 func (g *Gate) Marked(ctx context.Context, kind guestconfig.Kind, vmid int) (Guest, error) {
-	return g.Identify(ctx, Guest{Kind: kind, VMID: vmid})
+	guest, _, err := g.Identify(ctx, Guest{Kind: kind, VMID: vmid})
+	return guest, err
 }
 
 // Identify is [Gate.Marked] for a caller that may know which UID to expect, which saves a check of the quorum if the
-// guest has it. The result has the UID that was found.
-func (g *Gate) Identify(ctx context.Context, guest Guest) (Guest, error) {
+// guest has it. The result has the UID that was found, and [Gate.Grant] accepts the observation for it.
+func (g *Gate) Identify(ctx context.Context, guest Guest) (Guest, Observation, error) {
 	if err := g.CheckRange(guest); err != nil {
-		return Guest{}, err
+		return Guest{}, Observation{}, err
 	}
 	guest.Node = g.c.View.LikelyNode(guest.VMID)
 	s, err := g.Observe(ctx, guest)
 	if err != nil {
-		return Guest{}, err
+		return Guest{}, Observation{}, err
 	}
-	if s.config == nil {
-		return Guest{}, g.Refusal(guest, s)
+	if _, isMarked := markerOf(s.config); !isMarked {
+		return Guest{}, Observation{}, g.Refusal(guest, s)
 	}
-	marker, ok := s.config.Marker()
-	if !ok {
-		return Guest{}, g.Refusal(guest, s)
-	}
-	return Guest{
-		Kind: guest.Kind, VMID: guest.VMID, Node: s.node, UID: marker.UID,
-		SMBIOSUUID: s.config.SMBIOSUUID(), CTime: s.config.CTime(), MACs: s.config.MACs(),
-	}, nil
+	guest = GuestOf(s.config)
+	found := classify(guest, s.config)
+	found.read = s.read
+	return guest, found, nil
 }
 
 // change spends a permission on one call. The call is not retried once it may have reached PVE.

@@ -42,6 +42,15 @@ type Guest struct {
 	Jobs KnownJobs
 }
 
+// GuestOf returns the identity in a guest's configuration. Its UID is empty if the guest has no marker.
+func GuestOf(config *guestconfig.Config) Guest {
+	guest := Guest{Kind: config.Kind, VMID: config.VMID, Node: config.Node, SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs()}
+	if marker, isMarked := config.Marker(); isMarked {
+		guest.UID = marker.UID
+	}
+	return guest
+}
+
 // GuestKind returns the guest's kind, which defaults to a VM.
 func (g Guest) GuestKind() guestconfig.Kind {
 	if g.Kind == "" {

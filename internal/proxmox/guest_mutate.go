@@ -142,6 +142,7 @@ func (s *GuestService) SetSnapshotDescription(ctx context.Context, own *Owned, n
 	if err != nil {
 		return err
 	}
+	defer s.c.View.dropGuest(granted.node, granted.vmid)
 	path := s.path(granted.node, granted.vmid, "snapshot", name, "config")
 	return s.c.call(granted.guard(ctx, nil), http.MethodPut, path, url.Values{"description": {description}}, nil)
 }

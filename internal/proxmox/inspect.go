@@ -51,7 +51,7 @@ func (c *Client) Inspect(ctx context.Context, guest Guest) (Inspection, error) {
 	if listed && c.wire.IsUnresponsive(ctx, guest.Node) {
 		return Inspection{Ownership: Unreachable, Node: guest.Node, Detail: unresponsiveNode, NodeRemoved: c.View.IsRemoved(ctx, guest.Node)}, nil
 	}
-	s, err := c.Gate.Observe(ctx, guest)
+	s, err := c.Gate.Recall(ctx, guest)
 	if err != nil {
 		return Inspection{}, err
 	}
@@ -155,9 +155,6 @@ func (s *search) read(ctx context.Context, r Resource) {
 	}
 	isManageable := !config.Template() || s.c.managesTemplates
 	if marker, ok := config.Marker(); ok && marker.UID == s.uid && isManageable {
-		s.found = append(s.found, Guest{
-			Kind: s.kind, VMID: r.VMID, Node: r.Node, UID: s.uid,
-			SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs(),
-		})
+		s.found = append(s.found, GuestOf(config))
 	}
 }

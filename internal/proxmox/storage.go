@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/sharedread"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
@@ -24,6 +25,8 @@ type StorageService struct {
 	// transfers contains each [File] that is being downloaded or uploaded.
 	transfers sync.Map
 	results   *resultLists
+	// fileLists has a [*sharedread.Flight] for each [resultKey].
+	fileLists sync.Map
 }
 
 // NodeStorage is a storage as one node sees it. Sizes are in bytes.
@@ -204,9 +207,19 @@ func (s *StorageService) Content(ctx context.Context, node, storage, content str
 	return volumes, err
 }
 
-// Volume looks up a volume in its storage's content list on a node.
+// Volume looks up a volume in its storage's content list on a node, which is never older than the call.
 func (s *StorageService) Volume(ctx context.Context, node, volid string) (Volume, bool, error) {
-	return findVolume(ctx, node, volid, s.Content)
+	return findVolume(ctx, node, volid, s.Files)
+}
+
+// Files is [StorageService.Content], and concurrent callers share a list of files. The result must not be modified.
+func (s *StorageService) Files(ctx context.Context, node, storage, content string) ([]Volume, error) {
+	list := func(ctx context.Context) ([]Volume, error) { return s.Content(ctx, node, storage, content) }
+	if content == "" || wire.NeedOf(ctx) != wire.NeedsNothing { // A proof has demands of its own.
+		return list(ctx)
+	}
+	flight, _ := s.fileLists.LoadOrStore(resultKey{node, storage, content}, &sharedread.Flight[[]Volume]{})
+	return flight.(*sharedread.Flight[[]Volume]).Do(ctx, list)
 }
 
 // findVolume looks up a volume in the result of list.

@@ -57,8 +57,8 @@ const drivesTTL = 5 * time.Second
 // Callers delete unused volumes, so the guest list is never cached. A VM's configuration is cached
 // for at most five seconds, so that deleting many volumes at once reads each VM only once. A VM is
 // read again if it refers to the volume or is locked, and this client's own changes are seen
-// immediately.
-func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string) ([]VolumeUser, error) {
+// immediately. The VMs in except, such as the volume's owner, are not read.
+func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string, except ...int) ([]VolumeUser, error) {
 	quorate := s.c.withQuorum(ctx) // It begins before the list, so that the list's check of the quorum serves it too.
 	guests, err := s.c.Cluster.AllGuests(ctx)
 	if err != nil {
@@ -69,7 +69,8 @@ func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bo
 	if !shared {
 		inventory.node = node
 	}
-	readEach(vmsThatReach(guests, node, shared), func(guest Resource) { inventory.checkVM(quorate, guest) })
+	others := slices.DeleteFunc(vmsThatReach(guests, node, shared), func(guest Resource) bool { return slices.Contains(except, guest.VMID) })
+	readEach(others, func(guest Resource) { inventory.checkVM(quorate, guest) })
 	return inventory.result()
 }
 

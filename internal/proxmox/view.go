@@ -311,6 +311,9 @@ func (v *View) dropGuest(node string, vmid int) {
 	delete(v.entries, configKey(guestconfig.KindContainer, node, vmid))
 	delete(v.entries, drivesKey(node, vmid))
 	delete(v.entries, snapshotsKey(node, vmid))
+	delete(v.entries, snapshotListKey(node, vmid))
+	delete(v.entries, canSnapshotKey(node, vmid))
+	delete(v.entries, passedOnKey(vmid))
 }
 
 // dropTask is [View.Drop] after a task, whose ID is usually its guest's VMID. Values read while the

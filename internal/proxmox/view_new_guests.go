@@ -2,7 +2,10 @@ package proxmox
 
 import (
 	"context"
+	"sync"
 	"time"
+
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // Each call of a create outdates the lists of guests. If parallel creates read them again for that, the cost of
@@ -26,6 +29,26 @@ func (e *viewEntry) serves(ctx context.Context, now time.Time) bool {
 		return true
 	}
 	return ctx.Value(ignoresNewKey{}) != nil && now.Sub(e.start) < outdatedTTL
+}
+
+// hasReadAhead is claimed by the run's first [View.ReadAhead].
+var hasReadAhead runfacts.Set[struct{}]
+
+// ReadAhead starts to read the lists that the checks of a new guest would read one after the other. vmid is 0 unless
+// it is configured. It does so once in a run, and the checks report any error. The caller must call wait.
+func (v *View) ReadAhead(ctx context.Context, vmid int) (wait func()) {
+	var reads sync.WaitGroup
+	if !hasReadAhead.Add(v.c.Facts, struct{}{}) {
+		return reads.Wait
+	}
+	reads.Go(func() { _, _ = v.Inventory(IgnoringNewGuests(ctx)) })
+	reads.Go(func() { _, _ = v.Permissions(ctx) })
+	reads.Go(func() { _, _ = v.Nodes(ctx) })
+	if vmid != 0 {
+		reads.Go(func() { _, _ = v.Bindings(ctx, vmid) })
+		reads.Go(func() { _, _ = v.StorageConfigs(ctx) })
+	}
+	return reads.Wait
 }
 
 // InventoryToCreate returns the list from which a create learns the guests of others, and the reserved VMIDs.

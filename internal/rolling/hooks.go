@@ -98,7 +98,7 @@ func (m *Member) execute(ctx context.Context, command []string) error {
 	}
 	host := m.guest
 	if m.Hooks.VMID != 0 {
-		if host, err = agent.FindVM(ctx, m.client, m.Hooks.VMID, ""); err != nil {
+		if host, _, err = agent.FindVM(ctx, m.client, m.Hooks.VMID, ""); err != nil {
 			return err
 		}
 	} else if m.unhealthy { // Its agent may never respond again.

@@ -49,7 +49,8 @@ type operation struct {
 	uses func(ctx context.Context, config tfsdk.Config, guest *proxmox.Guest) []tfbase.Use
 	// check runs the action's plan-time checks. It may be nil.
 	check func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics)
-	run   func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error
+	// run gets an unused proof of ownership.
+	run func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, own *proxmox.Owned, say func(string)) error
 	// failed records a failure for the rest of the run, unless the guest does not exist. It may be nil.
 	failed func(data *tfbase.ProviderData, vmid int)
 }
@@ -112,7 +113,7 @@ func (a *guestAction) ModifyPlan(ctx context.Context, req action.ModifyPlanReque
 	}
 	ctx, cancel := a.WithReadTimeout(ctx)
 	defer cancel()
-	found, err := lifecycle.Find(ctx, a.Data.Client, id, stringAttr(ctx, req.Config, "uid"))
+	found, err := lifecycle.FindForPlan(ctx, a.Data.Client, id, stringAttr(ctx, req.Config, "uid"))
 	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return
 	}
@@ -144,9 +145,9 @@ func (a *guestAction) Invoke(ctx context.Context, req action.InvokeRequest, resp
 	diags.Append(req.Config.GetAttribute(ctx, path.Root("timeout"), &timeout)...)
 	ctx, cancel := context.WithTimeout(ctx, fenceconfig.Duration(timeout, a.timeout))
 	defer cancel()
-	found, err := lifecycle.Find(ctx, client, id, stringAttr(ctx, req.Config, "uid"))
+	found, own, err := lifecycle.FindOwned(ctx, client, id, stringAttr(ctx, req.Config, "uid"))
 	if err == nil {
-		err = a.run(ctx, client, req.Config, found, tfbase.Progress(resp))
+		err = a.run(ctx, client, req.Config, found, own, tfbase.Progress(resp))
 	}
 	if err == nil {
 		return

@@ -91,7 +91,7 @@ var backup = &operation{
 			}
 		}
 	},
-	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
+	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, _ *proxmox.Owned, say func(string)) error {
 		r := backupRequest(ctx, client, config)
 		made, err := lifecycle.BackUp(ctx, client, guest, r, say)
 		if isRetentionFull(err) {

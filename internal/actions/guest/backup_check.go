@@ -25,7 +25,8 @@ import (
 func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, diags *diag.Diagnostics) {
 	const unknown = "Cannot tell which older backups the action prunes"
 	r := backupRequest(ctx, client, config)
-	defaults, err := client.Storage.BackupDefaults(ctx, guest.Node, r.Storage)
+	defaults, err := client.View.BackupDefaults(ctx, guest.Node, r.Storage)
+	nodeMayPrune := err != nil || bool(defaults.Prunes)
 	if cmp.Or(r.Mode, defaults.Mode) == backupjobs.StopMode {
 		if listed, _, _ := client.View.Guest(ctx, guest.VMID); backupjobs.IsStartedByHA(ctx, client, listed) {
 			backupjobs.WarnOfStopMode(diags, "The action", guest.String())
@@ -41,7 +42,7 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 	})
 	var protected types.Bool
 	config.GetAttribute(ctx, path.Root("protected"), &protected)
-	prunes := !r.SkipsPruning && bool(defaults.Prunes)
+	prunes := !r.SkipsPruning && nodeMayPrune
 	isFull := keep.Limit() > 0 && len(backups) >= keep.Limit()
 	mayBeProtected := r.Protected || protected.IsUnknown()
 	if isFull && !prunes && !mayBeProtected {

@@ -73,7 +73,7 @@ var migrate = &operation{
 			diags.AddAttributeError(path.Root("node"), fmt.Sprintf("Cannot migrate %s to %s", guest, target), "Proxmox VE would reject the migration: "+refusal+".")
 		}
 	},
-	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
+	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, own *proxmox.Owned, say func(string)) error {
 		target := stringAttr(ctx, config, "node")
 		if target != guest.Node {
 			if err := checkTargetStorage(ctx, client, guest, stringAttr(ctx, config, "storage")); err != nil {
@@ -83,7 +83,7 @@ var migrate = &operation{
 				return err
 			}
 		}
-		_, err := lifecycle.Migrate(ctx, client, guest, nil, target, stringAttr(ctx, config, "storage"), lifecycle.PowerOptions{
+		_, err := lifecycle.Migrate(ctx, client, guest, own, target, stringAttr(ctx, config, "storage"), lifecycle.PowerOptions{
 			ShutdownTimeout: lifecycle.DefaultShutdownTimeout, Progress: say,
 		})
 		if err == nil {

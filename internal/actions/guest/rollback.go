@@ -65,7 +65,7 @@ var rollback = &operation{
 			announceRollback(ctx, client, guest, all[at], diags)
 		}
 	},
-	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
+	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, _ *proxmox.Owned, say func(string)) error {
 		name := stringAttr(ctx, config, "snapshot")
 		err := volumes.Rollback(ctx, client, guest, name, meantSnapshot(ctx, config), say)
 		if err == nil {
@@ -81,7 +81,7 @@ func announceRollback(ctx context.Context, client *proxmox.Client, guest proxmox
 		return
 	}
 	detail := fmt.Sprintf("Its disks and its configuration go back to the snapshot %q of %s.", snapshot.Name, volumes.SnapshotTime(snapshot))
-	if status, err := client.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID); err != nil || status.Running() {
+	if status, err := client.LiveStatus(ctx, guest.GuestKind(), guest.Node, guest.VMID); err != nil || status.Running() {
 		detail += " A running guest is stopped for that, and started again."
 	}
 	diags.AddWarning(fmt.Sprintf("The rollback erases all newer data of %s", guest), detail)
@@ -102,7 +102,7 @@ func meantSnapshot(ctx context.Context, config tfsdk.Config) func(proxmox.Snapsh
 func checkRollback(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, all []proxmox.Snapshot, name string, diags *diag.Diagnostics) {
 	var block proxmox.RollbackBlock
 	var foreign []string
-	config, err := client.Pending(ctx, guest.GuestKind(), guest.Node, guest.VMID)
+	config, err := client.View.GuestConfig(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 	if err == nil {
 		block, err = client.Guests(guest.GuestKind()).RollbackBlock(ctx, config, all, name)
 	}

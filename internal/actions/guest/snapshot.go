@@ -61,7 +61,7 @@ var snapshot = &operation{
 			clustercheck.CheckSnapshotStorages(ctx, client, guest, diags)
 		}
 	},
-	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, say func(string)) error {
+	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, _ *proxmox.Owned, say func(string)) error {
 		r := proxmox.SnapshotRequest{Description: stringAttr(ctx, config, "description"), Memory: boolAttr(ctx, config, "include_ram")}
 		taken, err := takeWithFreeName(ctx, client, guest, cmp.Or(stringAttr(ctx, config, "name_prefix"), defaultPrefix), r, say)
 		if err != nil {

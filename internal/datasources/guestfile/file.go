@@ -76,7 +76,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, limit time.Dur
 	defer cancel()
 
 	action := fmt.Sprintf("read %s in VM %d", m.Path.ValueString(), m.vmid())
-	guest, err := agent.FindVM(ctx, client, m.vmid(), "")
+	guest, own, err := agent.FindVM(ctx, client, m.vmid(), "")
 	if proxmox.HasOwnership(err, proxmox.Gone) {
 		diags.AddError("Cannot "+action+": the VM does not exist", "If this run creates it, add the VM to depends_on, so that the file is read during the apply.")
 		return
@@ -89,7 +89,7 @@ func (m *model) read(ctx context.Context, client *proxmox.Client, limit time.Dur
 	if !use.Check(ctx, client, diags) {
 		return
 	}
-	content, err := agent.ReadFile(ctx, client, guest, agent.FileRequest{Path: m.Path.ValueString(), Wait: m.Wait.ValueBool(), Optional: m.Optional.ValueBool()})
+	content, err := agent.ReadFile(ctx, client, guest, agent.FileRequest{Path: m.Path.ValueString(), Wait: m.Wait.ValueBool(), Optional: m.Optional.ValueBool(), Own: own})
 	m.Content, m.ContentBase64 = types.StringNull(), types.StringNull()
 	stopped, missing := errors.Is(err, agent.ErrVMStopped), apierrors.IsNoAgentFile(err) && !errors.Is(err, context.Canceled)
 	switch {

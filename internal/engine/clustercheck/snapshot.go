@@ -28,7 +28,7 @@ func CheckSnapshotStorages(ctx context.Context, client *proxmox.Client, guest pr
 	case volume != "":
 		diags.AddAttributeError(path.Root("vmid"), summary, "After this apply it has "+volume+". "+explain.NoSnapshotsRemedy)
 	case !isChanged:
-		if able, err := client.Guests(guest.Kind).CanSnapshot(ctx, guest.Node, guest.VMID); err != nil || able {
+		if able, err := client.View.CanSnapshot(ctx, guest); err != nil || able {
 			return
 		}
 		config, err := client.View.GuestConfig(ctx, guest.Kind, guest.Node, guest.VMID)

@@ -111,7 +111,7 @@ func checkHookVM(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	// A VM that this apply is still cloning may not be in the token's pool yet.
 	isNew := len(planned.Created) > 0 || c.Client.IDs.IsOurs(hooks.VMID)
 	if hooks.VMID != 0 && !planned.LosesSystem() && !isNew {
-		switch _, err := agent.FindVM(ctx, c.Client, hooks.VMID, ""); {
+		switch err := agent.CheckVM(ctx, c.Client, hooks.VMID, ""); {
 		case err == nil:
 			use.Scope = privileges.Scope{"vmid": {strconv.Itoa(hooks.VMID)}}
 		// If this run changes the VM that hook_vmid names, it may adopt that VM, so the provider would then own it.

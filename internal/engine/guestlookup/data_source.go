@@ -70,7 +70,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		},
 		"node":            computed.String("The node that the guest is on."),
 		"pool":            computed.String("The guest's pool; null if it is in none."),
-		"status":          computed.String("The power state: `running` or `stopped`. During a backup, this is the state that the guest will have after the backup."),
+		"status":          computed.String("The power state: `running` or `stopped`. During a backup, this is the state that the guest will have after the backup. A start or stop outside this run may take 30 seconds to show."),
 		"addresses_stale": computed.Bool("`true` if the guest did not report its addresses. `addresses` then contains only the configured ones, if any."),
 		"devices":         computed.StringMap("All volumes, drives and network devices by slot, in PVE's configuration syntax."),
 	})
@@ -108,18 +108,19 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read %s %d", d.kind, listed.VMID), err)
 		return
 	}
-	status, err := client.Status(ctx, d.kind.Kind, listed.Node, listed.VMID)
+	status, err := client.LiveStatus(ctx, d.kind.Kind, listed.Node, listed.VMID)
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read the status of %s %d", d.kind, listed.VMID), err)
 		return
 	}
+	power := client.OwnPower(ctx, config, status, "")
 	state.Values = state.Nulls()
 	r := &settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing, IsOnARMNode: client.View.IsARMNode(ctx, listed.Node)}
 	state.Put(r.Object(d.table(), "", nil))
-	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, status))
+	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, power == proxmox.StatusRunning && status.Running()))
 	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), unread)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
-	state.SetStatus(client.OwnPower(ctx, config, status, ""))
+	state.SetStatus(power)
 	if listed.Pool != "" {
 		state.Values["pool"] = types.StringValue(listed.Pool)
 	}

@@ -59,6 +59,9 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 		ctx = d.Kind.AfterDestroy(ctx, d.Client, d.Config)
 	}
 
+	if d.Client != nil && d.Creates() && !d.FollowsDestroy {
+		defer d.Client.View.ReadAhead(ctx, d.Config.VMID())()
+	}
 	d.reserveFormerTemplateVMID(ctx)
 	planner := d.fill(ctx, plannerOf)
 	if len(d.Replaces) > 0 && (diags.HasError() || d.rejectUnaskedReplacement()) {

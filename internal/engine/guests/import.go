@@ -62,6 +62,7 @@ func (r *Resource) Import(ctx context.Context, req resource.ImportStateRequest, 
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	client.View.PassOn(search.config)
 	state := settings.Load(ctx, resp.State, &resp.Diagnostics)
 	state.Values = state.Nulls()
 	state.Values["vmid"] = types.Int64Value(int64(guest.VMID))
@@ -133,6 +134,8 @@ type search struct {
 	bounds proxmox.VMIDRange
 	// adopts is set if the import ID starts with "adopt:". The guest must then have no ownership marker.
 	adopts bool
+	// config is the configuration of the guest that was found.
+	config *guestconfig.Config
 }
 
 const adopt = "adopt:"
@@ -189,7 +192,7 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	case node != "" && node != listed.Node:
 		return proxmox.Guest{}, fmt.Errorf("%s %d is on node %s, not on %s", s.kind, vmid, listed.Node, node)
 	}
-	config, err := s.client.Pending(ctx, s.kind.Kind, listed.Node, vmid)
+	config, err := s.client.ConfigToImport(ctx, s.kind.Kind, listed.Node, vmid)
 	if err != nil {
 		return proxmox.Guest{}, err
 	}
@@ -200,6 +203,7 @@ func (s *search) byVMID(ctx context.Context, node string, vmid int) (proxmox.Gue
 	case !config.Template() && s.client.ManagesTemplates() && !isCreating(config):
 		return proxmox.Guest{}, fmt.Errorf("%s %d is not a template", s.kind, vmid)
 	}
+	s.config = config
 	return s.claim(config)
 }
 
@@ -211,10 +215,7 @@ func isCreating(config *guestconfig.Config) bool {
 
 // claim checks the guest's ownership marker, to decide whether the guest can be imported or adopted as requested.
 func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
-	guest := proxmox.Guest{
-		Kind: s.kind.Kind, VMID: config.VMID, Node: config.Node,
-		SMBIOSUUID: config.SMBIOSUUID(), CTime: config.CTime(), MACs: config.MACs(),
-	}
+	guest := proxmox.GuestOf(config)
 	who := fmt.Sprintf("%s %d %q", s.kind, config.VMID, config.Name())
 	marker, marked := config.Marker()
 	heldFor, holds := ctreinstall.HoldsFor(config)
@@ -237,9 +238,8 @@ func (s *search) claim(config *guestconfig.Config) (proxmox.Guest, error) {
 		return guest, fmt.Errorf("%s cannot be adopted without %s, which the provider needs to recognize it until the marker is "+
 			"written: set that in Proxmox VE first", who, missing)
 	case s.adopts:
-		marker.UID = records.NewUID()
+		guest.UID = records.NewUID()
 	}
-	guest.UID = marker.UID
 	return guest, nil
 }
 

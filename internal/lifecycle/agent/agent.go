@@ -57,27 +57,39 @@ func agentPause(ctx context.Context, c *proxmox.Client, attempt int) error {
 	return c.Clock.Sleep(ctx, min(100*time.Millisecond<<min(attempt, 5), 2*time.Second))
 }
 
-// FindVM is [lifecycle.Find] for a guest whose agent is to be used. It rejects containers and templates.
-func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, error) {
-	if listed, there, _ := c.View.Guest(ctx, vmid); there && listed.IsKnownTemplate() { // lifecycle.Find reports any error.
-		return proxmox.Guest{}, ErrTemplateAgent
+// FindVM is [lifecycle.FindOwned] for a guest whose agent is to be used. It rejects containers and templates.
+func FindVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) (proxmox.Guest, *proxmox.Owned, error) {
+	if listed, there, _ := c.View.Guest(ctx, vmid); there && listed.IsKnownTemplate() { // The search reports any error.
+		return proxmox.Guest{}, nil, ErrTemplateAgent
 	}
-	guest, err := lifecycle.Find(ctx, c, vmid, uid)
+	guest, own, err := lifecycle.FindOwned(ctx, c, vmid, uid)
 	if err == nil && guest.GuestKind() != guestconfig.KindVM {
-		return proxmox.Guest{}, ErrContainerAgent
+		return proxmox.Guest{}, nil, ErrContainerAgent
 	}
-	return guest, err
+	return guest, own, err
+}
+
+// CheckVM returns the error of [FindVM] for a plan. It shares its read with the run's refreshes and checks.
+func CheckVM(ctx context.Context, c *proxmox.Client, vmid int, uid string) error {
+	config, isFound, _ := lifecycle.FindCached(ctx, c, vmid, uid) // FindVM reports any error.
+	if isFound && config.Kind == guestconfig.KindVM && !config.Template() {
+		return nil
+	}
+	_, _, err := FindVM(ctx, c, vmid, uid)
+	return err
 }
 
 // withAgent checks that the provider owns the VM, and runs the function call, which uses the VM's guest agent. It
 // repeats both after an error if the request cannot have had an effect and the VM may only be booting, rebooting,
 // migrating or frozen. It also repeats them if the function's result again is true. If failsIfStopped is set, a stopped
-// VM is an error at once.
-func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, failsIfStopped bool, call func(*proxmox.Owned) (again bool, err error)) error {
+// VM is an error at once. The argument unused is a proof of ownership for the first attempt, or nil.
+func withAgent(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, unused *proxmox.Owned, failsIfStopped bool, call func(*proxmox.Owned) (again bool, err error),
+) error {
 	var last error
 	var stopped, disabled int
-	for attempt := 0; ; attempt++ {
-		own, err := ownAgentVM(ctx, c, guest)
+	for attempt := 0; ; attempt, unused = attempt+1, nil {
+		own, err := ownAgentVM(ctx, c, guest, unused)
 		again := false
 		if err == nil {
 			guest.Node = own.Node()
@@ -117,9 +129,11 @@ func withAgent(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, fail
 }
 
 // ownAgentVM checks that the VM is ours and returns the proof of ownership. It rejects a VM whose agent can never
-// respond: a template, or a VM without the agent enabled.
-func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (*proxmox.Owned, error) {
-	own, err := c.Gate.Own(ctx, guest)
+// respond: a template, or a VM without the agent enabled. The argument own is an unused proof of ownership, or nil.
+func ownAgentVM(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned) (_ *proxmox.Owned, err error) {
+	if own == nil {
+		own, err = c.Gate.Own(ctx, guest)
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -137,6 +151,8 @@ type FileRequest struct {
 	// Wait is set to wait until the file exists.
 	// Optional is set to fail at once if the VM is stopped, instead of waiting for it to start.
 	Wait, Optional bool
+	// Own is an unused proof of ownership, or nil.
+	Own *proxmox.Owned
 }
 
 // ReadFile returns the bytes of a file in a VM, and waits for the agent until the context ends. A
@@ -144,7 +160,7 @@ type FileRequest struct {
 func ReadFile(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r FileRequest) (string, error) {
 	var content *string
 	missed := false
-	err := withAgent(ctx, c, guest, r.Optional, func(own *proxmox.Owned) (bool, error) {
+	err := withAgent(ctx, c, guest, r.Own, r.Optional, func(own *proxmox.Owned) (bool, error) {
 		read, err := c.VMs.ReadFile(ctx, own, r.Path)
 		if err != nil {
 			missing := r.Wait && apierrors.IsNoAgentFile(err)

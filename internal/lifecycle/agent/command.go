@@ -12,6 +12,8 @@ import (
 type GuestCommand struct {
 	Arguments []string
 	Input     string
+	// Own is an unused proof of ownership, or nil. It serves only the wait for the agent.
+	Own *proxmox.Owned
 }
 
 // CommandResult is the outcome of a command in a VM.
@@ -43,7 +45,7 @@ func (e *UnknownResultError) Unwrap() error { return e.Err }
 func RunCommand(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, command GuestCommand) (CommandResult, error) {
 	var result CommandResult
 	var process *proxmox.Process
-	err := withAgent(ctx, c, guest, false, func(own *proxmox.Owned) (_ bool, err error) {
+	err := withAgent(ctx, c, guest, command.Own, false, func(own *proxmox.Owned) (_ bool, err error) {
 		// Ping first. The wait for a booting VM nearly always includes a request that times out, and that is harmless
 		// for a ping, but not for the command.
 		if err := c.VMs.AgentPing(ctx, own.Node(), own.VMID()); err != nil {

@@ -49,6 +49,9 @@ type HeldVolume struct {
 // ID returns the volume ID.
 func (v HeldVolume) ID() string { return v.Disk.Volume }
 
+// PassOn keeps the holder VM's configuration for the next step of the volume's import.
+func (v HeldVolume) PassOn(c *proxmox.Client) { c.View.PassOn(v.config) }
+
 // HolderHas reports whether the holder VM of v has the volume volid among its disks.
 func (v HeldVolume) HolderHas(volid string) bool { return v.config.SlotOf(volid) != "" }
 

@@ -56,15 +56,13 @@ func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, 
 	if err != nil {
 		return nil, err
 	}
-	found, unchecked := c.Storage.VolumeUsers(ctx, node, shared, volid)
+	found, unchecked := c.Storage.VolumeUsers(ctx, node, shared, volid, except)
 	if unchecked != nil && !proxmox.IsUncheckedVMs(unchecked) {
 		return nil, unchecked
 	}
 	var users []VolumeUser
 	for _, each := range found {
-		if each.VMID != except {
-			users = append(users, userOf(c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot))
-		}
+		users = append(users, userOf(c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot))
 	}
 	containers, err := searchUsers(ctx, c, node, volid, func(guest proxmox.Resource) (VolumeUser, error) {
 		if guest.Type != string(guestconfig.KindContainer) || guest.VMID == except {

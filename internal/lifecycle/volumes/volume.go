@@ -276,9 +276,12 @@ func growThrough(ctx context.Context, c *proxmox.Client, v HeldVolume, through p
 		default: // The attachment is only pending.
 			return growThrough(ctx, c, v, v.Holder, size)
 		}
-		holder, err := c.Gate.Own(ctx, v.Holder)
-		if err != nil {
-			return err
+		holder := own
+		if through.VMID != v.Holder.VMID {
+			var err error
+			if holder, err = c.Gate.Own(ctx, v.Holder); err != nil {
+				return err
+			}
 		}
 		volume, err := c.Gate.OwnAttachedVolume(ctx, own, slots[0], holder)
 		if err != nil {

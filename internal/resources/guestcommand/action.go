@@ -83,9 +83,9 @@ func (c *commandAction) Invoke(ctx context.Context, req action.InvokeRequest, re
 	defer cancel()
 	var result agent.CommandResult
 	input := m.Input.ValueString()
-	guest, err := agent.FindVM(ctx, client, m.vmid(), m.UID.ValueString())
+	guest, own, err := agent.FindVM(ctx, client, m.vmid(), m.UID.ValueString())
 	if err == nil {
-		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input})
+		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input, Own: own})
 	}
 	switch say := tfbase.Progress(resp); {
 	case err != nil:

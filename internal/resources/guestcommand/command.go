@@ -98,7 +98,7 @@ func (a *arguments) check(ctx context.Context, data *tfbase.ProviderData, uid st
 	case len(data.Run().Guest(a.vmid()).Created) > 0:
 		use.Scope = scope
 	case !data.Run().Guest(a.vmid()).LosesSystem():
-		switch _, err := agent.FindVM(ctx, data.Client, a.vmid(), uid); {
+		switch err := agent.CheckVM(ctx, data.Client, a.vmid(), uid); {
 		case err == nil:
 			use.Scope = scope
 		case !proxmox.HasOwnership(err, proxmox.Gone) && !data.Run().IsChanging(a.vmid()): // The change may adopt it.

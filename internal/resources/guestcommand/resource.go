@@ -62,9 +62,9 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 // unknown is the remedy for an unknown result.
 func (m *model) run(ctx context.Context, client *proxmox.Client, input, unknown string, diags *diag.Diagnostics) bool {
 	var result agent.CommandResult
-	guest, err := agent.FindVM(ctx, client, m.vmid(), "")
+	guest, own, err := agent.FindVM(ctx, client, m.vmid(), "")
 	if err == nil {
-		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input})
+		result, err = agent.RunCommand(ctx, client, guest, agent.GuestCommand{Arguments: m.words(), Input: input, Own: own})
 	}
 	m.addError(err, unknown, diags)
 	if err != nil && !isUnknown(err) {
@@ -80,11 +80,7 @@ func (m *model) run(ctx context.Context, client *proxmox.Client, input, unknown 
 
 // installation reads which system the VM has now.
 func (m *model) installation(ctx context.Context, client *proxmox.Client) (string, error) {
-	guest, err := agent.FindVM(ctx, client, m.vmid(), "")
-	if err != nil {
-		return "", err
-	}
-	own, err := client.Gate.Own(ctx, guest)
+	_, own, err := agent.FindVM(ctx, client, m.vmid(), "")
 	if err != nil {
 		return "", err
 	}

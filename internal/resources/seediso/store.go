@@ -205,7 +205,7 @@ func stayingUsers(ctx context.Context, data *tfbase.ProviderData, former image, 
 // after its upload. Their names contain the resource's uid.
 func (k imageStore) orphans(ctx context.Context, state model, known []image) []image {
 	node := state.Node.ValueString()
-	images, err := k.client.View.Files(ctx, node, state.Storage.ValueString(), "iso")
+	images, err := k.client.Storage.Files(ctx, node, state.Storage.ValueString(), "iso")
 	if err != nil && !apierrors.IsNoStorage(err) {
 		explain.AddWarning(k.diags, "check for images left by an interrupted run of Terraform", err)
 	}

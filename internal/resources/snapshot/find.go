@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
@@ -13,11 +14,13 @@ import (
 // find returns the guest of a state, and its snapshot of that name. Only if the snapshot seems to be gone does it read the
 // guest again.
 func (m *model) find(ctx context.Context, client *proxmox.Client) (_ proxmox.Guest, _ proxmox.Snapshot, exists bool, _ error) {
-	guest := proxmox.Guest{VMID: int(m.VMID.ValueInt64()), UID: m.UID.ValueString()}
-	if _, found, exists, err := m.findCached(ctx, client); exists || apierrors.IsUnavailable(err) {
-		return guest, found, exists, err
+	switch config, found, exists, err := m.findCached(ctx, client); {
+	case exists:
+		return proxmox.GuestOf(config), found, true, nil
+	case apierrors.IsUnavailable(err):
+		return proxmox.Guest{}, found, false, err
 	}
-	guest, err := lifecycle.Find(ctx, client, guest.VMID, guest.UID)
+	guest, err := lifecycle.Find(ctx, client, int(m.VMID.ValueInt64()), m.UID.ValueString())
 	if err != nil {
 		return guest, proxmox.Snapshot{}, false, err
 	}
@@ -26,12 +29,21 @@ func (m *model) find(ctx context.Context, client *proxmox.Client) (_ proxmox.Gue
 	return guest, found, exists, err
 }
 
-// findCached finds the snapshot of a state with one call, if the run has read its guest. It proves no absence.
+// findCached finds the snapshot of a state with reads that all snapshots of its guest share. It proves no absence.
 func (m *model) findCached(ctx context.Context, client *proxmox.Client) (_ *guestconfig.Config, _ proxmox.Snapshot, exists bool, _ error) {
 	config, isFound, err := lifecycle.FindCached(ctx, client, int(m.VMID.ValueInt64()), m.UID.ValueString())
 	if !isFound {
 		return nil, proxmox.Snapshot{}, false, err
 	}
-	found, exists, err := volumes.FindSnapshot(ctx, client, config, m.Name.ValueString())
+	found, exists, err := findListed(ctx, client, config, m.Name.ValueString())
 	return config, found, exists && m.matches(found), err
+}
+
+// findListed finds a snapshot in the cached list of its guest.
+func findListed(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, name string) (_ proxmox.Snapshot, exists bool, _ error) {
+	all, err := client.View.Snapshots(ctx, proxmox.GuestOf(config))
+	if i := slices.IndexFunc(all, func(s proxmox.Snapshot) bool { return s.Name == name }); i >= 0 {
+		return all[i], true, nil
+	}
+	return proxmox.Snapshot{}, false, err
 }

@@ -52,7 +52,7 @@ func (r *Resource) checkName(ctx context.Context, guest proxmox.Guest, plan mode
 
 // hasSnapshot reports whether a guest is known to have a snapshot of that name.
 func hasSnapshot(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, name string) bool {
-	_, exists, _ := volumes.FindSnapshot(ctx, client, config, name)
+	_, exists, _ := findListed(ctx, client, config, name)
 	return exists
 }
 

@@ -20,7 +20,6 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -70,7 +69,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		r.warnOfEarlierUpdate(plan, diags)
 		return // The guest cannot be identified before its update.
 	}
-	guest, err := lifecycle.Find(ctx, r.Data.Client, vmid, "")
+	guest, err := lifecycle.FindForPlan(ctx, r.Data.Client, vmid, "")
 	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return // The guest may be created in the same run, before the snapshot.
 	}
@@ -281,11 +280,8 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
-	guest, err := lifecycle.Find(ctx, client, int(id), "")
-	exists := false
-	if err == nil {
-		_, exists, err = volumes.FindSnapshot(ctx, client, &guestconfig.Config{Kind: guest.Kind, Node: guest.Node, VMID: guest.VMID}, name)
-	}
+	wanted := model{VMID: types.Int64Value(id), Name: types.StringValue(name)}
+	guest, _, exists, err := wanted.find(ctx, client)
 	if err == nil && !exists {
 		err = fmt.Errorf("%s has no snapshot of that name", guest)
 	}

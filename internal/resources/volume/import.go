@@ -48,6 +48,7 @@ func (r *Resource) ImportState(ctx context.Context, req resource.ImportStateRequ
 		explain.AddError(diags, "import "+volid, err)
 		return
 	}
+	v.PassOn(client)
 	m := model{Name: types.StringValue(fmt.Sprintf("vm-%d-%s", v.Holder.VMID, v.Slot))}
 	m.setFrom(v)
 	for name, value := range map[string]attr.Value{"name": m.Name, "volume_id": m.VolumeID, "holder_vmid": m.HolderVMID, "node": m.Node, "uid": m.UID} {
@@ -63,8 +64,8 @@ func findImported(ctx context.Context, client *proxmox.Client, volid string, ado
 	if err := client.Gate.CheckRange(owner); err != nil {
 		return volumes.HeldVolume{}, err
 	}
-	owner.Node = client.View.LikelyNode(owner.VMID)
-	s, err := client.Gate.Observe(ctx, owner)
+	owner.Node, _ = client.View.Locate(ctx, owner.VMID) // Without a node, the gate reads a list of its own.
+	s, err := client.Gate.Recall(ctx, owner)
 	if err != nil {
 		return volumes.HeldVolume{}, err
 	}

@@ -57,7 +57,12 @@ func (r *Resource) List(ctx context.Context, req list.ListRequest, stream *list.
 					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return nil, err })
 				}
 				for _, v := range slices.DeleteFunc(guest.Volumes, f.excludes) {
-					candidates = append(candidates, func(context.Context) (*listing.Item, error) { return item(v), nil })
+					candidates = append(candidates, func(context.Context) (*listing.Item, error) {
+						if req.IncludeResource {
+							v.PassOn(client)
+						}
+						return item(v), nil
+					})
 				}
 			}
 			return candidates, err

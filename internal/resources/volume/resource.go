@@ -71,7 +71,7 @@ var errGone = errors.New("the volume no longer exists")
 // but still has the volume is returned without a uid, so that the data stays in the state.
 func locate(ctx context.Context, client *proxmox.Client, m *model, ref reference) (volumes.HeldVolume, error) {
 	holder := ref.holder
-	s, err := client.Gate.Observe(ctx, holder)
+	s, err := client.Gate.Recall(ctx, holder)
 	if err != nil {
 		return volumes.HeldVolume{}, err
 	}
@@ -235,8 +235,10 @@ func change(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, p
 			return v, fmt.Errorf("cannot stop the VM that owns the volume: %w", err)
 		}
 	}
-	if err := volumes.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
-		return v, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
+	if isSecured := err == nil && actual.Secured; !isSecured || v.Name != plan.Name.ValueString() {
+		if err := volumes.SecureVolume(ctx, client, v, plan.Name.ValueString()); err != nil {
+			return v, fmt.Errorf("cannot protect the VM that owns the volume: %w", err)
+		}
 	}
 	v = actual.HeldVolume
 	// The holder migrates while the volume is on a shared storage, which may be before or after a move.

@@ -96,9 +96,6 @@ func guestRows() []row {
 			},
 			// Each plan of a migration reads the guest, and asks PVE whether it is possible.
 			actions: []use{{kind: "migrate", config: ofGuest(o{"node": "pve2"}), fewest: calls{once: 6, each: 2*2 + 4}}},
-			exceptions: except{
-				"import": {2, importsTwice}, "list": {2.8, listsByImport}, "data.vm": {2, ownPower}, "action.migrate": {2.1, stepsReread},
-			},
 		},
 		{
 			kind: "vm", variant: "running", config: runningVM, edit: retag,
@@ -113,7 +110,7 @@ func guestRows() []row {
 				{kind: "guest_command", config: ofGuest(o{"command": []any{"echo"}}), fewest: actOnGuests},
 				{kind: "vm_power", config: ofGuest(o{"command": "reboot"}), fewest: actOnGuests},
 			},
-			exceptions: except{"action.vm_power": {2.3, stepsReread}, "data.guest_file": {1.8, stepsReread}},
+			exceptions: except{"action.vm_power": {1.7, awaitsRestart}},
 		},
 		{
 			kind: "container", config: container("stopped"), edit: retag,
@@ -125,9 +122,6 @@ func guestRows() []row {
 				{kind: "backup", config: ofGuest(o{"storage": "local"}), fewest: calls{once: 6, each: 6}},
 				{kind: "container_power", config: ofGuest(o{"command": "start"}), fewest: actOnGuests},
 			},
-			exceptions: except{
-				"import": {2, importsTwice}, "list": {2.8, listsByImport}, "data.container": {2, ownPower}, "action.backup": {2, stepsReread},
-			},
 		},
 		{
 			kind: "template", size: 3, edit: retag,
@@ -135,8 +129,7 @@ func guestRows() []row {
 			// As for a VM, and the gate and the task of the conversion.
 			create:  calls{once: guestChecks, each: 8, perTen: 1},
 			refresh: refreshGuests, change: changeGuests, destroy: destroyGuests,
-			sources:    []use{{kind: "template", config: numbered(o{}, "name", "golden-%d"), fewest: calls{once: 1, each: 1}}},
-			exceptions: except{"import": {2, importsTwice}},
+			sources: []use{{kind: "template", config: numbered(o{}, "name", "golden-%d"), fewest: calls{once: 1, each: 1}}},
 		},
 		{
 			kind: "snapshot", prepare: withVMs(stoppedVM), config: ofGuest(o{"name": "before"}), edit: set(o{"description": "Changed"}),
@@ -149,23 +142,17 @@ func guestRows() []row {
 				{kind: "rollback", config: ofGuest(o{"snapshot": "before"}), fewest: calls{once: 4, each: 6 + 2, perGuest: 2}}, // Also the snapshot, twice.
 				{kind: "snapshot", config: ofGuest(nil), fewest: takeSnapshots},
 			},
-			exceptions: except{
-				"create": {1.9, stepsReread}, "import": {2.9, importsTwice}, "action.rollback": {2.5, stepsReread}, "destroy": {2, stepsReread},
-			},
 		},
 		{
 			kind: "snapshot", variant: "one_guest", size: 3, prepare: func(w *world) { w.provide("vm", 1, stoppedVM) },
 			config:  numbered(o{"vmid": managedID(0)}, "name", "s%d"),
 			refresh: calls{once: 3}, create: calls{once: 4 + 2*3, each: 4}, destroy: calls{once: 1, each: 4, perGuest: 2},
-			exceptions: except{
-				"create": {4.5, stepsReread}, "plan": {5.5, sharesNothing}, "import": {22, sharesNothing}, "destroy": {2.5, stepsReread},
-			},
+			exceptions: except{"create": {3, snapshotsTakeTurns}, "destroy": {2, provesSnapshot}},
 		},
 		{
 			kind: "guest_command", prepare: withVMs(runningVM), config: ofGuest(o{"command": []any{"echo"}}),
 			// A refresh reads whether the guest was reinstalled. A destroy does nothing.
 			refresh: calls{once: 1, each: 1}, create: actOnGuests,
-			exceptions: except{"create": {2.4, stepsReread}},
 		},
 		{
 			kind: "fence_action", size: 3, config: fence(o{"action": "vm.stop"}),
@@ -199,24 +186,20 @@ func fileRows() []row {
 			create:  calls{once: 8, each: 5, perTen: 1},
 			refresh: calls{once: 2, each: 1},
 			change:  calls{once: 4, each: 4, perGuest: scans}, destroy: calls{once: 4, each: 4, perGuest: scans},
-			list: &calls{once: 2, each: 1},
-			exceptions: except{
-				"import": {3.2, importsTwice}, "list": {4.2, listsByImport}, "change": {2.9, stepsReread}, "destroy": {2.6, stepsReread},
-			},
+			list:       &calls{once: 2, each: 1},
+			exceptions: except{"change": {2.1, provesUnused}, "destroy": {2.3, searchesSnapshots}},
 		},
 		{
 			kind: "image", config: image,
 			// The upload's task. The name must be free before it, and the file there after it.
 			create:  calls{once: 6, each: 2, perTen: 2},
 			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans}, list: &listFiles,
-			sources:    []use{{kind: "storage", only: o{"name": "seeds", "node": node, "content": "iso"}, fewest: calls{once: 2}}},
-			exceptions: except{"create": {2.1, listsEach}, "destroy": {1.9, listsEach}},
+			sources: []use{{kind: "storage", only: o{"name": "seeds", "node": node, "content": "iso"}, fewest: calls{once: 2}}},
 		},
 		{
 			kind: "seed_iso", config: numbered(o{"storage": "seeds"}, "host_name", "seed-%d"),
 			create:  calls{once: 6, each: 2, perTen: 2},
 			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans}, list: &listFiles,
-			exceptions: except{"destroy": {1.8, listsEach}},
 		},
 	}
 }

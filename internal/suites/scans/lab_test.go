@@ -27,10 +27,9 @@ const (
 
 	containerTemplate = "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"
 
-	guestList      = "GET /cluster/resources"
-	vmConfig       = "GET /nodes/{node}/qemu/{vmid}/pending"
-	snapshotList   = "GET /nodes/{node}/qemu/{vmid}/snapshot"
-	snapshotConfig = "GET /nodes/{node}/qemu/{vmid}/snapshot/{snapname}/config"
+	guestList    = "GET /cluster/resources"
+	vmConfig     = "GET /nodes/{node}/qemu/{vmid}/pending"
+	snapshotList = "GET /nodes/{node}/qemu/{vmid}/snapshot"
 )
 
 // cluster is a lab on the fake clock, in which a test manages size things beside unrelated VMs.

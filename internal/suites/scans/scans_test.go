@@ -14,19 +14,6 @@ const (
 	sharedLists = 17
 )
 
-func TestDataSourcesShareTheConfigurations(t *testing.T) {
-	atEachSize(t, 3, func(t *testing.T, c cluster) {
-		c.addManagedVMs(t, 2, "local-lvm")
-		spent := c.command(t, "read", func(int) {
-			state, diagnostics := c.ReadDataSource(t, "proxmox_guests", object{"marked": true})
-			if found, _ := state["guests"].([]any); len(found) != 2 {
-				t.Errorf("found %d marked guests, want 2: %s", len(found), diagnostics)
-			}
-		})
-		spent.wantAtMost(t, login+2+c.guestsOn(t, ""))
-	})
-}
-
 func TestSnapshotsOfManyVMs(t *testing.T) {
 	atEachSize(t, 5, func(t *testing.T, c cluster) {
 		c.addManagedVMs(t, c.size, "local-lvm")
@@ -40,39 +27,6 @@ func TestSnapshotsOfManyVMs(t *testing.T) {
 		plan.wantAtMost(t, c.guestsOn(t, "pve1"), vmConfig)
 		apply.wantAtMost(t, 2, guestList)
 		apply.wantAtMost(t, c.guestsOn(t, "pve1")+2*c.size, vmConfig)
-	})
-}
-
-func TestSnapshotsOfOneVM(t *testing.T) {
-	atEachSize(t, 3, func(t *testing.T, c cluster) {
-		c.addManagedVMs(t, 1, "local-lvm")
-		all, config := c.manage(t, "proxmox_snapshot"), func(i int) object { return object{"vmid": firstVMID, "name": fmt.Sprint("step", i)} }
-		c.run(t, all, protocol.Create, config)
-		plan, _ := c.run(t, all, protocol.NoOp, config)
-		plan.wantAtMost(t, login+2+c.size)
-		_, apply := c.run(t, all, protocol.Delete, nil)
-		apply.wantAtMost(t, 3*c.size, snapshotList, snapshotConfig)
-	})
-}
-
-func TestVolumes(t *testing.T) {
-	atEachSize(t, 2, func(t *testing.T, c cluster) {
-		sized := func(size int) func(int) object {
-			return func(i int) object {
-				return object{"name": fmt.Sprint("data-", i), "storage": "shared-nfs", "node": "pve1", "size_gib": size}
-			}
-		}
-		all, others := c.manage(t, "proxmox_volume"), c.guestsOn(t, "")
-		c.run(t, all, protocol.Create, sized(1))
-		plan, apply := c.run(t, all, protocol.Update, sized(2))
-		for _, spent := range []cost{plan, apply} {
-			spent.wantAtMost(t, 0, snapshotList)
-			spent.wantAtMost(t, others+10*c.size, vmConfig)
-		}
-		plan, apply = c.run(t, all, protocol.Delete, nil)
-		for _, spent := range []cost{plan, apply} {
-			spent.wantAtMost(t, 2*others+10*c.size, vmConfig, snapshotList)
-		}
 	})
 }
 

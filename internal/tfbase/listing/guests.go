@@ -69,6 +69,8 @@ type Guest struct {
 	// unmanaged is set for a guest that has no marker and is not a template. identifiable is set if
 	// it has the fallback identity that adoption requires.
 	unmanaged, identifiable bool
+	// config is nil if the guest was not read.
+	config *guestconfig.Config
 }
 
 // String returns the guest's display name.
@@ -90,20 +92,28 @@ func Guests(ctx context.Context, req list.ListRequest, stream *list.ListResultsS
 		Kind: importer, Action: "list " + kind.String() + "s", Timeout: base.Data.Timeouts.Read,
 		Candidates: func(ctx context.Context) ([]Candidate, error) {
 			readers, err := GuestReaders(ctx, client, base.Data.VMIDRange, filter.Filter, kind)
-			if filter.Unmanaged.ValueBool() {
-				return unmanagedCandidates(readers), err
+			passOn := func(guest Guest) {
+				if req.IncludeResource {
+					client.View.PassOn(guest.config)
+				}
 			}
-			return Candidates(readers, asGuest), err
+			if filter.Unmanaged.ValueBool() {
+				return unmanagedCandidates(readers, passOn), err
+			}
+			return Candidates(readers, func(_ context.Context, guest Guest) (*Item, error) {
+				passOn(guest)
+				return asGuest(guest), nil
+			}), err
 		},
 	}
 	search.Stream(ctx, req, stream)
 }
 
 // asGuest converts a guest to an item of its list resource.
-func asGuest(_ context.Context, guest Guest) (*Item, error) {
+func asGuest(guest Guest) *Item {
 	return &Item{Name: guest.String(), Identity: map[string]attr.Value{
 		"vmid": types.Int64Value(int64(guest.VMID)), "uid": types.StringValue(guest.Marker.UID),
-	}}, nil
+	}}
 }
 
 // GuestReader reads a guest and reports whether it has this provider's marker. Holders, whether of a
@@ -173,7 +183,7 @@ func readGuest(ctx context.Context, client *proxmox.Client, r proxmox.Resource) 
 	}
 	marker, ours := config.Marker()
 	_, holds := ctreinstall.HoldsFor(config)
-	guest.Marker = marker
+	guest.Marker, guest.config = marker, config
 	guest.unmanaged = !ours && !holds && !config.Template()
 	guest.identifiable = proxmox.Guest{SMBIOSUUID: config.SMBIOSUUID(), MACs: config.MACs()}.HasFallbackIdentity()
 	if volumes.HoldsVolumes(config) {

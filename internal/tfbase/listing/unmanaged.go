@@ -32,8 +32,8 @@ func GuestAttributes() map[string]schema.Attribute {
 }
 
 // unmanagedCandidates returns candidates for the guests without a marker. A guest that cannot be
-// adopted yields a warning.
-func unmanagedCandidates(readers []GuestReader) []Candidate {
+// adopted yields a warning. found is called for each of the others.
+func unmanagedCandidates(readers []GuestReader, found func(Guest)) []Candidate {
 	candidates := make([]Candidate, len(readers))
 	for i, reader := range readers {
 		candidates[i] = func(ctx context.Context) (*Item, error) {
@@ -44,6 +44,7 @@ func unmanagedCandidates(readers []GuestReader) []Candidate {
 			if !guest.identifiable {
 				return nil, &gapError{fmt.Errorf("%s %d is left out: a VM needs an SMBIOS uuid to be adopted, and a container a network interface", guest.Kind, guest.VMID)}
 			}
+			found(guest)
 			return &Item{
 				Name:     strings.TrimSpace(fmt.Sprintf("%s (%d, unmanaged)", guest.Name, guest.VMID)),
 				Identity: map[string]attr.Value{"vmid": types.Int64Value(int64(guest.VMID)), "uid": types.StringValue(AdoptUID)},
