@@ -232,16 +232,16 @@ func TestRemovalDeletesNoVolumeThatAnOperatorsPendingChangeMoves(t *testing.T) {
 	}
 }
 
-// A slot's on_removal applies to the volume that the next start would have. The displaced one ends as an unused disk.
+// on_removal was applied for the displaced volume, so it deletes none that is swapped in. Both end as unused disks.
 func TestRemovalKeepsTheVolumeThatAPendingOneDisplaces(t *testing.T) {
 	t.Parallel()
 	operate(t, "VM", "proxmox_vm", withDisposableDisk("sata1"), func(t *testing.T, g *operated) {
 		displaced, incoming := codec.VolumeIn(g.next("sata1")), g.allocate("local-lvm:vm-20000-disk-7", "1G")
 		g.driftBy(drift{pending: changesOf("sata1=" + incoming)})
 		warnings, lost := g.deleteEntry("disks")
-		warnings.WantContains(t, "The update deletes volumes", "sata1: "+incoming)
-		if len(lost) != 1 || lost[0].ID != incoming || g.next("unused0") != displaced {
-			t.Errorf("the lost volumes are %v, and unused0 is %q", lost, g.next("unused0"))
+		warnings.WantContains(t, "keeps sata1 ("+incoming+")")
+		if unused := g.next("unused0") + " " + g.next("unused1"); len(lost) > 0 || !strings.Contains(unused, displaced) || !strings.Contains(unused, incoming) {
+			t.Errorf("the lost volumes are %v, and the unused ones %s", lost, unused)
 		}
 	})
 	operate(t, "container", "proxmox_container", withDisposableMountPoint(), func(t *testing.T, g *operated) {

@@ -62,6 +62,7 @@ func TestUnusedOriginalOfARestoredDiskStays(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
 		}, Want: succeeded},
 		{

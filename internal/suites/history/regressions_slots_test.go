@@ -26,8 +26,10 @@ func TestChangeOfSlotIsRefusedOnlyIfTheGuestOwnsTheVolume(t *testing.T) {
 func TestKilledWhileARestartDeletesAMountPoint(t *testing.T) {
 	const ct, mount = "proxmox_container.c", `{"on_removal":"destroy","size_gib":1,"path":"/data"}`
 	// After a kill between the detach and the deletion, nothing proves who has detached the volume, so it stays.
-	obstacles := map[int][]outcome{2: {refused + "Cannot destroy container: it has disks that are not configured"}}
-	for calls := range 5 {
+	// The container is started in between.
+	stays := []outcome{refused + "Cannot destroy container: it has disks that are not configured"}
+	obstacles := map[int][]outcome{2: stays, 3: stays, 4: stays, 5: stays}
+	for calls := range 7 {
 		replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
 			{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reboot", "auto"), {Of: ct, Path: "mount_points.mp0", Value: mount}}, Want: succeeded},
 			{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: killedAfter, After: calls}}, Want: killed},

@@ -158,6 +158,7 @@ func TestOldDiskThatAnOperatorHasAttachedGoesWithItsSlot(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"first"`},
 		}, Want: succeeded},
 		{
@@ -215,6 +216,7 @@ func TestRollbackWithoutARefreshKeepsTheOldDisksOfAnEarlierReinstall(t *testing.
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi1","scsi2"],"rollback":true,"trigger":"first"}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},

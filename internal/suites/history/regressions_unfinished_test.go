@@ -65,6 +65,7 @@ func TestRollbackKeepsTheOldDiskOfAnEarlierReinstall(t *testing.T) {
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi2"],"trigger":"first"}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"format":"qcow2","on_removal":"destroy","size_gib":2}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 		}, Want: succeeded},
 		{
 			Edits:       []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
@@ -88,6 +89,7 @@ func TestUndoOfAReinstallWithoutItsOldSystemDisk(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"size_gib":1}`},
 			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"erase":["scsi1","scsi2"],"trigger":"first"}`},
