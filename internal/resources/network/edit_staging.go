@@ -32,6 +32,8 @@ type staging struct {
 	// edited has the interfaces for which a write was sent, and unread the writes since the last read.
 	edited map[string]bool
 	unread []write
+	// results has what the unread writes have left of their interfaces, as far as that was read. It is nil for a deletion.
+	results map[string]proxmox.Object
 	// foreign has the interfaces that somebody else has changed meanwhile.
 	foreign []string
 	// staged is the network right before the reload, and nil until then.
@@ -61,12 +63,41 @@ func (s *staging) read(ctx context.Context) error {
 			delete(before, "autostart")
 			delete(after, "autostart")
 		}
-		if !maps.Equal(before, after) && !slices.Contains(own, name) && !slices.Contains(s.foreign, name) {
-			s.foreign = append(s.foreign, name)
+		if !maps.Equal(before, after) && !slices.Contains(own, name) {
+			s.addForeign(name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.results)) {
+		if !isUnchanged(s.results[name], now.Interface(name)) {
+			s.addForeign(name)
 		}
 	}
 	s.last, s.unread = now, nil
+	clear(s.results)
 	return nil
+}
+
+func (s *staging) addForeign(name string) {
+	if !slices.Contains(s.foreign, name) {
+		s.foreign = append(s.foreign, name)
+	}
+}
+
+// readInterface reads one interface, or nil if it is missing.
+func (s *staging) readInterface(ctx context.Context, name string) (proxmox.Object, error) {
+	found, err := s.client.Objects.Read(ctx, interfacePath, map[string]string{"node": s.node, "iface": name}, nil)
+	if err == nil && len(found) == 1 {
+		return found[0], nil
+	}
+	// The list needs no Sys.Audit, and has no error for a missing interface.
+	network, err := s.client.Nodes.NetworkConfig(ctx, s.node)
+	return network.Interface(name), err
+}
+
+// isUnchanged reports whether two reads of a Linux VLAN or bridge have the same settings.
+func isUnchanged(earlier, later proxmox.Object) bool {
+	settingsOf := func(each proxmox.Object) map[string]string { return layout{"one": each}.storedSettings("one") }
+	return maps.Equal(settingsOf(earlier), settingsOf(later))
 }
 
 // storedSettings returns the settings of an interface, without those that PVE fills in or drops at any write. It is empty for a missing one.
@@ -101,7 +132,7 @@ func (l layout) startedByOwners() (members []string) {
 }
 
 // mostBatches limits how often the network is read between the writes of VLANs and bridges. A read after each would make
-// the cost of an edit quadratic.
+// the cost of an edit quadratic. Within a batch, single interfaces are read instead.
 const mostBatches = 10
 
 // batchesOf divides writes into the batches after which the network is read. Only Linux VLANs and bridges share a batch,
@@ -142,18 +173,51 @@ func (s *staging) stage(ctx context.Context, writes []write) error {
 	return err
 }
 
-// sendBatch sends writes and reads the result.
+// sendBatch sends writes and reads the result. Each write directly follows a read of its interface, and is followed by
+// one, so that it neither overwrites nor hides the edit of somebody else. PVE itself rejects a new one that exists.
 func (s *staging) sendBatch(ctx context.Context, batch []write) error {
 	current := layoutOf(s.last)
-	for _, each := range batch {
+	for i, each := range batch {
+		if i > 0 && current[each.name] != nil {
+			now, err := s.readInterface(ctx, each.name)
+			if err != nil {
+				return err
+			}
+			if !isUnchanged(s.last.Interface(each.name), now) {
+				s.addForeign(each.name)
+			}
+		}
+		if slices.Contains(s.foreign, each.name) {
+			continue
+		}
 		if err := s.send(ctx, each, current[each.name]); err != nil {
 			return err
+		}
+		if i < len(batch)-1 {
+			if err := s.recordResult(ctx, each); err != nil {
+				return err
+			}
 		}
 	}
 	if len(s.unread) == 0 {
 		return nil
 	}
 	return s.read(ctx)
+}
+
+// recordResult records what a write has left, for the next read of the network.
+func (s *staging) recordResult(ctx context.Context, w write) (err error) {
+	var result proxmox.Object
+	if w.to != nil {
+		if result, err = s.readInterface(ctx, w.name); err != nil {
+			return err
+		}
+	}
+	if s.results == nil {
+		s.results = map[string]proxmox.Object{}
+	}
+	s.results[w.name] = result
+	return nil
 }
 
 // send sends the write of an interface whose configuration is was. Without a response, a read shows whether it has arrived.
