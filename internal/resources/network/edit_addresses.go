@@ -79,10 +79,12 @@ func (e *networkEdit) warnOfSharedSubnets(current, final layout) {
 	for _, name := range e.edited() {
 		for _, suffix := range []string{"", "6"} {
 			cidr := final[name]["cidr"+suffix]
-			subnet, _ := netip.ParsePrefix(cidr)
+			subnet, err := netip.ParsePrefix(cidr)
+			if err != nil || cidr == current[name]["cidr"+suffix] {
+				continue
+			}
 			uplink, gateway := final.model().Gateway(subnet.Addr())
-			isShared := uplink != name && subnet.Contains(gateway) && !gateway.IsLinkLocalUnicast()
-			if isShared && cidr != current[name]["cidr"+suffix] {
+			if uplink != name && subnet.Contains(gateway) && !gateway.IsLinkLocalUnicast() {
 				e.diags.AddAttributeWarning(e.pathOf(name), "A new address may cut a node off from its gateway",
 					fmt.Sprintf("%s of node %s gets the address %s, but the node reaches its gateway %s through %s. Linux may send the traffic for that subnet "+
 						"through either interface. Give each interface its own subnet.", name, e.node, cidr, gateway, uplink))

@@ -39,7 +39,7 @@ func (e *networkEdit) readGuests(ctx context.Context, current, final layout) []g
 	before, after := e.modelOf(ctx, current), e.modelOf(ctx, final)
 	for _, name := range e.edited() {
 		switch {
-		case final[name] == nil || !e.affectsTraffic(name, current):
+		case final[name] == nil || !e.affectsTraffic(name, current, final):
 		case final.model().IsVLANAware(parentOf(final[name])): // A VLAN device on such a bridge takes nothing from its guests.
 			touched = append(touched, name)
 		default:

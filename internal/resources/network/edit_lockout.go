@@ -15,7 +15,7 @@ import (
 // refuseLockout rejects an edit that touches an interface with the node's address or a corosync link, or one below it.
 func (e *networkEdit) refuseLockout(ctx context.Context, network proxmox.NetworkConfig) {
 	current, pending := layoutOf(network), pendingChanges(network)
-	vital := e.vitalInterfaces(ctx, network)
+	vital, final := e.vitalInterfaces(ctx, network), current.with(e.changesOf(current))
 	for _, name := range e.edited() {
 		isStaged := slices.ContainsFunc(pending, func(change pendingChange) bool {
 			return slices.Contains(change.owners, name) && slices.ContainsFunc(change.lines(), isNotComment)
@@ -29,7 +29,7 @@ func (e *networkEdit) refuseLockout(ctx context.Context, network proxmox.Network
 				"The Proxmox VE API supports only static addresses, and any change removes DHCP from the interface. Configure a static "+
 					"address, leave the interface unchanged, or edit /etc/network/interfaces on the node. If the interface needs no address, set "+
 					"allow_lockout = true.")
-		case isVital && (isStaged || e.affectsTraffic(name, current)):
+		case isVital && (isStaged || e.affectsTraffic(name, current, final)):
 			e.refuseFor(name, link, "")
 		}
 		for _, port := range portsOf(e.planned[name]) {
@@ -41,22 +41,21 @@ func (e *networkEdit) refuseLockout(ctx context.Context, network proxmox.Network
 }
 
 // affectsTraffic reports whether the edit of an interface may affect its traffic. A value that it already has does not.
-func (e *networkEdit) affectsTraffic(name string, current layout) bool {
+func (e *networkEdit) affectsTraffic(name string, current, final layout) bool {
 	if !e.planned[name].Exists() {
 		return true
 	}
 	changed := differences(e.actual(name, current), e.planned[name])
-	final := current.with(e.changesOf(current))
-	keepsMTU := e.isKnown() && current.model().MTU(name) == final.model().MTU(name)
-	return slices.ContainsFunc(changed, func(attribute string) bool {
-		switch attribute {
-		case "mtu":
-			return !keepsMTU
-		case "autostart": // A card that is in use is up already.
+	hasOtherEffect := slices.ContainsFunc(changed, func(attribute string) bool {
+		if attribute == "autostart" { // A card that is in use is up already.
 			return !isCard(e.planned[name]) || final[name]["autostart"] != "1"
 		}
-		return attribute != "comment"
+		return attribute != "comment" && attribute != "mtu"
 	})
+	if hasOtherEffect || !slices.Contains(changed, "mtu") {
+		return hasOtherEffect
+	}
+	return current.model().MTU(name) != final.model().MTU(name) || !e.isKnown()
 }
 
 // losesDHCP reports whether the write of an interface removes an address that comes from DHCP or autoconfiguration.

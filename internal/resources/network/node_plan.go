@@ -79,16 +79,22 @@ func planned(config, state settings.Document, mayKeep *path.Paths) settings.Docu
 	plan := config.Clone()
 	planner := settings.Planner{Applied: nodeSettings.ConfiguredPaths(state), MayKeep: mayKeep}
 	plan.Put(planner.Object(&nodeSettings, path.Empty(), config.Object(), state.Object()))
+	all := settings.Entries(plan.Values["interfaces"])
 	for name, entry := range settings.Entries(config.Values["interfaces"]) {
 		if entry.IsUnknown() {
 			continue
 		}
-		plan.SetAt(entryPath(name).AtName("name"), types.StringValue(name))
+		fields := settings.Fields(all[name])
+		fields["name"] = types.StringValue(name)
 		for _, group := range typeGroups {
 			if given := settings.Field(entry, group); given.IsNull() { // The planner would keep an empty object.
-				plan.SetAt(entryPath(name).AtName(group), given)
+				fields[group] = given
 			}
 		}
+		all[name] = entrySettings.Object(fields)
+	}
+	if len(all) > 0 {
+		plan.Values["interfaces"] = entrySettings.Mapping(all)
 	}
 	return plan
 }

@@ -34,8 +34,9 @@ func (r *NodeNetwork) Claim(state claim.Value) claim.Thing {
 	thing := claim.Named("network of node", state.At("node").Text())
 	thing.Parts = map[string][]string{}
 	thing.SurvivesDestroy = true
-	for _, name := range state.At("interfaces").Keys() {
-		if state.At("interfaces").At(name).At("on_removal").Text() != removalKeep {
+	interfaces := state.At("interfaces")
+	for _, name := range interfaces.Keys() {
+		if interfaces.At(name).At("on_removal").Text() != removalKeep {
 			thing.SurvivesDestroy = false
 		}
 		thing.Parts[name] = []string{"interfaces", name}
