@@ -38,7 +38,7 @@ type volumeList struct {
 
 // NewReplicas returns a checker for which a replica may be maxLag old. 0 means no limit.
 func NewReplicas(ctx context.Context, client *proxmox.Client, maxLag time.Duration) (*Replicas, error) {
-	nodes, err := client.Nodes.List(ctx)
+	nodes, err := proxmox.ReadFresh(ctx, client, "nodes", client.Nodes.List)
 	return &Replicas{client: client, nodes: nodes, maxLag: maxLag, runs: map[string]nodeRuns{}, lists: map[[2]string]volumeList{}, causes: map[string]string{}}, err
 }
 
@@ -170,7 +170,9 @@ func (r *Replicas) checkLogged(ctx context.Context, job proxmox.ReplicationJob, 
 func (r *Replicas) list(ctx context.Context, node, storage string) volumeList {
 	list, isRead := r.lists[[2]string{node, storage}]
 	if !isRead {
-		volumes, err := r.client.Storage.Content(ctx, node, storage, "")
+		volumes, err := proxmox.ReadFresh(ctx, r.client, "volumes of "+node+"/"+storage, func(ctx context.Context) ([]proxmox.Volume, error) {
+			return r.client.Storage.Content(ctx, node, storage, "")
+		})
 		list = volumeList{sizes: map[string]codec.Int{}, err: err}
 		for _, volume := range volumes {
 			list.sizes[volume.VolID] = volume.Size

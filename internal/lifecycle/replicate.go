@@ -247,7 +247,7 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 		if !slices.ContainsFunc(all, isAwaited) {
 			return nil
 		}
-		runs, err := c.Replication.OnNode(ctx, guest.Node, guest.VMID)
+		runs, err := c.Replication.OnNode(ctx, guest.Node, 0)
 		for _, run := range runs {
 			before, seen := failures[run.ID]
 			hasFailedAgain := seen && int64(run.FailCount) > before
@@ -263,7 +263,8 @@ func AwaitRemoval(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, i
 				failures[run.ID] = int64(run.FailCount)
 			}
 		}
-		if err := c.Clock.Sleep(ctx, pause); err != nil {
+		now := c.Clock.Now() // Waits that wake at the same time share their reads.
+		if err := c.Clock.Sleep(ctx, now.Truncate(pause).Add(pause).Sub(now)); err != nil {
 			return fmt.Errorf("the replication jobs %v still exist (Proxmox VE removes them at their next run): %w", ids, err)
 		}
 	}

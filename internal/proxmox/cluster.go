@@ -223,6 +223,13 @@ func (c *Client) version(ctx context.Context, path wire.Route) (Version, error) 
 	return response.parse()
 }
 
+const clusterStatusPath ObjectPath = "/cluster/status"
+
+// ClusterStatus is the cached form of [ClusterService.Status], for the nodes' names and addresses. It proves no quorum.
+func (v *View) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
+	return shared(ctx, v, viewKey[ClusterStatus]{viewID{what: objectsRead, id: string(clusterStatusPath)}}, v.c.Cluster.Status)
+}
+
 // Status reads the cluster's membership. It needs Sys.Audit on /.
 func (s *ClusterService) Status(ctx context.Context) (ClusterStatus, error) {
 	return getFromMajority(ctx, s.c, at("cluster", "status"), nil, func(status ClusterStatus) nodeStatuses {

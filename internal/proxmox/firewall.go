@@ -269,8 +269,12 @@ func (s *FirewallService) Sets(ctx context.Context, scope FirewallScope) (map[st
 	return sets, digest, err
 }
 
-// Groups returns the comments of the security groups by name.
+// Groups returns the comments of the security groups by name. The result is shared and must not be modified.
 func (s *FirewallService) Groups(ctx context.Context) (map[string]string, error) {
+	return ReadFresh(ctx, s.c, "security groups", s.readGroups)
+}
+
+func (s *FirewallService) readGroups(ctx context.Context) (map[string]string, error) {
 	var list []struct {
 		Group   string `json:"group"`
 		Comment string `json:"comment"`

@@ -16,7 +16,7 @@ func ConvertedHARule(group string) string { return "ha-group-" + group }
 
 // HasHAGroups reports whether the cluster has HA groups rather than rules. It needs Sys.Audit on /.
 func (v *View) HasHAGroups(ctx context.Context) (bool, error) {
-	return shared(ctx, v, viewKey[bool]{viewID{what: objectsRead, id: "has ha groups"}}, func(ctx context.Context) (bool, error) {
+	return shared(ctx, v, viewKey[bool]{viewID{what: objectsRead, id: string(haGroupsPath) + " exists"}}, func(ctx context.Context) (bool, error) {
 		_, err := v.c.HA.Groups(ctx)
 		if apierrors.IsNotFound(err) {
 			return false, nil

@@ -48,6 +48,12 @@ func (p ObjectPath) route(names map[string]string) (wire.Route, url.Values, erro
 	return wire.Fill(path, names), params, nil
 }
 
+// idOfRead returns a text that identifies a read. Its first word is the path.
+func (p ObjectPath) idOfRead(names map[string]string, query url.Values) (string, error) {
+	route, params, err := p.route(names)
+	return string(p) + " " + route.String() + "?" + params.Encode() + "&" + query.Encode(), err
+}
+
 // Read reads a list, or one object as a list of one.
 func (s *ObjectService) Read(ctx context.Context, path ObjectPath, names map[string]string, query url.Values) ([]Object, error) {
 	route, params, err := path.route(names)
@@ -94,7 +100,7 @@ func (s *ObjectService) Change(ctx context.Context, method string, path ObjectPa
 	var response json.RawMessage
 	err = s.c.callInTurn(ctx, method, route, named, &response)
 	switch {
-	case !strings.HasPrefix(string(path), string(StoragesPath)):
+	case !path.startsWith(StoragesPath):
 	case method == http.MethodDelete && err == nil:
 		s.c.View.dropStorage(names["storage"])
 	default:
@@ -132,6 +138,16 @@ var unaffectedLists = map[ObjectPath][]ObjectPath{
 	StoragesPath:                  {"/cluster/backup"},
 	"/cluster/mapping":            {"/nodes/{node}/hardware/pci"},
 	"/access/acl":                 {"/access/users", "/access/users/{userid}", "/access/roles"},
+	PoolsPath:                     {VNetsPath},
+	HARulesPath:                   {haGroupsPath},
+	"/nodes/{node}/network":       {"/cluster/config/nodes", "/cluster/sdn/zones", VNetsPath, clusterStatusPath},
+}
+
+// withoutPermissions has the starts of the paths whose changes leave the token's privileges as they are.
+var withoutPermissions = []ObjectPath{VNetsPath, HARulesPath, haGroupsPath, "/cluster/replication"}
+
+func (p ObjectPath) startsWith(start ObjectPath) bool {
+	return strings.HasPrefix(string(p), string(start))
 }
 
 // dropObjects invalidates all cached lists after a change, because objects can refer to each other.
@@ -142,7 +158,7 @@ func (v *View) dropObjects() { v.dropObjectsAfter("") }
 func (v *View) dropObjectsAfter(changed ObjectPath) {
 	var kept []ObjectPath
 	for start, lists := range unaffectedLists {
-		if strings.HasPrefix(string(changed), string(start)) {
+		if changed.startsWith(start) {
 			kept = append(kept, lists...)
 		}
 	}
@@ -152,7 +168,7 @@ func (v *View) dropObjectsAfter(changed ObjectPath) {
 		return key.of().what == objectsRead && !slices.Contains(kept, ObjectPath(list))
 	})
 	v.mu.Unlock()
-	if isPending := strings.HasPrefix(string(changed), string(VNetsPath)); !isPending {
+	if !slices.ContainsFunc(withoutPermissions, changed.startsWith) {
 		v.dropPermissions()
 	}
 }
@@ -261,11 +277,11 @@ func Derive[T any](l *Listing, name string, compute func([]Object) T) T {
 // Listing is the cached form of [ObjectService.Read]. The list is read again once an object is
 // changed or the list expires.
 func (v *View) Listing(ctx context.Context, path ObjectPath, names map[string]string, query url.Values) (*Listing, error) {
-	route, params, err := path.route(names)
+	id, err := path.idOfRead(names, query)
 	if err != nil {
 		return nil, err
 	}
-	key := viewKey[*Listing]{viewID{what: objectsRead, id: string(path) + " " + route.String() + "?" + params.Encode() + "&" + query.Encode(), ttl: runTTL}}
+	key := viewKey[*Listing]{viewID{what: objectsRead, id: id, ttl: runTTL}}
 	v.mu.Lock()
 	entry, ok := v.entries[key]
 	isLoaded := ok && entry.Ended() && entry.Err == nil

@@ -149,8 +149,11 @@ func (v *View) ReplicationRuns(ctx context.Context, node string) ([]ReplicationJ
 }
 
 func (s *ReplicationService) list(ctx context.Context, path wire.Route, query url.Values) ([]ReplicationJob, error) {
-	var jobs []ReplicationJob
-	err := s.c.get(ctx, path, query, &jobs)
+	jobs, err := ReadFresh(ctx, s.c, "jobs at "+path.String()+"?"+query.Encode(), func(ctx context.Context) (jobs []ReplicationJob, err error) {
+		err = s.c.get(ctx, path, query, &jobs)
+		return jobs, err
+	})
+	jobs = slices.Clone(jobs)
 	for i := range jobs {
 		if jobs[i].Schedule == "" {
 			jobs[i].Schedule = defaultSchedule
@@ -317,7 +320,7 @@ func (j ReplicationJob) Problems(now time.Time, maxLag time.Duration) []string {
 // Now returns the time on the node that runs the jobs, which their timestamps refer to. Without
 // Sys.Audit on the node, it falls back to the local clock.
 func (s *ReplicationService) Now(ctx context.Context, node string) (time.Time, error) {
-	now, err := s.c.Nodes.Time(ctx, node)
+	now, err := ReadFresh(ctx, s.c, "time of "+node, func(ctx context.Context) (time.Time, error) { return s.c.Nodes.Time(ctx, node) })
 	if apierrors.IsPermission(err) {
 		return s.c.Clock.Now(), nil
 	}

@@ -17,6 +17,12 @@ type Outage struct {
 	Restarted, Unavailable []string
 }
 
+// SuffersFromMigration reports whether a guest is a member of a group, and restarts if it is migrated.
+func SuffersFromMigration(guest proxmox.Resource) bool {
+	_, tags := records.SplitTags(guest.Tags)
+	return tags.Group != "" && guestconfig.Kind(guest.Type) == guestconfig.KindContainer
+}
+
 // OutagesOf returns the groups, sorted by name, that lose members if HA migrates the guests. A
 // container restarts for that, and a VM keeps running. It uses cached lists.
 func OutagesOf(ctx context.Context, client *proxmox.Client, migrated []int) ([]Outage, error) {
@@ -26,9 +32,8 @@ func OutagesOf(ctx context.Context, client *proxmox.Client, migrated []int) ([]O
 	}
 	containers := map[string][]proxmox.Resource{}
 	for _, resource := range resources {
-		_, tags := records.SplitTags(resource.Tags)
-		isContainer := guestconfig.Kind(resource.Type) == guestconfig.KindContainer
-		if tags.Group != "" && isContainer && slices.Contains(migrated, resource.VMID) {
+		if SuffersFromMigration(resource) && slices.Contains(migrated, resource.VMID) {
+			_, tags := records.SplitTags(resource.Tags)
 			containers[tags.Group] = append(containers[tags.Group], resource)
 		}
 	}

@@ -22,7 +22,7 @@ type reader struct {
 // requires Sys.Audit on /.
 func newReader(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) reader {
 	r := reader{client: client}
-	status, err := client.Cluster.Status(ctx)
+	status, err := client.View.ClusterStatus(ctx)
 	if apierrors.IsPermission(err) {
 		return r
 	}

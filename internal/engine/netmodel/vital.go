@@ -60,7 +60,7 @@ func ReadVitals(ctx context.Context, client *proxmox.Client, node string) (Vital
 	}
 	local, localErr := client.LocalAddress(ctx)
 	v.peers[local] = VitalLink{Why: local.String() + ", the provider's own address", IsProvider: true}
-	status, err := client.Cluster.Status(ctx)
+	status, err := client.View.ClusterStatus(ctx)
 	reached := []netip.Addr{endpoint}
 	for _, each := range status.Nodes {
 		if address, err := netip.ParseAddr(each.IP); err == nil && each.Name == node {

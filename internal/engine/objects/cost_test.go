@@ -87,11 +87,11 @@ var budgets = map[string]budget{
 	"mappings": {kind: "usb_mapping", calls: plainCalls, config: func(i, version int) protocol.Object {
 		return objecttest.With(named("m")(i, version), protocol.Object{"devices": []any{protocol.Object{"node": "pve1", "id": fmt.Sprintf("1a86:%04d", i)}}})
 	}},
-	// The guard against outages reads the rules, the guests and HA's status and resources.
-	"HA rules": {kind: "ha_rule", size: 3, calls: [3]int{7, 8, 3}, before: haGuest, config: func(i, version int) protocol.Object {
+	// The guard against outages reads the guests, and the repeated plan the rules.
+	"HA rules": {kind: "ha_rule", size: 3, calls: [3]int{4, 4, 3}, before: haGuest, config: func(i, version int) protocol.Object {
 		return protocol.Object{"name": fmt.Sprint("r", i), "guests": []any{1000 + i}, "nodes": protocol.Object{"pve1": version}}
 	}},
-	"comments of HA rules": {kind: "ha_rule", size: 3, calls: [3]int{7, 4, 3}, before: haGuest, config: func(i, version int) protocol.Object {
+	"comments of HA rules": {kind: "ha_rule", size: 3, calls: [3]int{4, 2, 3}, before: haGuest, config: func(i, version int) protocol.Object {
 		return objecttest.With(named("r")(i, version), protocol.Object{"guests": []any{1000 + i}, "nodes": protocol.Object{"pve1": 1}})
 	}},
 }

@@ -19,6 +19,8 @@ type edit struct {
 	plan settings.Document
 	// state is the prior state, which is empty for a new object.
 	state settings.Document
+	// found is an object with [Kind.Sections] as it was just read, or nil if the edit has to read it.
+	found proxmox.Object
 	// restores is set if one of the object's guests was replaced, so that PVE has removed that guest from the object.
 	// The update then also writes the settings that the plan does not change.
 	restores bool

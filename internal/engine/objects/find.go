@@ -29,6 +29,11 @@ func (k *Kind) find(ctx context.Context, client *proxmox.Client, d settings.Docu
 		found, there = k.findIn(all, names)
 		return found, there, err
 	}
+	if refresh && k.TypeLists != nil {
+		if found = k.inTypeList(ctx, client, names); found != nil {
+			return found, true, nil
+		}
+	}
 	prefersList := k.Lookup == InList || (k.Lookup == ItemOnChange && refresh)
 	if k.List != "" && prefersList {
 		found, there, err = k.inList(ctx, client, names, refresh)

@@ -42,7 +42,7 @@ func (k *Kind) index(listing *proxmox.Listing, keys []string) map[string]proxmox
 // inList finds an object in its list. A refresh uses the list cached for the run.
 func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) (found proxmox.Object, there bool, err error) {
 	if !refresh {
-		all, err := client.Objects.Read(ctx, k.List, names, k.Query)
+		all, err := client.Objects.ReadShared(ctx, k.List, names, k.Query)
 		found, there = k.findIn(all, names)
 		return found, there, err
 	}
@@ -53,6 +53,32 @@ func (k *Kind) inList(ctx context.Context, client *proxmox.Client, names map[str
 	keys := slices.Sorted(maps.Keys(names))
 	found, there = k.index(listing, keys)[indexKey(names, keys)]
 	return found, there, nil
+}
+
+// inTypeList finds an object in the cached one of [Kind.TypeLists], and adds a missing type to names. It returns nil if it
+// cannot, and the object's own read decides.
+func (k *Kind) inTypeList(ctx context.Context, client *proxmox.Client, names map[string]string) proxmox.Object {
+	if names["type"] == "" { // An import id does not include the type.
+		entry, isListed, _ := k.inList(ctx, client, names, true)
+		if !isListed {
+			return nil
+		}
+		names["type"] = entry["type"]
+	}
+	at, hasList := k.TypeLists[names["type"]]
+	if !hasList {
+		return nil
+	}
+	listing, err := client.View.Listing(ctx, at, nil, nil)
+	if err != nil {
+		return nil
+	}
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(key string) bool { return key == "type" })
+	found := maps.Clone(k.index(listing, keys)[indexKey(names, keys)])
+	if found != nil {
+		found["type"] = names["type"]
+	}
+	return found
 }
 
 // entryCache caches the objects of a type as the run has first listed them. It serves the plans of new objects. It also
@@ -117,6 +143,9 @@ func (k *Kind) seemsFree(ctx context.Context, client *proxmox.Client, d settings
 // isTaken reports whether an object that is to be created already exists in PVE. If isCached is set, it may use
 // cached lists.
 func (k *Kind) isTaken(ctx context.Context, client *proxmox.Client, d settings.Document, isCached bool) (bool, error) {
+	if k.Sections != nil { // The write reads them.
+		return true, nil
+	}
 	if k.Updates == PutOnly && k.Guests != nil && ctreinstall.IsACLRestored(client, k.Guests(d)...) {
 		// The ACL entry exists only because this run has restored it after reinstalling the container.
 		return false, nil

@@ -67,6 +67,9 @@ type Kind struct {
 	Item proxmox.ObjectPath
 	// CreatePath is the API path at which an object is created. It defaults to List.
 	CreatePath proxmox.ObjectPath
+	// TypeLists has, for some of [Kind.Types], the API path that lists their objects with the attributes that List lacks.
+	// A refresh reads it in place of Item.
+	TypeLists map[string]proxmox.ObjectPath
 	// Query holds the URL parameters of the list request, which make PVE return all attributes.
 	Query url.Values
 	// Lookup selects whether an object is read from the list of all objects, or from its own API path.
@@ -140,9 +143,9 @@ type Kind struct {
 	// Encode adapts the parameters of a request before it is sent. It may send a part of an update itself, and remove
 	// that part from the parameters.
 	Encode func(context.Context, Request) error
-	// After runs after the request that creates, updates or deletes the object. Set it if that request only starts the
-	// change, and further steps have to finish it.
-	After func(ctx context.Context, client *proxmox.Client, object settings.Document) error
+	// AfterDelete runs after the request that deletes the object. Set it if that request only starts the deletion, and
+	// further steps have to finish it.
+	AfterDelete func(ctx context.Context, client *proxmox.Client, object settings.Document) error
 	// KeepResponse saves a value that PVE returns only at creation, such as a token's secret. If that response is
 	// lost, the provider recreates the object.
 	KeepResponse func(object settings.Document, response proxmox.Object) error

@@ -14,7 +14,7 @@ func Read(ctx context.Context, client *proxmox.Client, at proxmox.ObjectPath, na
 	if isCached {
 		return client.View.List(ctx, at, names, query)
 	}
-	return client.Objects.Read(ctx, at, names, query)
+	return client.Objects.ReadShared(ctx, at, names, query)
 }
 
 // Parents describes objects that each have a list of child objects, as a VNet has its subnets.

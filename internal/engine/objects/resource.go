@@ -99,7 +99,6 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	privateForeign.SetOrDrop(ctx, resp.Private, loadForeignValues(ctx, handover.PlannedPrivate(ctx), &resp.Diagnostics), &resp.Diagnostics)
 	created.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	tfbase.SetIdentity(ctx, resp.Identity, r.Kind.identity(created), &resp.Diagnostics)
-	explain.AddError(&resp.Diagnostics, "finish creating "+r.Kind.describe(created), a.after(ctx, created))
 	if r.Kind.KeepResponse != nil {
 		explain.AddError(&resp.Diagnostics, "save the secret of "+r.Kind.describe(created), r.Kind.KeepResponse(created, reported))
 	}
@@ -219,10 +218,6 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		r.Kind.withSentSecrets(e).Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 		return
 	}
-	if err := a.after(ctx, plan); err != nil {
-		explain.AddError(&resp.Diagnostics, "finish updating "+r.Kind.describe(plan), err)
-		return // The next plan shows the change again, and the next apply finishes it.
-	}
 	changed := a.resolveUnknown(ctx, plan, nil, &resp.Diagnostics)
 	privateConfiguredKept.SetOrDrop(ctx, resp.Private, decided.Kept, &resp.Diagnostics)
 	r.Kind.recordManaged(ctx, resp.Private, managed, &resp.Diagnostics)
@@ -249,7 +244,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	if err == nil && !there {
-		err = a.after(ctx, state)
+		err = a.afterDelete(ctx, state)
 	}
 	if err != nil || !there {
 		explain.AddError(&resp.Diagnostics, action, err)
@@ -272,7 +267,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		a.addDeleteError(ctx, state, r.Kind.Calls.Apply(ctx, check.Change), &resp.Diagnostics)
 		return
 	}
-	err = a.remove(ctx, state)
+	err = a.remove(ctx, state, found)
 	if errors.As(err, new(UnfinishedError)) {
 		explain.AddError(&resp.Diagnostics, "finish deleting "+r.Kind.describe(state), err)
 		return
@@ -281,7 +276,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if apierrors.IsLostResponse(err) || mayBeGoneWithOwner {
 		unfinished := a.awaitTasks(ctx)
 		if unfinished == nil {
-			unfinished = a.after(ctx, state)
+			unfinished = a.afterDelete(ctx, state)
 		}
 		if unfinished == nil && r.Kind.confirmGone(ctx, client, state, err) == nil {
 			err = nil

@@ -83,6 +83,7 @@ func (a applier) updateSections(ctx context.Context, e edit) error {
 	written := overwrites{}
 	for lost := 0; ; {
 		err := a.updateSectionsOnce(ctx, e, written)
+		e.found = nil
 		if apierrors.IsLostResponse(err) {
 			lost++
 		} else if !apierrors.IsDigestMismatch(err) {
@@ -94,11 +95,12 @@ func (a applier) updateSections(ctx context.Context, e edit) error {
 	}
 }
 
-func (a applier) updateSectionsOnce(ctx context.Context, e edit, written overwrites) error {
-	names := a.names(e.plan)
-	found, _, err := a.readSections(ctx, a.client, names, append(a.keysOf(e.plan), a.keysOf(e.state)...), false)
-	if err != nil {
-		return err
+func (a applier) updateSectionsOnce(ctx context.Context, e edit, written overwrites) (err error) {
+	names, found := a.names(e.plan), e.found
+	if found == nil {
+		if found, _, err = a.readSections(ctx, a.client, names, append(a.keysOf(e.plan), a.keysOf(e.state)...), false); err != nil {
+			return err
+		}
 	}
 	if err := a.checkLateEntries(e, found); err != nil {
 		return err

@@ -54,7 +54,7 @@ func (a applier) create(ctx context.Context, managed, plan settings.Document) (p
 	if a.KeepResponse == nil || !apierrors.IsLostResponse(err) || !a.matchesPlan(ctx, plan) {
 		return reported, err
 	}
-	if err := a.remove(ctx, plan); err != nil {
+	if err := a.remove(ctx, plan, nil); err != nil {
 		return nil, err
 	}
 	return a.client.Objects.Change(ctx, method, at, a.names(plan), params)
@@ -119,11 +119,11 @@ func (a applier) update(ctx context.Context, e edit) error {
 	}
 }
 
-// remove deletes the object.
-func (a applier) remove(ctx context.Context, state settings.Document) error {
+// remove deletes the object. found is what was just read of it, or nil.
+func (a applier) remove(ctx context.Context, state settings.Document, found proxmox.Object) error {
 	a.recordStagedWrite(state, "")
 	if a.Sections != nil {
-		return a.updateSections(ctx, edit{plan: state, state: state})
+		return a.updateSections(ctx, edit{plan: state, state: state, found: found})
 	}
 	if a.Calls != nil {
 		return a.Calls.Delete(ctx, a.client, state)
@@ -133,7 +133,7 @@ func (a applier) remove(ctx context.Context, state settings.Document) error {
 		if err := a.client.Objects.Delete(ctx, a.Item, names, nil); err != nil {
 			return err
 		}
-		return a.after(ctx, state)
+		return a.afterDelete(ctx, state)
 	}
 	params, err := a.params(ctx, a.Item, nil, edit{managed: state, plan: state})
 	if err != nil {
@@ -146,11 +146,11 @@ func (a applier) remove(ctx context.Context, state settings.Document) error {
 	return a.cacheEntry(ctx, a.client, state, false)
 }
 
-func (a applier) after(ctx context.Context, object settings.Document) error {
-	if a.After == nil {
+func (a applier) afterDelete(ctx context.Context, object settings.Document) error {
+	if a.AfterDelete == nil {
 		return nil
 	}
-	return a.After(ctx, a.client, object)
+	return a.AfterDelete(ctx, a.client, object)
 }
 
 // params returns the request parameters that turn the object as found into the planned one.

@@ -92,6 +92,9 @@ func needOf(ctx context.Context) quorumNeed {
 // NeedOf returns what the calls of a context demand.
 func NeedOf(ctx context.Context) Need { return needOf(ctx).level }
 
+// NeedsOwnConfirmation reports whether a context comes from [Client.Require], so that no read of another context can serve it.
+func NeedsOwnConfirmation(ctx context.Context) bool { return !needOf(ctx).since.IsZero() }
+
 func withoutNeed(ctx context.Context) context.Context {
 	return context.WithValue(ctx, needKey{}, quorumNeed{})
 }

@@ -43,11 +43,15 @@ func addPoolStorage(ctx context.Context, client *proxmox.Client, plan settings.D
 		return nil
 	}
 	name := plan.Text("storage")
-	storages, err := client.Storage.Configs(ctx)
+	storages, err := client.View.StorageConfigs(ctx)
+	isNamed := func(each proxmox.StorageConfig) bool { return each.Storage == name }
+	if !slices.ContainsFunc(storages, isNamed) { // It may be newer than the run's list.
+		storages, err = client.Storage.Configs(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(storages, func(each proxmox.StorageConfig) bool { return each.Storage == name }) {
+	if !slices.ContainsFunc(storages, isNamed) {
 		return fmt.Errorf("the storage %s does not exist, or the token lacks Datastore.Audit on it", name)
 	}
 	return changeMembers(ctx, client, plan, url.Values{"storage": {name}})

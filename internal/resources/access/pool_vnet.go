@@ -51,11 +51,15 @@ func addPoolVNet(ctx context.Context, client *proxmox.Client, plan settings.Docu
 		return nil
 	}
 	name, _, _ := strings.Cut(plan.Text("vnet"), "/")
-	applied, err := client.Objects.Read(ctx, proxmox.VNetsPath, nil, url.Values{"running": {"1"}})
+	running, isNamed := url.Values{"running": {"1"}}, func(each proxmox.Object) bool { return each["vnet"] == name }
+	applied, err := client.View.List(ctx, proxmox.VNetsPath, nil, running)
+	if !slices.ContainsFunc(applied, isNamed) { // It may be newer than the run's list.
+		applied, err = client.Objects.Read(ctx, proxmox.VNetsPath, nil, running)
+	}
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(applied, func(each proxmox.Object) bool { return each["vnet"] == name })
+	i := slices.IndexFunc(applied, isNamed)
 	if i < 0 {
 		return fmt.Errorf("the VNet %s does not exist, is not applied, or is hidden from the token: apply it with a proxmox_sdn_apply, and add that to this resource's depends_on", name)
 	}

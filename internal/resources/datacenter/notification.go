@@ -26,7 +26,9 @@ var notificationTarget = objects.Kind{
 		"`smtp` and `webhook`. A `proxmox_notification_matcher` selects which notifications the target receives. A target " +
 		"cannot have the same name as a matcher.",
 	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
-	Lookup: objects.ItemAlways, Updates: objects.WithDigest,
+	// PVE's lists of gotify and webhook need Mapping.Audit, which managing a target does not.
+	TypeLists: map[string]proxmox.ObjectPath{"sendmail": "/cluster/notifications/endpoints/sendmail", "smtp": "/cluster/notifications/endpoints/smtp"},
+	Lookup:    objects.ItemAlways, Updates: objects.WithDigest,
 	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
 	Decode: decodeTarget, Encode: encodeTarget, Check: checkTarget, Deletion: objects.Deletion{Users: []objects.Use{objects.GuardedByPVE(matchersOfTarget)}, Options: objects.Keys("header")},
 	Settings: settings.Group{

@@ -156,7 +156,9 @@ func (d definitions) fillGroups(ctx context.Context, client *proxmox.Client, rul
 
 // fillOptions reads the missing options from PVE.
 func (d definitions) fillOptions(ctx context.Context, client *proxmox.Client) error {
-	options, err := client.Firewall.Options(ctx, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
+	options, err := proxmox.ReadFresh(ctx, client, "firewall options", func(ctx context.Context) (proxmox.FirewallOptions, error) {
+		return client.Firewall.Options(ctx, proxmox.FirewallScope{Kind: proxmox.FirewallCluster})
+	})
 	for key, value := range options.Values {
 		if _, known := d.options[key]; !known {
 			d.options[key] = value

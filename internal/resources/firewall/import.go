@@ -73,7 +73,7 @@ func (j *job) exists(ctx context.Context) error {
 	case proxmox.FirewallVM, proxmox.FirewallContainer:
 		return j.identify(ctx)
 	case proxmox.FirewallGroup:
-		groups, err := j.client.Firewall.Groups(ctx)
+		groups, err := j.client.View.SecurityGroups(ctx)
 		if err != nil {
 			return err
 		}

@@ -136,7 +136,8 @@ func encodeHAGroup(ctx context.Context, req objects.Request) error {
 	if !req.IsUpdate {
 		return nil
 	}
-	return guardRequest(ctx, req, req.Names["group"])
+	_, err := guardRequest(ctx, req, req.Names["group"])
+	return err
 }
 
 func checkHAGroup(ctx context.Context, c *objects.Change) {
@@ -189,7 +190,8 @@ func planRuleType(config, planned, _ map[string]attr.Value) {
 // encodeRule guards a request, and adds the type of a new rule and the "vm:" or "ct:" prefix of each
 // guest, which PVE requires. It enables a rule by deleting "disable", because PVE ignores disable=0.
 func encodeRule(ctx context.Context, req objects.Request) error {
-	if err := guardRequest(ctx, req, req.Names["rule"]); err != nil {
+	listed, err := guardRequest(ctx, req, req.Names["rule"])
+	if err != nil {
 		return err
 	}
 	enables := req.Params.Get("disable") == "0"
@@ -210,14 +212,11 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 	guests := strings.Split(req.Params.Get("resources"), ",")
 	for i, id := range guests {
 		vmid, _ := strconv.Atoi(id)
-		guest, there, err := req.Client.View.Guest(ctx, vmid)
-		if err != nil {
-			return err
-		}
-		if !there {
+		at := slices.IndexFunc(listed, func(guest proxmox.Resource) bool { return guest.VMID == vmid })
+		if at < 0 {
 			return fmt.Errorf("guest %d does not exist, or the token lacks VM.Audit on it", vmid)
 		}
-		guests[i] = proxmox.HASID(guestconfig.Kind(guest.Type), vmid)
+		guests[i] = proxmox.HASID(guestconfig.Kind(listed[at].Type), vmid)
 	}
 	req.Params.Set("resources", strings.Join(guests, ","))
 	return nil

@@ -129,19 +129,41 @@ func (c *cluster) services() (services map[int]service, groups map[string][]int)
 func (c *cluster) moves() map[int][]string {
 	services, groups := c.services()
 	online := without(c.online, c.status.InMaintenance)
+	withGroups := func(rules []proxmox.HARule) []proxmox.HARule {
+		rules = slices.Clone(rules)
+		for i, rule := range rules {
+			rules[i].Guests = slices.Concat(rule.Guests, groups[rule.Name])
+		}
+		return rules
+	}
+	before, after := withGroups(c.before), withGroups(c.after)
+	affected := guestsLinkedTo(after[0].Name, slices.Concat(before, after))
+	maps.DeleteFunc(services, func(vmid int, _ service) bool { return !affected[vmid] })
 	under := func(rules []proxmox.HARule) map[int][]string {
 		m := manager{online: online, services: services}
 		for _, rule := range rules {
-			rule.Guests = slices.Concat(rule.Guests, groups[rule.Name])
 			if !rule.Disabled && !rule.Conflicts {
 				m.rules = append(m.rules, rule)
 			}
 		}
 		return m.moves()
 	}
-	moves, anyway := under(c.after), under(c.before)
+	moves, anyway := under(after), under(before)
 	maps.DeleteFunc(moves, func(vmid int, nodes []string) bool { return slices.Equal(nodes, anyway[vmid]) })
 	return moves
+}
+
+// guestsLinkedTo returns the guests of a rule, and those of the rules that are [linkedTo] it. A change of the rule moves no other.
+func guestsLinkedTo(name string, rules []proxmox.HARule) map[int]bool {
+	names, guests := append(linkedTo(name, rules), name), map[int]bool{}
+	for _, rule := range rules {
+		if slices.Contains(names, rule.Name) {
+			for _, vmid := range rule.Guests {
+				guests[vmid] = true
+			}
+		}
+	}
+	return guests
 }
 
 // outageError is a change that would take too many members of a rolling update group down.
@@ -227,7 +249,8 @@ func plannedRule(rows []settings.Setting) func(*objects.Change) proxmox.Object {
 // checkMoves names the guests that a new or changed rule or group moves, and rejects one that takes a
 // rolling update group down. That includes a replacement: the CLI drops the warnings of its second plan.
 func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Setting) {
-	if !change.Plan.Exists() || change.Diags.HasError() {
+	decidesOnNodes := func(row settings.Setting) bool { return row.Name != "comment" && changes(change, row.Name) }
+	if !change.Plan.Exists() || change.Diags.HasError() || !slices.ContainsFunc(rows, decidesOnNodes) {
 		return
 	}
 	params, known := plannedParams(rows, change.Plan)
@@ -290,11 +313,27 @@ func (c *cluster) warnOfMoves(diags *diag.Diagnostics, verb string, planned map[
 	}
 }
 
-// guardRequest checks a request against where the guests are now, and waits until PVE can accept it.
-func guardRequest(ctx context.Context, req objects.Request, name string) error {
+// guardRequest checks a request against where the guests are now, and waits until PVE can accept it. It returns the
+// cluster's guests, unless only the comment changes.
+func guardRequest(ctx context.Context, req objects.Request, name string) ([]proxmox.Resource, error) {
 	if req.IsUpdate && changesOnlyComment(req.Params) {
-		return nil
+		return nil, nil
 	}
+	guests, err := proxmox.ReadFresh(ctx, req.Client, "guests", func(ctx context.Context) ([]proxmox.Resource, error) {
+		return req.Client.Cluster.Resources(ctx, "vm")
+	})
+	if err != nil {
+		return nil, err
+	}
+	mayNeedManager := cmp.Or(req.Params.Get("affinity"), req.Found["affinity"]) == proxmox.HANegative
+	if mayNeedManager || slices.ContainsFunc(guests, rolling.SuffersFromMigration) {
+		err = guardMoves(ctx, req, name)
+	}
+	return guests, err
+}
+
+// guardMoves is the part of [guardRequest] that needs the rules and HA's status.
+func guardMoves(ctx context.Context, req objects.Request, name string) error {
 	c, err := readCluster(ctx, req.Client, name, req.Params, true)
 	if err != nil {
 		return err

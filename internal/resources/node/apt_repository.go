@@ -64,8 +64,8 @@ type sourcesFile struct {
 	} `json:"repositories"`
 }
 
-func readSources(ctx context.Context, client *proxmox.Client, node string) (sources, error) {
-	response, err := client.Objects.Read(ctx, repositoriesPath, map[string]string{"node": node}, nil)
+func readSources(ctx context.Context, client *proxmox.Client, node string, isCached bool) (sources, error) {
+	response, err := objects.Read(ctx, client, repositoriesPath, map[string]string{"node": node}, nil, isCached)
 	if err != nil || len(response) != 1 {
 		return sources{}, err
 	}
@@ -93,8 +93,8 @@ func readSources(ctx context.Context, client *proxmox.Client, node string) (sour
 // isOn parses a flag, which PVE returns as a number or a boolean.
 func isOn(flag any) bool { return flag == true || flag == float64(1) }
 
-func readRepositories(ctx context.Context, client *proxmox.Client, names map[string]string, _ bool) ([]proxmox.Object, error) {
-	found, err := readSources(ctx, client, names["node"])
+func readRepositories(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
+	found, err := readSources(ctx, client, names["node"], refresh)
 	var all []proxmox.Object
 	for handle, on := range found.standard {
 		all = append(all, proxmox.Object{"node": names["node"], "handle": handle, "enabled": settings.Boolean{}.Print(types.BoolValue(on))})
@@ -120,7 +120,7 @@ func switchRepository(ctx context.Context, client *proxmox.Client, node, handle 
 		return err
 	}
 	return client.Retry(ctx, func() (again bool, err error) {
-		found, err := readSources(ctx, client, node)
+		found, err := readSources(ctx, client, node, false)
 		if err != nil {
 			return false, err
 		}
@@ -189,10 +189,11 @@ func (s sources) disableParams(handle, suite string) url.Values {
 // checkRepository rejects a handle that the node does not have.
 func checkRepository(ctx context.Context, c *objects.Change) {
 	node, handle := c.Plan.Text("node"), c.Plan.Text("handle")
-	if node == "" || handle == "" {
+	isInState := node == c.State.Text("node") && handle == c.State.Text("handle")
+	if node == "" || handle == "" || isInState {
 		return
 	}
-	found, err := readSources(ctx, c.Client, node)
+	found, err := readSources(ctx, c.Client, node, true)
 	if _, known := found.standard[handle]; err == nil && !known {
 		c.Diags.AddAttributeError(path.Root("handle"), "Unknown package repository",
 			fmt.Sprintf("Node %s has no package repository %q. Use one of: %s.", node, handle, strings.Join(slices.Sorted(maps.Keys(found.standard)), ", ")))

@@ -168,13 +168,13 @@ func checkCertificate(ctx context.Context, c *objects.Change) {
 	warnOfUntrusted(ctx, c, c.Plan.Text("node"), "this certificate", chain)
 }
 
-func readCertificates(ctx context.Context, client *proxmox.Client, names map[string]string, _ bool) ([]proxmox.Object, error) {
+func readCertificates(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
 	return objects.OfNodes(ctx, client, names, func(node string) ([]proxmox.Object, error) {
-		file, err := readCustomFile(ctx, client, node)
+		file, err := readCustomFile(ctx, client, node, refresh)
 		if file == nil {
 			return nil, err
 		}
-		config, err := client.Objects.Read(ctx, nodeConfigPath, map[string]string{"node": node}, nil)
+		config, err := objects.Read(ctx, client, nodeConfigPath, map[string]string{"node": node}, nil, refresh)
 		if err != nil && !apierrors.IsPermission(err) {
 			return nil, err // Without the privilege, the certificate is treated as uploaded.
 		}
@@ -192,8 +192,8 @@ func readCertificates(ctx context.Context, client *proxmox.Client, names map[str
 }
 
 // readCustomFile returns PVE's description of a node's custom certificate, or nil if it has none.
-func readCustomFile(ctx context.Context, client *proxmox.Client, node string) (proxmox.Object, error) {
-	files, err := client.Objects.Read(ctx, certificatesPath, map[string]string{"node": node}, nil)
+func readCustomFile(ctx context.Context, client *proxmox.Client, node string, isCached bool) (proxmox.Object, error) {
+	files, err := objects.Read(ctx, client, certificatesPath, map[string]string{"node": node}, nil, isCached)
 	i := slices.IndexFunc(files, func(file proxmox.Object) bool { return file["filename"] == customFile })
 	if err != nil || i < 0 {
 		return nil, err
@@ -270,7 +270,7 @@ func deleteCertificate(ctx context.Context, client *proxmox.Client, state settin
 		if !apierrors.IsLostResponse(err) {
 			return false, err
 		}
-		left, readErr := readCustomFile(ctx, client, node)
+		left, readErr := readCustomFile(ctx, client, node, false)
 		if readErr == nil && left == nil {
 			return false, nil
 		}

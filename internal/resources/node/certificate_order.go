@@ -146,7 +146,7 @@ func writeOrder(ctx context.Context, client *proxmox.Client, plan settings.Docum
 	ctx, cancel := objects.Undoing(ctx)
 	defer cancel()
 	stopOrder(ctx, client, err)
-	if file, _ := readCustomFile(ctx, client, node); file != nil && file["fingerprint"] != found["fingerprint"] {
+	if file, _ := readCustomFile(ctx, client, node, false); file != nil && file["fingerprint"] != found["fingerprint"] {
 		return objects.UnfinishedError{Err: err} // The order failed only after it had installed the certificate.
 	}
 	failure := changeDomains(ctx, client, node, func(has acmeKeys) acmeKeys {

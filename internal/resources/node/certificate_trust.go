@@ -17,7 +17,7 @@ import (
 // servesProvider reports whether a node is the provider's endpoint. It returns false if the token
 // may not read that.
 func servesProvider(ctx context.Context, client *proxmox.Client, node string) bool {
-	status, err := client.Cluster.Status(ctx)
+	status, err := client.View.ClusterStatus(ctx)
 	return err == nil && slices.ContainsFunc(status.Nodes, func(each proxmox.ClusterNode) bool { return each.Local && each.Name == node })
 }
 

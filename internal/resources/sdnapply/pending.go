@@ -77,16 +77,22 @@ func pendingObjects(ctx context.Context, client *proxmox.Client) (s stagedObject
 		if err != nil {
 			return s, err
 		}
-		for _, each := range all {
-			s.add(list.noun+" "+each[list.key], each)
+		subnets, err := proxmox.ReadAll(all, func(each proxmox.Object) ([]proxmox.Object, error) {
 			if list.key != "vnet" || each["state"] == deleted { // PVE does not list the subnets of a deleted VNet.
-				continue
+				return nil, nil
 			}
 			subnets, err := client.Objects.Read(ctx, "/cluster/sdn/vnets/{vnet}/subnets", map[string]string{"vnet": each["vnet"]}, query)
-			if err != nil && !apierrors.IsNotFound(err) {
-				return s, err
+			if apierrors.IsNotFound(err) {
+				return nil, nil
 			}
-			for _, subnet := range subnets {
+			return subnets, err
+		})
+		if err != nil {
+			return s, err
+		}
+		for i, each := range all {
+			s.add(list.noun+" "+each[list.key], each)
+			for _, subnet := range subnets[i] {
 				s.add("SDN subnet "+each["vnet"]+"/"+subnet["cidr"], subnet)
 			}
 		}
@@ -171,13 +177,19 @@ type readNetwork func(ctx context.Context, client *proxmox.Client, node string) 
 
 // pendingInterfaces returns the pending interface changes of the online nodes, which their reload activates.
 func pendingInterfaces(ctx context.Context, client *proxmox.Client, nodes []string, read readNetwork) ([]change, error) {
-	var changes []change
-	for _, node := range nodes {
+	networks, err := proxmox.ReadAll(nodes, func(node string) (proxmox.NetworkConfig, error) {
 		network, err := read(ctx, client, node)
-		if err != nil && !isOutOfReach(err) {
-			return nil, err
+		if isOutOfReach(err) {
+			return network, nil
 		}
-		if hunks := netreload.Hunks(network); hunks != "" {
+		return network, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var changes []change
+	for i, node := range nodes {
+		if hunks := netreload.Hunks(networks[i]); hunks != "" {
 			changes = append(changes, change{Node: node, Value: hunks})
 		}
 	}

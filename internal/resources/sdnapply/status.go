@@ -1,7 +1,6 @@
 package sdnapply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -49,16 +48,20 @@ func (s zoneStatus) hasUnloadedNode() bool {
 
 // readZones returns the status of the nodes, and the first error of a node that could not be read.
 func readZones(ctx context.Context, client *proxmox.Client, nodes []string) (s zoneStatus, unread error) {
-	for _, node := range nodes {
+	ofNodes, unread := proxmox.ReadAll(nodes, func(node string) (own zoneStatus, _ error) {
 		zones, err := client.Objects.Read(ctx, "/nodes/{node}/sdn/zones", map[string]string{"node": node}, nil)
-		if unread = cmp.Or(unread, err); err == nil {
-			s.responding = append(s.responding, node)
+		if err == nil {
+			own.responding = []string{node}
 		}
 		for _, zone := range zones {
 			if zone["status"] != "available" {
-				s.unavailable = append(s.unavailable, nodeZone{node, zone["zone"], zone["status"]})
+				own.unavailable = append(own.unavailable, nodeZone{node, zone["zone"], zone["status"]})
 			}
 		}
+		return own, err
+	})
+	for _, each := range ofNodes {
+		s.responding, s.unavailable = append(s.responding, each.responding...), append(s.unavailable, each.unavailable...)
 	}
 	return s, unread
 }

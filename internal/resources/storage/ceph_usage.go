@@ -126,7 +126,7 @@ func checkUnused(name string, status proxmox.Object) error {
 // checkReported fails if Ceph has no active manager, or placement groups that no OSD reports. Those count as empty, or
 // with their last usage, and Ceph does not say to which pools they belong.
 func (p *cephPools) checkReported(ctx context.Context, client *proxmox.Client) error {
-	status, err := client.Objects.Read(ctx, cephHealthPath, p.at(""), nil)
+	status, err := client.Objects.ReadShared(ctx, cephHealthPath, p.at(""), nil)
 	if err != nil || len(status) != 1 {
 		return fmt.Errorf("cannot read the status of Ceph: %w", cmp.Or(err, errUsageUnknown))
 	}
@@ -148,7 +148,7 @@ func (p *cephPools) checkReported(ctx context.Context, client *proxmox.Client) e
 // checkManagerResponds reads the list of OSDs, which only a running manager can serve. The monitors call a stopped
 // manager active for half a minute. The autoscaler's status is the same proof, but a running manager can lack that.
 func (p *cephPools) checkManagerResponds(ctx context.Context, client *proxmox.Client) error {
-	if _, err := client.Objects.Read(ctx, cephOSDsPath, p.at(""), nil); err != nil {
+	if _, err := client.Objects.ReadShared(ctx, cephOSDsPath, p.at(""), nil); err != nil {
 		return fmt.Errorf("the usage is unknown, because Ceph's manager does not respond (%v), and %w", err, errUsageUnknown) //nolint:errorlint // The remedy is that of errUsageUnknown.
 	}
 	return nil

@@ -30,7 +30,7 @@ var replicationJob = objects.Kind{
 		"`proxmox_container`, use that resource's `replication` attribute. Only volumes on ZFS are replicated. " +
 		"Destroying the job deletes its replicas, which takes Proxmox VE a few minutes. They stay on a target that is offline or has left the cluster. An existing job has to be imported.",
 	List: "/cluster/replication", Item: "/cluster/replication/{id}", Lookup: objects.ItemOnChange,
-	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, After: awaitRemoval, Inspect: warnOfRemoval, Guests: guestOfReplication,
+	Adjust: keepTarget, Check: checkReplicationJob, Encode: encodeReplicationJob, AfterDelete: awaitRemoval, Inspect: warnOfRemoval, Guests: guestOfReplication,
 	Deletion: objects.Deletion{Refuse: refuseLastCopy, Warn: warnOfLeftReplicas, Options: objects.Keys("skip-freeze-fs")},
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
@@ -154,7 +154,7 @@ func awaitRemoval(ctx context.Context, client *proxmox.Client, object settings.D
 	if err != nil || i < 0 {
 		return err
 	}
-	nodes, err := client.Nodes.List(ctx)
+	nodes, err := proxmox.ReadFresh(ctx, client, "nodes", client.Nodes.List)
 	if err == nil && proxmox.AbsenceOf(nodes, jobs[i].Target) != "" {
 		how := "keep" // The source still deletes its snapshots.
 		if proxmox.AbsenceOf(nodes, jobs[i].Source) != "" {

@@ -63,7 +63,7 @@ func isOnZpool(s proxmox.Object, pool string, all []proxmox.Object) bool {
 // volumesOnZpool returns the volumes and files of the storages on a pool. For a pool that is kept, it skips
 // the storages that cannot be listed.
 func volumesOnZpool(ctx context.Context, client *proxmox.Client, at map[string]string, isKept bool) ([]proxmox.Volume, error) {
-	storages, err := client.Objects.Read(ctx, storagesPath, nil, nil)
+	storages, err := client.Objects.ReadShared(ctx, storagesPath, nil, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -233,7 +233,7 @@ func firewallRows() []row {
 			destroy: calls{once: 4, each: 1 + 5 + 1, perGuest: 1, perNode: 1},
 			list:    &calls{once: 7, each: 1, perNode: 2, perGuest: 5}, filter: o{"foreign": true},
 			exceptions: except{
-				"import": {2, importsTwice}, "list": {1.7, listsByImport}, "change": {2.4, readsAgain}, "destroy": {2.2, provesEachRule},
+				"change": {1.8, sharesInTime}, "destroy": {2, provesEachRule},
 			},
 		},
 		{

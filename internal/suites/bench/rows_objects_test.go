@@ -88,13 +88,12 @@ func accessRows() []row {
 			},
 			// Only a pool's own read has its storages.
 			refresh: calls{each: 1}, create: calls{once: 4, each: 2}, destroy: calls{each: 1}, list: &calls{once: 4, each: 1},
-			exceptions: except{"create": {2.5, checksAgain}},
+			exceptions: except{"create": {1.9, provesAbsence}},
 		}),
 		fromCourse(row{
 			kind: "pool_vnet", config: named("vnet", "web/%d"),
 			// The pool's own read has its VNets. The plan and the apply each check the VNets.
 			refresh: oneList, create: createChecking(1), destroy: destroyObjects(0), list: &calls{once: 3},
-			exceptions: except{"create": {2.1, checksAgain}},
 		}),
 		fromCourse(row{
 			kind: "realm", size: 3, config: named("name", "realm%d"), edit: recomment,
@@ -109,7 +108,7 @@ func accessRows() []row {
 			},
 			// The plan and the apply each read the realm and the log of a dry run, which shows what the real run would remove.
 			refresh: oneList, create: calls{once: 2, each: 2*4 + 2}, change: calls{once: 2, each: 2*4 + 2},
-			exceptions: except{"import": {28, dryRun}, "destroy": {5, sharesNothing}},
+			exceptions: except{"import": {27, dryRun}, "destroy": {2.5, sharesInTime}},
 		}),
 	}
 }
@@ -146,13 +145,14 @@ func networkRows() []row {
 			refresh: oneList, list: &calls{once: 1, perNode: 1},
 			create: calls{once: lockout, each: 1, perTen: reload}, change: calls{once: lockout, each: 1, perTen: reload},
 			destroy:    calls{once: lockout, each: 1, perTen: reload, perGuest: 2},
-			exceptions: except{"create": {10, reloadsEach}, "change": {9.5, reloadsEach}, "destroy": {10.5, reloadsEach}},
+			exceptions: except{"create": {6, reloadsEach}, "change": {5.5, reloadsEach}, "destroy": {6, reloadsEach}},
 		},
 		{
 			kind: "node_network", size: 10, sizedBy: entries, prepare: addPort, config: vlans(nil), edit: vlans(o{"comment": "Changed"}),
 			refresh: oneList, list: &calls{once: 1, perNode: 1},
 			create: calls{once: lockout + reload, each: 1}, change: calls{once: lockout + reload, each: 1},
-			destroy: calls{once: lockout + reload, each: 1, perGuest: 2},
+			destroy:    calls{once: lockout + reload, each: 1, perGuest: 2},
+			exceptions: except{"create": {1.9, noDigest}, "change": {2.6, noDigest}, "destroy": {1.8, noDigest}},
 		},
 		fromCourse(row{
 			// The plan checks the bridge on each node. VNets depend on a zone.
@@ -185,7 +185,7 @@ func networkRows() []row {
 				return o{"name": fmt.Sprint("f", i+1), "ipv4_prefix": fmt.Sprintf("10.200.%d.0/24", i)}
 			},
 			refresh: oneList, create: createObjects, change: changeObjects, destroy: destroyObjects(3), list: &oneList, sources: plural("sdn_fabrics", oneList),
-			exceptions: except{"destroy": {1.8, sharesNothing}},
+			exceptions: except{"destroy": {1.8, ownList}},
 		}),
 		fromCourse(row{
 			kind: "sdn_fabric_node", size: 1, sizedBy: nodes, edit: set(o{"interfaces": nil}),
@@ -195,14 +195,14 @@ func networkRows() []row {
 			// Each node's interfaces are checked.
 			refresh: oneList, create: calls{once: 6, each: 3}, change: changeObjects, destroy: destroyObjects(0), list: &oneList,
 			sources:    plural("sdn_fabric_nodes", oneList),
-			exceptions: except{"create": {1.9, checksAgain}},
+			exceptions: except{"create": {1.7, provesAbsence}},
 		}),
 		{
 			// The pending zones, VNets, controllers and fabrics, in the plan, before the apply and after it. Each node has pending
 			// changes of its own, reloads in a task, and reports the result.
 			kind: "sdn_apply", sizedBy: entries, prepare: zones, config: set(o{"apply_waiting": true}),
 			refresh: calls{once: 4}, create: calls{once: 3*4 + 4 + lockout, perNode: 5},
-			exceptions: except{"plan": {2, checksNodes}, "destroy": {4.5, checksNodes}},
+			exceptions: except{"plan": {2, checksNodes}, "destroy": {4.2, checksNodes}},
 		},
 	}
 }
@@ -237,19 +237,19 @@ func storageRows() []row {
 			// The plan and the data source check each guest's volumes. PVE removes a job in the background, so the destroy waits for that.
 			refresh: oneList, create: calls{once: 6, each: 4}, change: changeObjects, destroy: calls{once: 1 + quorum, each: 2, perTen: 2}, list: &oneList,
 			sources:    []use{{kind: "replication", config: func(_ *world, i int) o { return o{"vmid": unmanagedID(i)} }, fewest: calls{once: 6, each: 1}}},
-			exceptions: except{"change": {2.6, checksAgain}, "data.replication": {4.8, sharesNothing}, "destroy": {14, waitsAlone}},
+			exceptions: except{"change": {2, checksMarker}, "data.replication": {3.3, sharesInTime}, "destroy": {8.5, pollsRemoval}},
 		},
 		fromCourse(row{
 			// Each change is a task. Only a pool's status has all its settings and its usage. Storages and file systems depend on it.
 			kind: "ceph_pool", size: 2, config: numbered(o{"pg_num": 8, "pg_num_min": nil}, "name", "pool%d"), edit: set(o{"size": 4}),
 			refresh: listAndItems, create: calls{once: 6, each: 3}, change: calls{once: 4, each: 4}, destroy: calls{once: 2, each: 3, perTen: 3},
 			list:       &calls{once: 2, each: 1},
-			exceptions: except{"create": {2.2, checksAgain}, "destroy": {7.5, waitsAlone}},
+			exceptions: except{"destroy": {6.8, provesEmpty}},
 		}),
 		fromCourse(row{
 			kind: "ceph_mds", size: 2, config: named("name", "mds%d"),
 			refresh: calls{once: 2}, create: calls{once: 4, each: 2}, destroy: calls{once: 1, each: 2, perTen: 2}, list: &calls{once: 2},
-			exceptions: except{"create": {2.4, checksAgain}},
+			exceptions: except{"create": {2.1, pollsServer}},
 		}),
 		fromCourse(row{
 			// The size counts further metadata servers, because systemd would not restart one for each of ten destroys.
@@ -263,7 +263,7 @@ func storageRows() []row {
 			// A file system has two pools, each set in a task. Its destroy stops and starts each metadata server in tasks.
 			refresh: calls{once: 3}, create: calls{once: 8 + 2 + 2*2 + 2}, change: calls{once: 8}, destroy: calls{once: 4 + quorum + 2*4 + 2 + 3, each: 4},
 			list:       &calls{once: 3},
-			exceptions: except{"create": {1.7, readsAgain}, "destroy": {4, waitsAlone}},
+			exceptions: except{"create": {1.6, gainsLittle}, "destroy": {3.5, provesEmpty}},
 		}),
 		{
 			kind: "zfs_pool", size: 1, sizedBy: nodes,
@@ -275,7 +275,7 @@ func storageRows() []row {
 			config: numbered(o{"name": "tank", "raid_level": "single", "disks": []any{"S1"}, "on_destroy": "wipe"}, "node", "pve%d"),
 			// Each node has its own pools and disks, and only a pool's own read has its devices.
 			refresh: calls{once: 1, each: 3}, create: calls{once: 2, each: 2*2 + 2 + 2}, destroy: calls{once: 2, each: 4}, list: &calls{once: 1, each: 2, perNode: 1},
-			exceptions: except{"destroy": {1.9, readsAgain}},
+			exceptions: except{"destroy": {1.7, gainsLittle}},
 		},
 	}
 }
@@ -291,7 +291,7 @@ func clusterRows() []row {
 	pci := mapping("pci", named("name", "gpu%d"), use{kind: "pci_devices", only: o{"node": node}, fewest: calls{once: 2}})
 	// Only the list for one node shows whether a mapping matches that node's devices.
 	pci.refresh, pci.list = calls{once: 4}, &calls{once: 4}
-	pci.exceptions = except{"create": {2.1, checksAgain}, "change": {2.2, checksAgain}}
+	pci.exceptions = except{"create": {2, verifiesMapping}, "change": {2, verifiesMapping}}
 	onNode := named("node", "pve%d")
 	tags := func(format string) func(*world, int) o {
 		return func(w *world, _ int) o {
@@ -313,12 +313,11 @@ func clusterRows() []row {
 			// The guests and HA's resources.
 			refresh: oneList, create: createChecking(2), change: calls{once: 4, each: 2}, destroy: destroyObjects(0), list: &oneList,
 			sources:    plural("ha", calls{once: 4}),
-			exceptions: except{"create": {3.3, checksAgain}, "change": {2, checksAgain}, "destroy": {1.7, readsAgain}},
+			exceptions: except{"create": {1.9, guardsGroups}, "destroy": {1.6, guardsGroups}},
 		},
 		fromCourse(row{
 			kind: "ha_group", size: 3, config: named("name", "group%d"), edit: recomment,
 			refresh: oneList, create: createChecking(1), change: changeObjects, destroy: destroyObjects(1), list: &oneList, sources: plural("ha_groups", oneList),
-			exceptions: except{"change": {2.1, checksAgain}},
 		}),
 		pci,
 		mapping("usb", named("name", "usb%d")),
@@ -333,7 +332,6 @@ func clusterRows() []row {
 			// Each of the four types has a list. Matchers depend on a target.
 			kind: "notification_target", size: 2, config: named("name", "target%d"), edit: recomment,
 			refresh: calls{once: 2}, create: createObjects, change: changeObjects, destroy: destroyObjects(1), list: &calls{once: 4},
-			exceptions: except{"plan": {4.2, itemsOnly}, "import": {7.5, itemsOnly}, "list": {6, itemsOnly}},
 		}),
 		fromCourse(row{
 			kind: "metric_server", size: 3, config: named("name", "server%d"), edit: set(o{"port": 8087}),
@@ -355,8 +353,7 @@ func clusterRows() []row {
 			// A node's certificates and its configuration. An order writes the domains, runs a task, and reads the result.
 			kind: "certificate", size: 1, sizedBy: nodes, config: acmeDomain("a"), edit: acmeDomain("b"),
 			refresh: calls{once: 1, each: 2}, create: calls{once: 6, each: 2*2 + 5}, change: calls{once: 4, each: 2 + 5}, destroy: calls{each: 4},
-			list:       &calls{once: 1, perNode: 2},
-			exceptions: except{"change": {1.7, readsAgain}, "list": {2, listsByImport}},
+			list: &calls{once: 1, perNode: 2},
 		}),
 		fromCourse(row{
 			// The time zone, DNS, hosts and options each have a call. A write of the last three needs a read.
@@ -367,13 +364,11 @@ func clusterRows() []row {
 				{kind: "node", config: named("name", "pve%d"), fewest: calls{once: 1, each: 2}},
 				{kind: "nodes", fewest: calls{once: 1, perNode: 2}},
 			},
-			exceptions: except{"create": {1.7, readsAgain}, "destroy": {1.8, readsAgain}, "data.node": {2, sharesNothing}},
 		}),
 		fromCourse(row{
 			// A repository is addressed by its place in a file, so each write needs a read.
 			kind: "apt_repository", alwaysExists: true, size: 1, sizedBy: nodes, config: onNode, edit: set(o{"enabled": false}),
 			refresh: listAndItems, create: calls{once: 2, each: 4}, change: calls{once: 1, each: 2}, destroy: calls{each: 2},
-			exceptions: except{"change": {2.1, readsAgain}},
 		}),
 		{
 			kind: "cluster_options", alwaysExists: true, sizedBy: entries, config: tags("a%d"), edit: tags("b%d"),
@@ -383,7 +378,7 @@ func clusterRows() []row {
 			// It reports the nodes, storages, pools, HA and the guests, and each node's storages and bridges.
 			kind: "connection", size: 1, config: set(o{}),
 			refresh: calls{once: 5, perNode: 2}, create: calls{once: 2 * 5, perNode: 2 * 2},
-			exceptions: except{"create": {3.5, sharesNothing}, "plan": {6.5, sharesNothing}, "destroy": {5.5, sharesNothing}},
+			exceptions: except{"create": {3.3, oneOfAKind}, "plan": {6.4, oneOfAKind}, "destroy": {5.2, oneOfAKind}},
 		},
 	}
 }
