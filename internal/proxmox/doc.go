@@ -29,6 +29,7 @@
 //
 // The [View] reads each cluster-wide list once for all resources. It shows the cluster as it is.
 // [View.Planned] adds the objects that the run has planned so far, so that a check needs no exception for them.
+// A read that must be fresh, and that many resources make, goes through [ReadFresh].
 //
 // A guest that is not listed may still exist: its node may be down or without quorum, or its pool
 // hidden from the token. The guests of a silent node also lose their names in the cluster's list. So

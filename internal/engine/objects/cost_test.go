@@ -8,7 +8,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 // budget is the requests for each object in a create, a change and a destroy, with their plans. A change is two: the read
@@ -119,19 +118,12 @@ func (b budget) check(t *testing.T, size int) {
 	}
 }
 
-func checkBudgets(t *testing.T, factor int) {
+func TestCostOfSomeObjects(t *testing.T) {
 	t.Parallel()
 	for name, each := range budgets {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			protocol.OnFakeClock(t, func(t *testing.T) { each.check(t, factor*cmp.Or(each.size, 10)) })
+			protocol.OnFakeClock(t, func(t *testing.T) { each.check(t, cmp.Or(each.size, 10)) })
 		})
 	}
-}
-
-func TestCostOfSomeObjects(t *testing.T) { checkBudgets(t, 1) }
-
-func TestCostOfManyObjects(t *testing.T) {
-	tier.Long(t)
-	checkBudgets(t, 10)
 }

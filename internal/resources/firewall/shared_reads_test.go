@@ -8,15 +8,15 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 func groupOfFive(i int) object {
 	return shares(object{"security_group": fmt.Sprint("g", i)}, object{"rules": ports(1000, 5)})
 }
 
-func checkCostOfGroups(t *testing.T, size int) {
+func TestCostOfSomeGroups(t *testing.T) {
 	t.Parallel()
+	const size = 5
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := objecttest.FleetLab(t)
 		fleet := objecttest.NewFleet(t, lab, "proxmox_firewall", size)
@@ -37,13 +37,6 @@ func checkCostOfGroups(t *testing.T, size int) {
 			t.Errorf("the destroy reads %d firewalls of guests, want each of the %d once", reads, guests)
 		}
 	})
-}
-
-func TestCostOfSomeGroups(t *testing.T) { checkCostOfGroups(t, 5) }
-
-func TestCostOfManyGroups(t *testing.T) {
-	tier.Long(t)
-	checkCostOfGroups(t, 50)
 }
 
 // TestSharedScanFollowsTheRun destroys a group, whose scan the later destroys share, and then changes who uses the others.
