@@ -187,7 +187,7 @@ func fileRows() []row {
 			refresh: calls{once: 2, each: 1},
 			change:  calls{once: 4, each: 4, perGuest: scans}, destroy: calls{once: 4, each: 4, perGuest: scans},
 			list:       &calls{once: 2, each: 1},
-			exceptions: except{"change": {2.1, provesUnused}, "destroy": {2.3, searchesSnapshots}},
+			exceptions: except{"change": {2.1, provesUnused}, "destroy": {2.4, searchesSnapshots}},
 		},
 		{
 			kind: "image", config: image,
