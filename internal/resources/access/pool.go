@@ -98,9 +98,12 @@ var poolOfMember = settings.Setting{
 func readMembers(ctx context.Context, client *proxmox.Client, names map[string]string, typ string, refresh bool, keysOf func(member proxmox.Object) proxmox.Object) ([]proxmox.Object, error) {
 	pools := objects.Parents{List: "/pools", Key: "poolid", ChildKey: "poolid"}
 	return pools.Children(ctx, client, names, refresh, func(name string) (memberships []proxmox.Object, _ error) {
-		found, err := objects.Read(ctx, client, poolPath, map[string]string{"poolid": name}, url.Values{"type": {typ}}, refresh)
+		found, err := objects.Read(ctx, client, poolPath, map[string]string{"poolid": name}, nil, refresh)
 		for _, pool := range found {
 			for _, member := range proxmox.NestedObjects(pool["members"]) {
+				if member["type"] != typ { // Not in the request, because PVE before 9.3 rejects the type network.
+					continue
+				}
 				keys := keysOf(member)
 				keys["poolid"] = name
 				memberships = append(memberships, keys)

@@ -36,12 +36,17 @@ func TestOnlyWhatAGuestNeedsKeepsItDown(t *testing.T) {
 func TestSharedReadOfACheckIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	named("container/replacement").inWorld(t, func(w *world) {
-		timeouts := 0
+		reads, timeouts := 0, 0
 		_, said := w.run(func(c call) handler {
-			if c.route != "GET /nodes/"+home+"/network" || w.running() > 0 {
+			if c.route != "GET /nodes/"+home+"/network" {
 				return nil
 			}
-			timeouts++
+			if reads++; reads == 1 { // The plan's.
+				return nil
+			}
+			if w.running() == 0 {
+				timeouts++
+			}
 			return timeOut
 		})
 		if w.wantDone(said); timeouts != 2 {
