@@ -113,7 +113,7 @@ func haGroupDelete(c *call) (any, error) {
 }
 
 func haRuleList(c *call) (any, error) {
-	out := []map[string]any{}
+	out, show := []map[string]any{}, c.lab.ruleShower()
 	for _, id := range c.lab.ha.ruleOrder {
 		rule := c.lab.ha.rules[id]
 		if typ := c.params.str("type"); typ != "" && typ != rule["type"] {
@@ -122,22 +122,26 @@ func haRuleList(c *call) (any, error) {
 		if sid := c.params.str("resource"); sid != "" && !slices.Contains(splitList(rule["resources"]), sid) {
 			continue
 		}
-		out = append(out, c.lab.showRule(id))
+		out = append(out, show(id))
 	}
 	return out, nil
 }
 
-func (l *Lab) showRule(id string) map[string]any {
+// ruleShower returns a function that formats a rule for a response. It checks the rules once for a whole list.
+func (l *Lab) ruleShower() func(id string) map[string]any {
 	m := l.ha
-	out := m.rules[id].show("strict", "disable")
-	out["rule"], out["order"], out["digest"] = id, slices.Index(m.ruleOrder, id)+1, digestOf(m.rules)
-	if out["affinity"] == nil && l.opts.hasUpdatedHA() {
-		out["affinity"] = "positive"
+	digest, conflicts := digestOf(m.rules), harules.Conflicts(m.rules, l.haNodes())
+	return func(id string) map[string]any {
+		out := m.rules[id].show("strict", "disable")
+		out["rule"], out["order"], out["digest"] = id, slices.Index(m.ruleOrder, id)+1, digest
+		if out["affinity"] == nil && l.opts.hasUpdatedHA() {
+			out["affinity"] = "positive"
+		}
+		if len(conflicts[id]) > 0 {
+			out["errors"] = map[string]any{"resources": conflicts[id]}
+		}
+		return out
 	}
-	if conflicts := harules.Conflicts(m.rules, l.haNodes())[id]; len(conflicts) > 0 {
-		out["errors"] = map[string]any{"resources": conflicts}
-	}
-	return out
 }
 
 // haNodes returns the nodes that rules are checked against: those in the manager's status, which is
@@ -165,7 +169,7 @@ func haRuleRead(c *call) (any, error) {
 	if c.lab.ha.rules[id] == nil {
 		return nil, fail("no such ha rule '%s'", id)
 	}
-	return c.lab.showRule(id), nil
+	return c.lab.ruleShower()(id), nil
 }
 
 func haRuleCreate(c *call) (any, error) {
