@@ -138,6 +138,9 @@ func (b *bench) test(t *testing.T, capability privileges.Capability) {
 			if capability.Name == "vm.lun" && need.Object() == "images" {
 				want = "missing privileges to access " + benchLUN // PVE does not name this one; the plan does.
 			}
+			if capability.Name == "firewall.vnet" && b.version.AtLeast(9, 3) {
+				want = "could not find vnet" // PVE hides the VNet.
+			}
 			if got := exercise(t.Context(), s); got == nil {
 				t.Error("it succeeded without the privilege, want an error")
 			} else if !strings.Contains(got.Error(), want) {

@@ -218,6 +218,9 @@ func checkLeastPrivilege(t *testing.T, chosen []Course) {
 			return slices.ContainsFunc(append(c.changes, c.Config), func(config protocol.Object) bool { return config[name] != nil })
 		}
 		capability.Needs = slices.DeleteFunc(slices.Clone(capability.Needs), func(n privileges.Need) bool { return n.OnlyFor != "" && !isUsed(n.OnlyFor) })
+		capability.Needs = slices.CompactFunc(capability.Needs, func(a, b privileges.Need) bool { // An older PVE may have one privilege for two.
+			return a.Path == b.Path && a.In(c.version) == b.In(c.version)
+		})
 		for without := -1; without < len(capability.Needs); without++ {
 			rights := map[string]string{}
 			for i, need := range capability.Needs {
