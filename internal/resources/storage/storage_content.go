@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // storageContent is what the nodes list of a storage.
@@ -38,9 +39,24 @@ type nodeContent struct {
 	err                error
 }
 
-func contentOn(ctx context.Context, client *proxmox.Client, node proxmox.Node, storage string) nodeContent {
+// isEnabledOn reports whether the storage of a state is meant to work on a node.
+func isEnabledOn(state settings.Document, node string) bool {
+	only := state.List("nodes")
+	return !settings.IsFalse(state.Values["enabled"]) && (len(only) == 0 || slices.Contains(only, node))
+}
+
+func contentOn(ctx context.Context, c *objects.Change, node proxmox.Node) nodeContent {
 	if !node.Online() {
 		return nodeContent{node: node.Node}
+	}
+	client, storage := c.Client, c.State.Text("name")
+	// Only an active directory can be listed, which saves the node from probing each of its storages. Other types may
+	// list nothing while they are inactive, or wait for their server.
+	if storageTypeOf(c.State) == "dir" && isEnabledOn(c.State, node.Node) {
+		if volumes, err := client.Storage.Content(wire.WithoutTimeoutRetry(ctx), node.Node, storage, ""); err == nil {
+			config, _ := c.Current(ctx) // Without it, each node is asked.
+			return nodeContent{node: node.Node, isActive: true, isShared: config["shared"] == "1", volumes: volumes}
+		}
 	}
 	storages, err := client.View.Storages(ctx, node.Node)
 	status := storages.Named(storage)
@@ -53,14 +69,14 @@ func contentOn(ctx context.Context, client *proxmox.Client, node proxmox.Node, s
 
 // contentOnNodes asks one node after the other, until one has the storage active. If that shows a shared storage, it
 // stops, because the other nodes would list the same or wait for the same server. Otherwise it asks the others at once.
-func contentOnNodes(ctx context.Context, client *proxmox.Client, nodes []proxmox.Node, storage string) (all []nodeContent) {
+func contentOnNodes(ctx context.Context, c *objects.Change, nodes []proxmox.Node) (all []nodeContent) {
 	for i, node := range nodes {
-		first := contentOn(ctx, client, node, storage)
+		first := contentOn(ctx, c, node)
 		switch all = append(all, first); {
 		case first.isActive && first.isShared:
 			return all
 		case first.isActive:
-			others, _ := proxmox.ReadAll(nodes[i+1:], func(other proxmox.Node) (nodeContent, error) { return contentOn(ctx, client, other, storage), nil })
+			others, _ := proxmox.ReadAll(nodes[i+1:], func(other proxmox.Node) (nodeContent, error) { return contentOn(ctx, c, other), nil })
 			return append(all, others...)
 		}
 	}
@@ -70,22 +86,20 @@ func contentOnNodes(ctx context.Context, client *proxmox.Client, nodes []proxmox
 // contentOf lists the storage of the state on each online node that has it active. With an error, it still returns what
 // the other nodes list.
 func contentOf(ctx context.Context, c *objects.Change) (storageContent, error) {
-	only := c.State.List("nodes")
 	nodes, failed := c.Client.View.Nodes(ctx)
 	found := storageContent{byNode: map[string][]proxmox.Volume{}}
-	for _, each := range contentOnNodes(ctx, c.Client, nodes, c.State.Text("name")) {
+	for _, each := range contentOnNodes(ctx, c, nodes) {
 		if each.isActive {
 			found.byNode[each.node] = each.volumes
 		}
 		failed = cmp.Or(failed, each.err)
 		isListed := each.isActive && each.err == nil
-		isEnabled := !settings.IsFalse(c.State.Values["enabled"]) && (len(only) == 0 || slices.Contains(only, each.node))
 		switch {
 		case isListed && each.isShared:
 			return storageContent{byNode: found.byNode}, nil
 		case each.isActive && each.isShared:
 			return storageContent{unlistedOn: []string{each.node}}, each.err
-		case !isListed && isEnabled:
+		case !isListed && isEnabledOn(c.State, each.node):
 			found.unlistedOn = append(found.unlistedOn, each.node)
 		}
 	}
