@@ -144,7 +144,7 @@ type WaitError struct {
 	last, limit string
 }
 
-func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.Err.Error() }
+func (e *WaitError) Error() string { return "waiting for " + e.What + ": " + e.cause() }
 
 // Unwrap returns the error that ended the wait.
 func (e *WaitError) Unwrap() error { return e.Err }

@@ -1,7 +1,10 @@
 package container_test
 
 import (
+	"io"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,4 +103,31 @@ func TestTimeoutNamesTheMissingAddress(t *testing.T) {
 		said := lab.Manage(t, "proxmox_container").Apply(t, given)
 		said.WantContains(t, `wait_for = "addresses" does not hold: net0 has no IPv6 address from SLAAC or DHCPv6`)
 	})
+}
+
+// The container's own system sets a static address, and may fail to.
+func TestStaticAddressIsAwaitedUnlessDisconnected(t *testing.T) {
+	t.Parallel()
+	for _, isDisconnected := range []bool{false, true} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := protocolLab(t, object{"node": "pve1"})
+			lab.Intercept(func(nodes http.RoundTripper) http.RoundTripper {
+				return roundTripper(func(req *http.Request) (*http.Response, error) {
+					resp, err := nodes.RoundTrip(req)
+					if err == nil && strings.HasSuffix(req.URL.Path, "/interfaces") {
+						resp.Body, resp.ContentLength = io.NopCloser(strings.NewReader(`{"data":[]}`)), -1
+					}
+					return resp, err
+				})
+			})
+			config := placed(object{"wait_for": "addresses", "on_wait_timeout": "fail", "timeouts": object{"create": protocol.ShortTimeout}}).
+				With(t, "network.net0", object{"bridge": "vmbr0", "link_down": isDisconnected, "ipv4": object{"address": "10.0.0.5/24"}})
+			failures := lab.Manage(t, "proxmox_container").Apply(t, config).Errors()
+			if !isDisconnected {
+				failures.WantContains(t, "net0 does not have the address 10.0.0.5")
+			} else if len(failures) > 0 {
+				t.Error(failures)
+			}
+		})
+	}
 }

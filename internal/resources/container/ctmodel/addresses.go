@@ -2,6 +2,9 @@ package ctmodel
 
 import (
 	"context"
+	"maps"
+	"net/netip"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -19,7 +22,19 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	if !hasDynamicAddresses(found.Given) {
 		return found
 	}
-	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) { return queryAddresses(ctx, client, config) })
+	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) { return withReported(ctx, client, config, configuredAddresses(config)) })
+}
+
+// missingAddresses is the container's [guests.Kind.Awaited]. A static address counts once the container has it, or if
+// the container cannot get it: its interface is disconnected, or has a pending change.
+func missingAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, _ string) (string, error) {
+	found := configuredAddresses(config)
+	maps.DeleteFunc(found.Slots, func(slot string, _ []netip.Prefix) bool {
+		linkDown, _ := settings.Prop{Name: "link_down"}.Get(config.Current[slot])
+		return linkDown != "1" && !slices.Contains(config.PendingKeys(), slot)
+	})
+	found, err := withReported(ctx, client, config, found)
+	return found.Missing(), err
 }
 
 // configuredAddresses returns the static addresses, and the names of the interfaces.
@@ -33,9 +48,9 @@ func configuredAddresses(config *guestconfig.Config) guestnet.FoundAddresses {
 	return found
 }
 
-// queryAddresses returns the addresses that a running container reports, plus the configured ones.
-func queryAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config) (guestnet.FoundAddresses, error) {
-	found, macs := configuredAddresses(config), map[string]string{}
+// withReported adds the addresses that a running container reports.
+func withReported(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, found guestnet.FoundAddresses) (guestnet.FoundAddresses, error) {
+	macs := map[string]string{}
 	for key, value := range guests.EffectiveValues(config) {
 		if mac, ok := (settings.Prop{Name: "hwaddr"}).Get(value); ok && NetworkGroup.Has(key) {
 			macs[key] = mac
