@@ -92,7 +92,7 @@ func (s successorNeeds) onNode(ctx context.Context, node string) string {
 	for _, name := range s.Bridges {
 		bridges, err := s.client.View.Bridges(ctx, node)
 		if _, isListed := bridges.Lookup(name); err == nil && !isListed {
-			return "which no longer has the bridge " + name + ". Create it again or choose another, and plan again"
+			return "which no longer has the bridge " + name + ", or the token may no longer use it. Restore it or choose another, and plan again"
 		}
 	}
 	return ""

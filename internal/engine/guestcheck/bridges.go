@@ -1,6 +1,7 @@
 package guestcheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -110,10 +111,12 @@ func checkBridges(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 			clustercheck.ReportMissing(ctx, c.Client, forecast.Bridge, wanted[name], fmt.Sprintf("VNet %q is not applied on node %s", name, c.Node), applyVNet, &f.Diagnostics)
 		case canUseBridge(ctx, c, f, name):
 			clustercheck.ReportMissing(ctx, c.Client, forecast.Bridge, wanted[name], fmt.Sprintf("There is no bridge %q on node %s", name, c.Node),
-				"The token can use these bridges on that node: "+strings.Join(all, ", ")+". Proxmox VE does not list a bridge from /etc/network/interfaces.d, although guests can use it.", &f.Diagnostics)
+				"The token can use these bridges on that node: "+cmp.Or(strings.Join(all, ", "), "none")+". "+unlistedBridges, &f.Diagnostics)
 		}
 	}
 }
+
+const unlistedBridges = "Proxmox VE lists no VNet on which the token lacks SDN.Use, and no bridge from /etc/network/interfaces.d, although guests can use the latter."
 
 const applyVNet = "A VNet exists on a node once the SDN is applied, if the nodes of its zone include that node. " +
 	"Add a proxmox_sdn_apply and name it in the guest's depends_on, or use Apply under Datacenter > SDN."

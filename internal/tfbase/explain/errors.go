@@ -267,14 +267,22 @@ func grantRemedy(where string, lacking []string) string {
 	if slices.Contains(lacking, "Datastore.Allocate") {
 		text.WriteString("It also allows deleting backups, templates and disks: grant it on a dedicated storage that contains only seeds.\n\n")
 	}
-	if bridge, isLocal := strings.CutPrefix(where, "/sdn/zones/localnetwork/"); isLocal && !strings.HasPrefix(bridge, "vmbr") {
-		text.WriteString("For a VNet, write its zone in place of localnetwork. If the VNet is not applied yet, name its proxmox_sdn_apply in the guest's depends_on.\n\n")
+	if mayNameVNet(where) {
+		text.WriteString(vnetHint + " If the VNet is not applied yet, name its proxmox_sdn_apply in the guest's depends_on.\n\n")
 	}
 	if strings.HasPrefix(where, "/vms/") {
 		text.WriteString("If the guest is in a pool, grant it on /pool/<pool> instead: that applies to all guests in the pool, including a replacement of this " +
 			"one, until they leave the pool.\n\n")
 	}
 	return text.String() + PrivilegeSeparationHint
+}
+
+const vnetHint = "For a VNet, write its zone in place of localnetwork, or add it to the token's pool with proxmox_pool_vnet."
+
+// mayNameVNet reports whether the ACL path of a bridge may be a guess for a VNet whose zone is hidden from the token.
+func mayNameVNet(path string) bool {
+	bridge, isLocal := strings.CutPrefix(path, "/sdn/zones/localnetwork/")
+	return isLocal && !strings.HasPrefix(bridge, "vmbr") && !strings.HasPrefix(bridge, "{")
 }
 
 // formatResponse formats PVE's raw response.

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -36,6 +37,9 @@ func AddMissingPrivileges(diags *diag.Diagnostics, action string, granted proxmo
 	}
 	if strings.Contains(missing, "VM.Allocate on /vms/") && granted.OnAny("/pool/", "VM.Allocate") {
 		hint += " To create the guest in a pool on which the token has them, set pool to its name, or omit pool and set the provider's defaults.pool."
+	}
+	if slices.ContainsFunc(lacks, func(l privileges.Lack) bool { return l.Proof == privileges.Missing && mayNameVNet(l.Path) }) {
+		hint = vnetHint + " " + hint
 	}
 	if strings.Contains(missing, "{") {
 		hint = "A name in braces is a placeholder for any object of that kind. " + hint
