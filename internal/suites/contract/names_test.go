@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -78,11 +79,13 @@ func amongStrangers(t *testing.T, version string) *protocol.Lab {
 func TestStrangersCanBeListedAndImported(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	lab, lab8 := amongStrangers(t, "9.2"), amongStrangers(t, "8.4")
+	usual := amongStrangers(t, "9.2")
+	labs := map[string]*protocol.Lab{"proxmox_ha_group": amongStrangers(t, "8.4"), "proxmox_pool_vnet": amongStrangers(t, "9.3")}
+	put("/pools", "poolid="+oddPool, "network=vnet/OddZone9/OddVNet9")(t, labs["proxmox_pool_vnet"])
 	// These list only what has the provider's marker, or have no name of their own.
 	withoutStrangers := strings.Fields("vm container volume seed_iso firewall certificate")
-	for _, name := range slices.Sorted(maps.Keys(lab.Schemas.ListResourceSchemas)) {
-		lab := map[bool]*protocol.Lab{false: lab, true: lab8}[name == "proxmox_ha_group"]
+	for _, name := range slices.Sorted(maps.Keys(usual.Schemas.ListResourceSchemas)) {
+		lab := cmp.Or(labs[name], usual)
 		found, diagnostics := lab.List(t, name, nil, 0, true)
 		if len(diagnostics) != 0 {
 			t.Errorf("list %s: %s", name, diagnostics)

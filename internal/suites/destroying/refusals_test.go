@@ -284,7 +284,7 @@ func TestDestroyChecksBeforeItDeletesSnapshots(t *testing.T) {
 			protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": "vm:20001"}, nil))
 		},
 		"VM.Allocate": func(t *testing.T, lab *protocol.Lab, _ subject) {
-			lab.Restrict(t, map[string]string{"/": "VM.Audit VM.Snapshot VM.PowerMgmt Sys.Audit Datastore.Audit"})
+			lab.Restrict(t, map[string]string{"/": "VM.Audit VM.Snapshot VM.PowerMgmt Sys.Audit Datastore.Audit SDN.Use"})
 		},
 	} {
 		t.Run(words, func(t *testing.T) {

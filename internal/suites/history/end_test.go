@@ -65,6 +65,9 @@ func (w *world) converge(kind string) {
 			w.fail(kind+": "+digits.ReplaceAllString(string(ended), "N"), "after %d attempts", attempt)
 			return
 		}
+		if ended.kind() != refused && p.output().Contains(failsEitherWay) {
+			w.followAdvice(p)
+		}
 	}
 }
 
@@ -260,7 +263,7 @@ func (w *world) excuseForJobOf(g *guest) excuse {
 // failedToStart reports whether the errors say that a container did not start, directly or through HA.
 func failedToStart(errors string, g *guest) bool {
 	vmid := strconv.Itoa(g.vmid)
-	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, "task vzstart of "+vmid) || strings.Contains(errors, "ha-manager set ct:"+vmid+" --state disabled")
+	return strings.Contains(errors, "startup for container '"+vmid) || strings.Contains(errors, " vzstart of "+vmid) || strings.Contains(errors, "ha-manager set ct:"+vmid+" --state disabled")
 }
 
 // omitTakenVMIDs lets new guests get a free VMID if an operator's guest has the configured one.

@@ -43,6 +43,7 @@ func TestNewVolumeWithTheNameOfADeletedLeftoverIsKept(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
 		}, Want: succeeded},
 		{

@@ -72,7 +72,7 @@ func TestLentDiskIsOnAnotherNode(t *testing.T) {
 		{Before: []act{{Do: "lend a disk", On: "proxmox_container.c", Slot: "mp1"}}, Want: succeeded},
 		{
 			Edits: []edit{{Of: "proxmox_container.c", Path: "root_volume.storage", Value: `"local-lvm"`}},
-			Want:  failed + "Cannot update container: volume 'local-btrfs:20000/vm-20000-disk-0.raw' does not exist",
+			Want:  failed + "Cannot update container: it did not start, and " + failsEitherWay,
 		},
 	}})
 }
