@@ -70,7 +70,7 @@ func (d *DataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 		},
 		"node":            computed.String("The node that the guest is on."),
 		"pool":            computed.String("The guest's pool; null if it is in none."),
-		"status":          computed.String("The power state: `running` or `stopped`. During a backup, this is the state that the guest will have after the backup. A start or stop outside this run may take 30 seconds to show."),
+		"status":          computed.String("The power state: `running` or `stopped`. During a backup, this is the state that the guest will have after the backup."),
 		"addresses_stale": computed.Bool("`true` if the guest did not report its addresses. `addresses` then contains only the configured ones, if any."),
 		"devices":         computed.StringMap("All volumes, drives and network devices by slot, in PVE's configuration syntax."),
 	})
@@ -99,6 +99,10 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	defer cancel()
 
 	listed, err := d.find(ctx, client, state)
+	if errors.Is(err, errUnlisted) { // Another provider block may have created the guest since this one has listed them.
+		client.View.Drop("")
+		listed, err = d.find(ctx, client, state)
+	}
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, "find the "+d.kind.String(), err)
 		return
@@ -108,19 +112,18 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read %s %d", d.kind, listed.VMID), err)
 		return
 	}
-	status, err := client.LiveStatus(ctx, d.kind.Kind, listed.Node, listed.VMID)
+	status, err := client.Status(ctx, d.kind.Kind, listed.Node, listed.VMID)
 	if err != nil {
 		explain.AddError(&resp.Diagnostics, fmt.Sprintf("read the status of %s %d", d.kind, listed.VMID), err)
 		return
 	}
-	power := client.OwnPower(ctx, config, status, "")
 	state.Values = state.Nulls()
 	r := &settings.Reader{Values: guests.EffectiveValues(config), Purpose: settings.Importing, IsOnARMNode: client.View.IsARMNode(ctx, listed.Node)}
 	state.Put(r.Object(d.table(), "", nil))
-	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, power == proxmox.StatusRunning && status.Running()))
+	unread := errors.Join(r.Err(), d.kind.ReadReported(ctx, client, state, config, status))
 	explain.AddWarningAs(&resp.Diagnostics, "Cannot read all settings of the guest", fmt.Sprintf("read all settings of %s %d", d.kind, listed.VMID), unread)
 	state.Values["vmid"], state.Values["node"] = types.Int64Value(int64(listed.VMID)), types.StringValue(listed.Node)
-	state.SetStatus(power)
+	state.SetStatus(client.OwnPower(ctx, config, status, ""))
 	if listed.Pool != "" {
 		state.Values["pool"] = types.StringValue(listed.Pool)
 	}
@@ -129,6 +132,8 @@ func (d *DataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	}
 	state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 }
+
+var errUnlisted = errors.New("the guest does not exist, or the token lacks VM.Audit on it")
 
 // find looks up the requested guest in the cluster's list.
 func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked settings.Document) (proxmox.Resource, error) {
@@ -148,7 +153,7 @@ func (d *DataSource) find(ctx context.Context, client *proxmox.Client, asked set
 	}
 	guest, _, err := client.View.Guest(ctx, vmid)
 	if err == nil && guest.Type != string(d.kind.Kind) {
-		err = fmt.Errorf("the token sees no %s %d in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, vmid)
+		err = fmt.Errorf("the token sees no %s %d in the cluster: %w", d.kind, vmid, errUnlisted)
 	}
 	return guest, err
 }
@@ -173,5 +178,5 @@ func (d *DataSource) findByName(ctx context.Context, client *proxmox.Client, nam
 	case len(unknown) > 0:
 		return proxmox.Resource{}, fmt.Errorf("no other node has a %s named %q, and %w", d.kind, name, unknown[0])
 	}
-	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: the guest does not exist, or the token lacks VM.Audit on it", d.kind, name)
+	return proxmox.Resource{}, fmt.Errorf("the token sees no %s named %q in the cluster: %w", d.kind, name, errUnlisted)
 }

@@ -318,9 +318,9 @@ func (f *Refresh) findPool(ctx context.Context, state settings.Document) {
 
 // ReadReported adds a guest's HA settings, replication jobs, devices and addresses to a state that already has the
 // guest's other settings. The error names what could not be read.
-func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, isUp bool) error {
+func (k *Kind) ReadReported(ctx context.Context, client *proxmox.Client, state settings.Document, config *guestconfig.Config, status proxmox.GuestStatus) error {
 	k.Report(state, config, nil, false)
-	k.ReportAddresses(state, config, k.Addresses(ctx, client, config, state, isUp), nil, false)
+	k.ReportAddresses(state, config, k.Addresses(ctx, client, config, state, status.IsUp()), nil, false)
 	guest := proxmox.Guest{Kind: k.Kind, VMID: config.VMID, Node: config.Node}
 	return readServices(ctx, client, state, guest, storedHA, &settings.Reader{Purpose: settings.Importing})
 }

@@ -14,6 +14,8 @@ import (
 var (
 	// The cluster's list has each guest's node, and the node's list its power state. HA and replication have one list each.
 	refreshGuests = calls{once: 4, each: 1}
+	// A lookup also reads the guest's own status, because another provider block may have just changed it.
+	lookUpGuests = calls{once: 4, each: 2}
 	// The gate, the write and its result. The plan and the apply each read the lists for their checks.
 	changeGuests = calls{once: 8, each: 3}
 	// The gate, the task, and the proof that the volumes are gone. Any other guest may have attached one of them.
@@ -84,7 +86,7 @@ func guestRows() []row {
 			refresh: refreshGuests, change: changeGuests, destroy: destroyGuests,
 			list: &calls{once: 4, each: 1, perNode: 1},
 			sources: []use{
-				{kind: "vm", config: numbered(o{}, "name", "vm-%d"), fewest: refreshGuests},
+				{kind: "vm", config: numbered(o{}, "name", "vm-%d"), fewest: lookUpGuests},
 				{kind: "guests", fewest: calls{once: 2, perNode: 1}},
 				// The marker and the devices are in each guest's configuration, which all blocks can share.
 				{kind: "guests", variant: "marked", config: set(o{"marked": true}), fewest: calls{once: 2, perNode: 1, perGuest: 1}},
@@ -117,7 +119,7 @@ func guestRows() []row {
 			create:  calls{once: guestChecks, each: 5, perTen: 1},                       // As for a VM: the second write ends the record "unfinished".
 			refresh: refreshGuests, change: changeGuests, destroy: destroyRunningGuests, // An action has started them.
 			list:    &calls{once: 4, each: 1, perNode: 1},
-			sources: []use{{kind: "container", config: numbered(o{}, "hostname", "ct-%d"), fewest: refreshGuests}},
+			sources: []use{{kind: "container", config: numbered(o{}, "hostname", "ct-%d"), fewest: lookUpGuests}},
 			actions: []use{
 				{kind: "backup", config: ofGuest(o{"storage": "local"}), fewest: calls{once: 6, each: 6}},
 				{kind: "container_power", config: ofGuest(o{"command": "start"}), fewest: actOnGuests},

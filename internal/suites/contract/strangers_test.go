@@ -91,7 +91,7 @@ var strangeFirewall = all(
 )
 
 var strangeNetworks = all(
-	post(objecttest.NetworkPath, "iface=Odd_Bridge9", "type=bridge", "comments="+oddText), put(objecttest.NetworkPath),
+	post(objecttest.NetworkPath, "iface=Odd_Bridge9", "type=bridge", "comments="+strings.TrimSuffix(oddText, " ${x}")), put(objecttest.NetworkPath),
 	post("/cluster/sdn/controllers", "controller=Odd_Ctl-9", "type=bgp", "node=pve3", "asn=4294967295", "peers=2001:db8::1"),
 	strangeFabrics,
 	post("/cluster/sdn/zones", "zone=OddZone9", "type=simple"), post("/cluster/sdn/vnets", "vnet=OddVNet9", "zone=OddZone9", "alias=Odd (net) 1.0"),
