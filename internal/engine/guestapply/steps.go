@@ -98,6 +98,16 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	return config, a.Volumes.checkRestored(ctx, config)
 }
 
+// marksMigration reports whether the guest's marker has to record that its migration takes it down.
+func (a *Apply) marksMigration(ctx context.Context) bool {
+	isLeftToHA := !settings.IsNull(a.State.Values[guestschema.HA.Name])
+	if !a.restartsToMigrate() || !a.isServing() || isLeftToHA {
+		return false
+	}
+	// Any write gives the guest an identity, which an outdated node would reject.
+	return a.Client.View.OutdatedTarget(ctx, a.Guest.Node, a.Plan.Node()) == nil
+}
+
 // migrate moves the guest to its planned node.
 func (a *Apply) migrate(ctx context.Context, storage string) error {
 	if a.restartsToMigrate() {
@@ -105,7 +115,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 			return err
 		}
 	}
-	if isLeftToHA := !settings.IsNull(a.State.Values[guestschema.HA.Name]); a.restartsToMigrate() && a.isServing() && !isLeftToHA {
+	if a.marksMigration(ctx) {
 		if err := a.Undo.begin(ctx); err != nil {
 			return err
 		}
