@@ -114,7 +114,7 @@ func checkUnknownVLANs(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	}
 	for slot, device := range c.Elements("network") {
 		bridge, isKnown := c.After().Wanted.Get(slot).Property("bridge")
-		if !isKnown || (settings.IsFullyKnown(device["vlan"]) && settings.IsFullyKnown(device["trunks"])) {
+		if !isKnown || (settings.IsFullyKnown(device["vlan"]) && settings.IsFullyKnown(device["trunks"])) { //nolint:contextcheck // It makes no call.
 			continue
 		}
 		if granted, err := c.Client.View.Permissions(ctx); err == nil && guestnet.GrantsOnlySomeVLANs(granted, bridge) {

@@ -22,7 +22,9 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 	if !hasDynamicAddresses(found.Given) {
 		return found
 	}
-	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) { return withReported(ctx, client, config, configuredAddresses(config)) })
+	return found.OrReported(asks, func() (guestnet.FoundAddresses, error) {
+		return withReported(ctx, client, config, configuredAddresses(config))
+	})
 }
 
 // missingAddresses is the container's [guests.Kind.Awaited]. A static address counts once the container has it, or if

@@ -15,7 +15,7 @@ import (
 // rejectCutOff fails an update that leaves a running container without its address or default route until a restart,
 // unless reboot is configured. A network with unknown values is left to the plan that the apply repeats.
 func rejectCutOff(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	isUndecided := !settings.IsFullyKnown(c.Config.Values[ctmodel.NetworkGroup.Name])
+	isUndecided := !settings.IsFullyKnown(c.Config.Values[ctmodel.NetworkGroup.Name]) //nolint:contextcheck // It makes no call.
 	hasReboot := !settings.IsNull(c.Config.Values[guestschema.RebootName])
 	if isUndecided || hasReboot || !c.UpdatesInPlace() {
 		return
