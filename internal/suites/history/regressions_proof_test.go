@@ -12,7 +12,7 @@ const (
 // afterUnreadyReinstall returns steps that follow a reinstall which has kept its old disk.
 func afterUnreadyReinstall(more ...step) []step {
 	return append([]step{
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"trigger":"first"}}`}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"wait_for":"agent","on_wait_timeout":"warn","reinstall":{"trigger":"first"}}`}}, Want: succeeded},
 		{Edits: []edit{set("proxmox_vm.a", "reinstall.trigger", "v1")}, SilentAgent: true, Want: succeeded},
 	}, more...)
 }

@@ -132,6 +132,7 @@ func TestKeptOldDisksAreKnownWithoutARefresh(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
 		}, Want: succeeded},
 		{
@@ -320,6 +321,7 @@ func TestKeptOldDisksAreKnownWithoutRefresh(t *testing.T) {
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "wait_for", Value: `"agent"`},
+			{Of: "proxmox_vm.a", Path: "on_wait_timeout", Value: `"warn"`},
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
 		}, Want: succeeded},
 		{

@@ -258,7 +258,7 @@ func TestADiskIsKeptAfterAnUnfinishedReinstallHasReplacedIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 				{Edits: []edit{
-					{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","reinstall":{"erase":["scsi1"],"trigger":"first"}}`},
+					{Of: vm, Value: `{"name":"a","template":9000,"wait_for":"agent","on_wait_timeout":"warn","reinstall":{"erase":["scsi1"],"trigger":"first"}}`},
 					{Of: vm, Path: "disks.scsi1", Value: `{"size_gib":1}`},
 				}, Want: succeeded},
 				{Edits: []edit{set(vm, "reinstall.trigger", "second")}, SilentAgent: true, Want: succeeded},

@@ -226,6 +226,7 @@ func replacedWhile(event action, words string) action {
 		u.lab.Elsewhere(u.t)
 		saved.ApplyDestroy(u.t)
 		event(u)
+		time.Sleep(time.Minute) // What the destroy has read expires.
 		saved.ApplyChange(u.t, u.config)
 		u.must(saved.Applying)
 		saved.Applying.WantContains(u.t, words)
@@ -262,6 +263,7 @@ func TestNoForecastStopsAReplacementAfterItsDestroy(t *testing.T) {
 				replace, set(name, "renamed"), replacedWhile(cannotList(bridges), warned),
 				replace, hasUnknownName, set(name, "random"), replacedWhile(cannotList(bridges), warned),
 				stoppedUnlessTemplate, replace, replacedWhile(do(movesToInterfacesD, func(u *user) {
+					time.Sleep(time.Minute)
 					_, said := u.lab.Manage(u.t, s.resource).Plan(u.t, u.config.With(u.t, name, "other"))
 					said.Errors().WantContains(u.t, "There is no bridge") // That guest has no predecessor.
 				}), warned),

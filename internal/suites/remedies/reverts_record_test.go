@@ -208,7 +208,7 @@ func TestThePlanNamesTheNetworkThatAStayingDeviceJoins(t *testing.T) {
 	situation := do(vlanAware, entry, apply, later, omit("network"), planSays("joins vmbr0 without a VLAN tag: net0 of", "leaves vmbr1", "VLAN tag 66", "firewall no longer", "link comes up"))
 	ways := either(entry, do(set("drop_inherited", list{"net0"}), apply, stores("net0", "")))
 	follow(t, vm, []remedy{{"A network device stays", situation, ways}})
-	follow(t, container, []remedy{{"A network device stays", do(clonedContainer, situation), ways}})
+	follow(t, container, []remedy{{"A network device stays", do(clonedContainer, set("reboot", "never"), situation), ways}})
 	story(t, vm, stopped, reverts(set("network.net0.rate_mbps", 10), announces()))
 }
 

@@ -96,6 +96,9 @@ func movesOfVolumes(t *testing.T, lab *protocol.Lab) int {
 	return len(slices.DeleteFunc(tasks, func(task struct{ Type string }) bool { return !strings.Contains(task.Type, "move") }))
 }
 
+// losesSnapshots is in the warning for a disk that migrates from a block storage to one of files.
+const losesSnapshots = "can take no snapshots"
+
 func TestNodeAndStorageChangeTogether(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -127,7 +130,7 @@ func TestNodeAndStorageChangeTogether(t *testing.T) {
 				guest := lab.Manage(t, "proxmox_"+each.guest.kind)
 				settle(t, lab, guest, each.guest.at("pve1 "+each.from))
 				if said := settle(t, lab, guest, each.guest.at("pve2 "+each.to)); each.how != "" {
-					said.Single(t, each.how)
+					said.Without(losesSnapshots).Single(t, each.how)
 				} else if len(said) > 0 {
 					t.Errorf("the diff shows every move, but the plan says: %s", said)
 				}

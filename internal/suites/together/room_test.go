@@ -89,7 +89,7 @@ func TestMigrationTakesARouteWithRoom(t *testing.T) {
 				lab := twoNodes(t)
 				guest := lab.Manage(t, "proxmox_"+each.guest.kind)
 				settle(t, lab, guest, each.guest.at("pve1 "+each.from))
-				settle(t, lab, guest, each.guest.at("pve2 "+each.to)).Single(t, each.route)
+				settle(t, lab, guest, each.guest.at("pve2 "+each.to)).Without(losesSnapshots).Single(t, each.route)
 			})
 		})
 	}
