@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/http"
 	"strconv"
 	"strings"
 	"testing"
@@ -55,7 +56,7 @@ func TestSafeRequiresEveryGuestOnEveryNode(t *testing.T) {
 		"a node is offline":    {func(c cluster) { c.Lose("pve3") }, [3]string{"unsafe [pve2]", "unsafe [pve1]", "unknown []"}},
 		"a state is unknown":   {func(c cluster) { c["/nodes/pve2/replication"] = clienttest.Unreachable }, [3]string{first, "unknown [pve1 pve3]", third}},
 		"a problem beside an unknown": {func(c cluster) {
-			c["/nodes/pve1/replication"], c["/nodes/pve2/network"] = clienttest.Unreachable, []entry{}
+			c["/nodes/pve1/replication"], c["/nodes/pve2/network"] = pvetest.On("").Fail(http.StatusInternalServerError, "cannot read the state"), []entry{}
 		}, [3]string{"unsafe [pve3]", second, "unsafe [pve1]"}},
 		"a second disk is on one target": {func(c cluster) {
 			c.Add("/nodes/pve1/qemu/101/pending", entry{"key": "scsi1", "value": "tank:vm-101-disk-1"})

@@ -9,7 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/wire"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
 
 // storageContent is what the nodes list of a storage.
@@ -53,9 +53,9 @@ func contentOn(ctx context.Context, c *objects.Change, node proxmox.Node) nodeCo
 	// Only an active directory can be listed, which saves the node from probing each of its storages. Other types may
 	// list nothing while they are inactive, or wait for their server.
 	if storageTypeOf(c.State) == "dir" && isEnabledOn(c.State, node.Node) {
-		if volumes, err := client.Storage.Content(wire.WithoutTimeoutRetry(ctx), node.Node, storage, ""); err == nil {
+		if volumes, err := client.Storage.Content(ctx, node.Node, storage, ""); err == nil || apierrors.IsReadTimeout(err) {
 			config, _ := c.Current(ctx) // Without it, each node is asked.
-			return nodeContent{node: node.Node, isActive: true, isShared: config["shared"] == "1", volumes: volumes}
+			return nodeContent{node: node.Node, isActive: true, isShared: config["shared"] == "1", volumes: volumes, err: err}
 		}
 	}
 	storages, err := client.View.Storages(ctx, node.Node)
