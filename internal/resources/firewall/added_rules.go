@@ -1,11 +1,14 @@
 package firewall
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -15,7 +18,25 @@ import (
 
 // privateApplied exists while the state has other rules than the last apply has left. In the state, the plan cannot
 // tell the rules that somebody has added from those that were taken out of the configuration.
-const privateApplied tfbase.PrivateKey[*appliedRules] = "applied_rules"
+const privateApplied tfbase.PrivateKey[*appliedRules] = "before_added"
+
+// privateAdded is the earlier form of [privateApplied]: the summaries of the state's rules that somebody has added.
+const privateAdded tfbase.PrivateKey[[]string] = "added"
+
+// loadApplied returns [privateApplied], or migrates [privateAdded].
+func loadApplied(ctx context.Context, from tfbase.PrivateReader, state tfsdk.State, diags *diag.Diagnostics) *appliedRules {
+	added := privateAdded.Get(ctx, from, diags)
+	if len(added) == 0 {
+		return privateApplied.Get(ctx, from, diags)
+	}
+	applied := &appliedRules{}
+	for _, rule := range tfbase.Get[model](ctx, state, diags).ruleset().rules {
+		if !slices.Contains(added, summaryOf(rule)) {
+			applied.Rules = append(applied.Rules, storedRule(rule))
+		}
+	}
+	return applied
+}
 
 // appliedRules is the list that the last apply has left.
 type appliedRules struct {

@@ -36,7 +36,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	r.warnWithoutEffect(ctx, req.Config, d.diags)
 	guestReplaced := r.IsReplaced(d.guestID(ctx))
-	applied := privateApplied.Get(ctx, req.Private, d.diags)
+	applied := loadApplied(ctx, req.Private, req.State, d.diags)
 	if !d.changes() && !guestReplaced && applied == nil {
 		resp.Plan.Raw = req.State.Raw
 		d.warnOfOpenRules(d.plan["rules"])

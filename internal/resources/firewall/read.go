@@ -25,7 +25,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 
-	j.load(ctx, req.Private)
+	j.load(ctx, req.Private, req.State)
 	// Set the identity even if the resource turns out to be gone: a CLI without identity support
 	// sent none.
 	j.setIdentity(ctx, state.identifier(j.scope), resp.Identity)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -99,7 +100,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Update)
 	defer cancel()
 
-	j.load(ctx, req.Private)
+	j.load(ctx, req.Private, req.State)
 	j.inherited = decided.Inherited
 	if !decided.KeepsAddedRules {
 		j.applied = nil
@@ -138,7 +139,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Delete)
 	defer cancel()
 
-	j.load(ctx, req.Private)
+	j.load(ctx, req.Private, req.State)
 	j.was = state.ruleset()
 	j.want, j.destroying = ruleset{managed: j.was.managed}, true
 	err := j.verifyGuest(ctx)
@@ -198,14 +199,14 @@ func (j *job) verifyGuest(ctx context.Context) error {
 	return nil
 }
 
-func (j *job) load(ctx context.Context, from tfbase.PrivateReader) {
+func (j *job) load(ctx context.Context, from tfbase.PrivateReader, state tfsdk.State) {
 	if guest, ok := privateGuest.Lookup(ctx, from, j.diags); ok && j.scope.IsGuest() {
 		j.guest = guest
 	}
 	j.createdGroup = privateCreatedGroup.Get(ctx, from, j.diags)
 	j.kept = privateKept.Get(ctx, from, j.diags)
 	j.inherited = privateInherited.Get(ctx, from, j.diags)
-	j.applied = privateApplied.Get(ctx, from, j.diags)
+	j.applied = loadApplied(ctx, from, state, j.diags)
 }
 
 func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
@@ -216,6 +217,7 @@ func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	privateKept.Set(ctx, to, j.kept, j.diags)
 	privateInherited.Set(ctx, to, j.inherited, j.diags)
 	privateApplied.SetOrDrop(ctx, to, j.applied, j.diags)
+	privateAdded.Drop(ctx, to, j.diags)
 }
 
 // clear removes everything that the resource manages. It also deletes the security group if the

@@ -36,7 +36,7 @@ var scenarios = map[string]scenario{
 	"option of others":       {file: "options.tf", holds: "foreign_values=", begin: takeOverOption, finish: contestOption},
 	"seed in another VM":     {file: "vm-seed.tf", holds: `"deferred":`, begin: lendSeed, finish: releaseSeed},
 	"seed on offline node":   {file: "seed-iso.tf", holds: `awaited="pve2"`, begin: leaveSeed, finish: bringNodeBack},
-	"rule added by hand":     {file: "firewall.tf", holds: "added=", begin: addRule, finish: removeAddedRule},
+	"rule added by hand":     {file: "firewall.tf", holds: "added=", begin: addRule, finish: keepAddedRule},
 	"SDN change of operator": {file: "sdn.tf", holds: "shown_changes=", begin: stageZone, finish: refuseShownZone},
 
 	"inherited sourced bridge": {file: "needs.tf", holds: "template=", onlyIn: beforeReplacementChecks, begin: create, finish: inheritSourcedBridge},
@@ -337,9 +337,9 @@ func addRule(t *testing.T, s *stage) {
 	s.apply(t, "-refresh-only")
 }
 
-func removeAddedRule(t *testing.T, s *stage) {
-	acctest.OutputContains(t, s.apply(t), "Firewall rules that are not in the configuration")
-	if rules := read[[]struct{ DPort string }](t, s.Target, webRules); len(rules) != 1 || rules[0].DPort != "443" {
+func keepAddedRule(t *testing.T, s *stage) {
+	acctest.OutputContains(t, s.apply(t), "Firewall rules that are not in the configuration stay in effect")
+	if rules := read[[]struct{ DPort string }](t, s.Target, webRules); len(rules) != 2 {
 		t.Errorf("the rules are for the ports %v", rules)
 	}
 }
