@@ -52,6 +52,7 @@ const lifecycleAfter = `
   }
   features   = { nesting = true }
   on_destroy = { unknown_disks = "destroy" }
+  reboot     = "never"
 `
 
 // TestAccContainer_lifecycle covers each operation on a running container once.
