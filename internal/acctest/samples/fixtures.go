@@ -169,6 +169,10 @@ func exampleFixtures(t *testing.T) map[string]Fixture {
 		"resources/proxmox_replication_job":   {Requests: runningVM("pve1", "110", "name=legacy")},
 		"resources/proxmox_zfs_pool":          {prepare: addDisks},
 		"resources/proxmox_template":          {Requests: bootstrapped},
+		"resources/proxmox_pool_vnet": {Version: "9.3", Requests: []Request{
+			post("/cluster/sdn/zones", "zone=lan&type=simple"), post("/cluster/sdn/vnets", "vnet=web&zone=lan&vlanaware=1"),
+			{Method: http.MethodPut, Path: "/cluster/sdn"},
+		}},
 		"resources/proxmox_vm": {Requests: []Request{
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=windows-11.iso&url=https://images.example.com/windows-11.iso"),
 			post("/nodes/pve1/storage/local/download-url", "content=iso&filename=virtio-win.iso&url=https://images.example.com/virtio-win.iso"),

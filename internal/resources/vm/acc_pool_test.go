@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
@@ -77,15 +76,14 @@ func TestAccVM_tokenWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	ctx := context.Background()
-	user, _, _ := strings.Cut(target.TokenID, "!")
-	name := "acc-nothing"
-	path := "/access/users/" + user + "/token/" + name
+	const user = "acc-nothing@pve" // From 9.3 on, no token may create one for root.
+	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/access/users", byhand.Params{"userid": user}, nil))
+	t.Cleanup(func() { acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, "/access/users/"+user, nil, nil)) })
 	var response struct {
 		ID    string `json:"full-tokenid"`
 		Value string `json:"value"`
 	}
-	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, path, byhand.Params{"privsep": 1}, &response))
-	t.Cleanup(func() { acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, path, nil, nil)) })
+	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/access/users/"+user+"/token/nothing", byhand.Params{"privsep": 1}, &response))
 
 	powerless := *target
 	powerless.TokenID, powerless.TokenSecret = response.ID, response.Value

@@ -101,6 +101,7 @@ var neededLater = map[step][]consequence{
 		{regexp.MustCompile(`^Changes are pending until`), needsReboot},
 		{regexp.MustCompile(`is restarted by this apply$`), goesDown},
 		{regexp.MustCompile(`^The next boot runs the user data again`), newHostKeys},
+		{regexp.MustCompile(`^A snapshot is taken after`), "The diff does not show that the renamed snapshot cannot undo its guest's change."},
 	},
 	remove: {losesData, losesProtection, losesItsObjects},
 }
