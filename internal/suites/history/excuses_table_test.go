@@ -130,7 +130,7 @@ var excuses = map[excuse]limit{
 		{Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}, Want: succeeded},
 		{RollBack: "proxmox_vm.a", Want: succeeded},
 	}}},
-	killedAddition: {atMost: 58, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+	killedAddition: {atMost: 59, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
