@@ -142,15 +142,17 @@ func TestDeviceForVLAN1TakesTheUntaggedAddress(t *testing.T) {
 
 func TestRefusalsNameCorosyncAndTheSafeWayOut(t *testing.T) {
 	t.Parallel()
-	m := managementOn(t, objecttest.NewLab(t))
-	wantRefusal(t, m.object, m.bonded, cutsOff, "off from its cluster", "corosync link 0", "Change the nodes of a cluster")
-	text := planOf(t, m.lab, m.object, nil).String()
-	if removed, allow := strings.Index(text, "removed {"), strings.Index(text, "allow_lockout"); removed < 0 || allow < removed {
-		t.Errorf("the removed block does not come first: %s", text)
-	}
-	wantRun(t, m.object, allowed(m.bonded))
-	lacp := m.bonded.With(t, `interfaces["bond0"].bond`, o{"slaves": []any{"eth0", "eth1"}, "mode": "802.3ad"})
-	planOf(t, m.lab, m.object, allowed(lacp)).Single(t, "corosync link 0", "the switch has the same mode")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		m := managementOn(t, objecttest.NewLab(t))
+		wantRefusal(t, m.object, m.bonded, cutsOff, "off from its cluster", "corosync link 0", "Change the nodes of a cluster")
+		text := planOf(t, m.lab, m.object, nil).String()
+		if removed, allow := strings.Index(text, "removed {"), strings.Index(text, "allow_lockout"); removed < 0 || allow < removed {
+			t.Errorf("the removed block does not come first: %s", text)
+		}
+		wantRun(t, m.object, allowed(m.bonded))
+		lacp := m.bonded.With(t, `interfaces["bond0"].bond`, o{"slaves": []any{"eth0", "eth1"}, "mode": "802.3ad"})
+		planOf(t, m.lab, m.object, allowed(lacp)).Single(t, "corosync link 0", "the switch has the same mode")
+	})
 }
 
 func TestModeOfABond(t *testing.T) {

@@ -40,46 +40,50 @@ func planOf(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config o
 
 func TestVLANDeviceThatTakesTheNodesVLAN(t *testing.T) {
 	t.Parallel()
-	m := managementOn(t, objecttest.NewLab(t))
-	wantRun(t, m.object, allowed(m.tagged))
-	for name, entry := range map[string]o{"eth0.10": {"vlan": o{"interface": "eth0", "id": 10}}, "vmbr2": bridgeOn("eth0.10")} {
-		const cause = "eth0.10 takes all of VLAN 10 from eth0"
-		config := m.tagged.With(t, `interfaces["`+name+`"]`, entry)
-		wantRefusal(t, m.object, config, "may cut the provider off", cause)
-		wantRefusal(t, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named(name, entry), "may cut the provider off", cause)
-		planOf(t, m.lab, m.object, allowed(config)).Single(t, "removes a management address", cause)
-	}
-	wantRun(t, m.object, m.tagged.With(t, `interfaces["vmbr2"]`, bridgeOn("eth0.20")))
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		m := managementOn(t, objecttest.NewLab(t))
+		wantRun(t, m.object, allowed(m.tagged))
+		for name, entry := range map[string]o{"eth0.10": {"vlan": o{"interface": "eth0", "id": 10}}, "vmbr2": bridgeOn("eth0.10")} {
+			const cause = "eth0.10 takes all of VLAN 10 from eth0"
+			config := m.tagged.With(t, `interfaces["`+name+`"]`, entry)
+			wantRefusal(t, m.object, config, "may cut the provider off", cause)
+			wantRefusal(t, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named(name, entry), "may cut the provider off", cause)
+			planOf(t, m.lab, m.object, allowed(config)).Single(t, "removes a management address", cause)
+		}
+		wantRun(t, m.object, m.tagged.With(t, `interfaces["vmbr2"]`, bridgeOn("eth0.20")))
+	})
 }
 
 func TestGuestThatTakesTheNodesVLAN(t *testing.T) {
 	t.Parallel()
-	for _, parent := range []string{"vmbr0", "eth0"} {
-		m := managementOn(t, objecttest.NewLab(t))
-		m.lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}, "template_range": o{"first": 9500, "last": 9599}})
-		own := o{"vlan": o{"interface": parent, "id": 10}, "ipv4": m.tagged.At(t, "interfaces", "vmbr0.10", "ipv4")}
-		plain := allowed(networkOf(o{"vmbr0": bridgeOn("eth0"), parent + ".10": own}))
-		vm := o{"name": "web", "node": "pve1", "template": 9000, "network": o{"net0": o{"bridge": "vmbr0", "vlan": 10}}}
-		planOf(t, m.lab, m.object, plain)
-		_, inSameRun := m.lab.Manage(t, "proxmox_vm").Plan(t, vm)
-		inSameRun.Errors().Single(t, "would cut node pve1 off")
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		for _, parent := range []string{"vmbr0", "eth0"} {
+			m := managementOn(t, objecttest.NewLab(t))
+			m.lab.Reconfigure(t, o{"vmid_range": o{"first": 20000, "last": 20999}, "template_range": o{"first": 9500, "last": 9599}})
+			own := o{"vlan": o{"interface": parent, "id": 10}, "ipv4": m.tagged.At(t, "interfaces", "vmbr0.10", "ipv4")}
+			plain := allowed(networkOf(o{"vmbr0": bridgeOn("eth0"), parent + ".10": own}))
+			vm := o{"name": "web", "node": "pve1", "template": 9000, "network": o{"net0": o{"bridge": "vmbr0", "vlan": 10}}}
+			planOf(t, m.lab, m.object, plain)
+			_, inSameRun := m.lab.Manage(t, "proxmox_vm").Plan(t, vm)
+			inSameRun.Errors().Single(t, "would cut node pve1 off")
 
-		wantRun(t, m.object, plain)
-		container := o{
-			"hostname": "web", "node": "pve1", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst",
-			"root_volume": o{"storage": "local-lvm", "size_gib": 1}, "network": o{"net0": o{"name": "eth0", "bridge": "vmbr0", "vlan": 10}},
-		}
-		for kind, config := range map[string]o{"proxmox_vm": vm, "proxmox_container": container} {
-			guest := m.lab.Manage(t, kind)
-			planOf(t, m.lab, guest, config).Errors().Single(t, "would cut node pve1 off", "address on "+parent+".10", "make vmbr0 VLAN-aware")
-			planOf(t, m.lab, guest, config.With(t, "power", "stopped")).Warnings().WantContains(t, "cuts its node off when the guest starts")
-		}
-		template := o{"name": "base", "node": "pve1", "network": vm["network"]}
-		planOf(t, m.lab, m.lab.Manage(t, "proxmox_template"), template).WantContains(t, "cuts its node off when the guest starts")
+			wantRun(t, m.object, plain)
+			container := o{
+				"hostname": "web", "node": "pve1", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst",
+				"root_volume": o{"storage": "local-lvm", "size_gib": 1}, "network": o{"net0": o{"name": "eth0", "bridge": "vmbr0", "vlan": 10}},
+			}
+			for kind, config := range map[string]o{"proxmox_vm": vm, "proxmox_container": container} {
+				guest := m.lab.Manage(t, kind)
+				planOf(t, m.lab, guest, config).Errors().Single(t, "would cut node pve1 off", "address on "+parent+".10", "make vmbr0 VLAN-aware")
+				planOf(t, m.lab, guest, config.With(t, "power", "stopped")).Warnings().WantContains(t, "cuts its node off when the guest starts")
+			}
+			template := o{"name": "base", "node": "pve1", "network": vm["network"]}
+			planOf(t, m.lab, m.lab.Manage(t, "proxmox_template"), template).WantContains(t, "cuts its node off when the guest starts")
 
-		wantRun(t, m.object, allowed(m.tagged))
-		wantRun(t, m.lab.Manage(t, "proxmox_vm"), vm)
-	}
+			wantRun(t, m.object, allowed(m.tagged))
+			wantRun(t, m.lab.Manage(t, "proxmox_vm"), vm)
+		}
+	})
 }
 
 // taggedGuests returns the configuration of a running guest with VLAN 20 on a bridge, by resource type.
@@ -246,17 +250,19 @@ func TestGuestVLANOutsideTheList(t *testing.T) {
 
 func TestTyposUnderAllowLockout(t *testing.T) {
 	t.Parallel()
-	m := managementOn(t, objecttest.NewLab(t))
-	protocol.Must(t, m.lab.Faults().UnplugNIC("pve1", "eth1"))
-	with := func(attribute string, value any) o {
-		return allowed(m.installed.With(t, `interfaces["vmbr0"].`+attribute, value))
-	}
-	planOf(t, m.lab, m.object, with("bridge.ports", []any{"eth1"})).WantContains(t, "stanza for eth1, but no such network card", "removes a management address")
-	planOf(t, m.lab, m.object, allowed(m.bonded)).Single(t, "stanza for eth1")
-	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.98.0.254")).Single(t, "outside its subnet")
-	planOf(t, m.lab, m.object, with("ipv4.gateway", "10.99.0.1")).Single(t, cutsOff, "10.99.0.1, the node's default gateway")
-	planOf(t, m.lab, m.object, with("ipv4.gateway", nil)).Single(t, "without a gateway")
-	wantRun(t, m.object, with("ipv6", o{"address": "fd00::1/64", "gateway": "fe80::1"}))
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		m := managementOn(t, objecttest.NewLab(t))
+		protocol.Must(t, m.lab.Faults().UnplugNIC("pve1", "eth1"))
+		with := func(attribute string, value any) o {
+			return allowed(m.installed.With(t, `interfaces["vmbr0"].`+attribute, value))
+		}
+		planOf(t, m.lab, m.object, with("bridge.ports", []any{"eth1"})).WantContains(t, "stanza for eth1, but no such network card", "removes a management address")
+		planOf(t, m.lab, m.object, allowed(m.bonded)).Single(t, "stanza for eth1")
+		planOf(t, m.lab, m.object, with("ipv4.gateway", "10.98.0.254")).Single(t, "outside its subnet")
+		planOf(t, m.lab, m.object, with("ipv4.gateway", "10.99.0.1")).Single(t, cutsOff, "10.99.0.1, the node's default gateway")
+		planOf(t, m.lab, m.object, with("ipv4.gateway", nil)).Single(t, "without a gateway")
+		wantRun(t, m.object, with("ipv6", o{"address": "fd00::1/64", "gateway": "fe80::1"}))
+	})
 }
 
 func TestSecondDeviceForOneVLAN(t *testing.T) {

@@ -153,23 +153,25 @@ func TestBridgeOnAVLANOfAPlannedBond(t *testing.T) {
 
 func TestCorosyncLinkIsGuarded(t *testing.T) {
 	t.Parallel()
-	for _, link := range []string{"fd00:0::11", "pve1-ring1"} {
-		lab := labWithCards(t)
-		config := named("vmbr7", o{"bridge": o{"ports": []any{"eth1"}}, "ipv6": o{"address": "fd00::11/64"}})
-		object := newInterface(t, lab, config)
-		destroy, _ := object.Plan(t, nil)
-		objecttest.Post(t, lab, "/nodes/pve1/hosts", byhand.Params{"data": "127.0.0.1 localhost\nfd00::11 pve1-ring1\n"})
-		protocol.Must(t, lab.Faults().AddCorosyncLink("pve1", link))
-		refusal := []string{"cut node pve1 off from its cluster", "corosync link 1", "allow_lockout = true"}
-		for _, next := range []o{nil, objecttest.With(config, o{"mtu": 1400}), objecttest.With(config, o{"name": "vmbr8"}), objecttest.With(config, o{"node": "pve2"})} {
-			objecttest.PlanOf(t, lab, object, next).Errors().Single(t, refusal...)
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		for _, link := range []string{"fd00:0::11", "pve1-ring1"} {
+			lab := labWithCards(t)
+			config := named("vmbr7", o{"bridge": o{"ports": []any{"eth1"}}, "ipv6": o{"address": "fd00::11/64"}})
+			object := newInterface(t, lab, config)
+			destroy, _ := object.Plan(t, nil)
+			objecttest.Post(t, lab, "/nodes/pve1/hosts", byhand.Params{"data": "127.0.0.1 localhost\nfd00::11 pve1-ring1\n"})
+			protocol.Must(t, lab.Faults().AddCorosyncLink("pve1", link))
+			refusal := []string{"cut node pve1 off from its cluster", "corosync link 1", "allow_lockout = true"}
+			for _, next := range []o{nil, objecttest.With(config, o{"mtu": 1400}), objecttest.With(config, o{"name": "vmbr8"}), objecttest.With(config, o{"node": "pve2"})} {
+				objecttest.PlanOf(t, lab, object, next).Errors().Single(t, refusal...)
+			}
+			objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Errors().Single(t, "would take over port eth1", "corosync link 1")
+			destroy.Apply(t).Single(t, refusal...)
+			objecttest.Settle(t, lab, object, objecttest.With(config, o{"comment": "Cluster"}))
+			object.Replace(t, config, false, lab.Server).Errors().Single(t, refusal...)
+			objecttest.Settle(t, lab, object, objecttest.With(config, o{"mtu": 1400, "allow_lockout": true}))
 		}
-		objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), named("bond0", o{"bond": o{"slaves": []any{"eth1"}}})).Errors().Single(t, "would take over port eth1", "corosync link 1")
-		destroy.Apply(t).Single(t, refusal...)
-		objecttest.Settle(t, lab, object, objecttest.With(config, o{"comment": "Cluster"}))
-		object.Replace(t, config, false, lab.Server).Errors().Single(t, refusal...)
-		objecttest.Settle(t, lab, object, objecttest.With(config, o{"mtu": 1400, "allow_lockout": true}))
-	}
+	})
 }
 
 func TestInterfaceInUse(t *testing.T) {

@@ -93,46 +93,52 @@ func settingsOf(t *testing.T, lab *protocol.Lab) map[any]o {
 
 func TestNodeNetworkMovesAndReverts(t *testing.T) {
 	t.Parallel()
-	m := managementOn(t, objecttest.NewLab(t))
-	m.object.WantSettled(t, protocol.Step{Config: m.installed})
-	before := settingsOf(t, m.lab)
-	for _, config := range []o{m.bonded, m.installed, m.tagged, m.installed} {
-		wantRefusal(t, m.object, config, "may cut the provider off from node pve1", "allow_lockout = true")
-		wantReloads(t, m.lab, m.object, allowed(config), 1)
-		wantReloads(t, m.lab, m.object, config, 0)
-	}
-	if after := settingsOf(t, m.lab); !reflect.DeepEqual(after, before) {
-		t.Errorf("the node has %v after the reverts, want %v", after, before)
-	}
-	wantReloads(t, m.lab, m.object, m.installed.With(t, `interfaces["vmbr0"].comment`, "Management").With(t, `interfaces["vmbr5"]`, bridgeOn("eth2")), 1)
-	wantRefusal(t, m.object, nil, "may cut the provider off", `on_removal = "keep"`)
-	wantRun(t, m.object, m.installed.With(t, `interfaces["vmbr0"].on_removal`, "keep"))
-	wantReloads(t, m.lab, m.object, nil, 0)
-	if after := settingsOf(t, m.lab); !reflect.DeepEqual(after, before) {
-		t.Errorf("the node has %v after the destroy, want %v", after, before)
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		m := managementOn(t, objecttest.NewLab(t))
+		m.object.WantSettled(t, protocol.Step{Config: m.installed})
+		before := settingsOf(t, m.lab)
+		for _, config := range []o{m.bonded, m.installed, m.tagged, m.installed} {
+			wantRefusal(t, m.object, config, "may cut the provider off from node pve1", "allow_lockout = true")
+			wantReloads(t, m.lab, m.object, allowed(config), 1)
+			wantReloads(t, m.lab, m.object, config, 0)
+		}
+		if after := settingsOf(t, m.lab); !reflect.DeepEqual(after, before) {
+			t.Errorf("the node has %v after the reverts, want %v", after, before)
+		}
+		wantReloads(t, m.lab, m.object, m.installed.With(t, `interfaces["vmbr0"].comment`, "Management").With(t, `interfaces["vmbr5"]`, bridgeOn("eth2")), 1)
+		wantRefusal(t, m.object, nil, "may cut the provider off", `on_removal = "keep"`)
+		wantRun(t, m.object, m.installed.With(t, `interfaces["vmbr0"].on_removal`, "keep"))
+		wantReloads(t, m.lab, m.object, nil, 0)
+		if after := settingsOf(t, m.lab); !reflect.DeepEqual(after, before) {
+			t.Errorf("the node has %v after the destroy, want %v", after, before)
+		}
+	})
 }
 
 func TestNodeNetworkMovesToAListedVLAN(t *testing.T) {
 	t.Parallel()
-	m := managementOn(t, objecttest.NewLab(t))
-	for _, vlans := range [][]any{{"10", "20-29"}, {"2-10"}} {
-		wantReloads(t, m.lab, m.object, allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, vlans)), 1)
-	}
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		m := managementOn(t, objecttest.NewLab(t))
+		for _, vlans := range [][]any{{"10", "20-29"}, {"2-10"}} {
+			wantReloads(t, m.lab, m.object, allowed(m.tagged.With(t, `interfaces["vmbr0"].bridge.vlans`, vlans)), 1)
+		}
+	})
 }
 
 // TestNodeNetworkWarnsOfALostDHCPAddress has the allow_lockout that each move needs. No diff shows that loss.
 func TestNodeNetworkWarnsOfALostDHCPAddress(t *testing.T) {
 	t.Parallel()
-	lab := labWithCards(t)
-	installed := allowed(networkOf(o{"vmbr5": bridgeOn("eth1")}))
-	object := objecttest.Created(t, lab, nodeNetwork, installed)
-	lab.Faults().ByDHCP("pve1", "vmbr5")
-	wantRun(t, object, installed.With(t, `interfaces["vmbr6"]`, o{"bridge": o{}}))
-	bonded := allowed(networkOf(o{"vmbr5": bridgeOn("bond0"), "bond0": bondOf("eth1", "eth2")}))
-	lab.Restart(t)
-	object.Save(t, protocol.Step{Config: bonded}).Planning.Warnings().Single(t, "removes a management address", "DHCP address of vmbr5", "static address")
-	wantRun(t, object, bonded.With(t, `interfaces["vmbr5"].ipv4`, o{"address": "10.5.0.1/24"}))
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab := labWithCards(t)
+		installed := allowed(networkOf(o{"vmbr5": bridgeOn("eth1")}))
+		object := objecttest.Created(t, lab, nodeNetwork, installed)
+		lab.Faults().ByDHCP("pve1", "vmbr5")
+		wantRun(t, object, installed.With(t, `interfaces["vmbr6"]`, o{"bridge": o{}}))
+		bonded := allowed(networkOf(o{"vmbr5": bridgeOn("bond0"), "bond0": bondOf("eth1", "eth2")}))
+		lab.Restart(t)
+		object.Save(t, protocol.Step{Config: bonded}).Planning.Warnings().Single(t, "removes a management address", "DHCP address of vmbr5", "static address")
+		wantRun(t, object, bonded.With(t, `interfaces["vmbr5"].ipv4`, o{"address": "10.5.0.1/24"}))
+	})
 }
 
 func TestAnOVSBondConnectsOnlyItsOwnBridge(t *testing.T) {
@@ -174,19 +180,21 @@ func TestNodeNetworkOrdersItsWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lab := labWithCards(t)
-			before, object := settingsOf(t, lab), lab.Manage(t, nodeNetwork)
-			for _, config := range []o{allowed(networkOf(pair[0])), allowed(networkOf(pair[1])), allowed(networkOf(pair[0])), nil} {
-				var failed protocol.Diagnostics // Deleting the gateway has a warning.
-				reloads := reloadsDuring(lab, func() { failed = object.Run(t, protocol.Step{Config: config}).Diagnostics().Errors() })
-				if reloads != 1 || len(failed) != 0 {
-					t.Errorf("%v took %d reloads: %s", config, reloads, failed)
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				lab := labWithCards(t)
+				before, object := settingsOf(t, lab), lab.Manage(t, nodeNetwork)
+				for _, config := range []o{allowed(networkOf(pair[0])), allowed(networkOf(pair[1])), allowed(networkOf(pair[0])), nil} {
+					var failed protocol.Diagnostics // Deleting the gateway has a warning.
+					reloads := reloadsDuring(lab, func() { failed = object.Run(t, protocol.Step{Config: config}).Diagnostics().Errors() })
+					if reloads != 1 || len(failed) != 0 {
+						t.Errorf("%v took %d reloads: %s", config, reloads, failed)
+					}
+					object.WantSettled(t, protocol.Step{Config: config})
 				}
-				object.WantSettled(t, protocol.Step{Config: config})
-			}
-			if after := settingsOf(t, lab); !reflect.DeepEqual(after, before) {
-				t.Errorf("the node has %v after the destroy, want %v", after, before)
-			}
+				if after := settingsOf(t, lab); !reflect.DeepEqual(after, before) {
+					t.Errorf("the node has %v after the destroy, want %v", after, before)
+				}
+			})
 		})
 	}
 }
