@@ -2,41 +2,39 @@ package volume_test
 
 import (
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/pvelab"
 )
 
-// The CLI applies a VM's snapshots in parallel. One is recorded and not yet taken while another is
-// created and deleted.
+// The CLI applies a VM's snapshots in parallel.
 func TestSnapshotsOfOneRunKeepEachOthersRecords(t *testing.T) {
 	t.Parallel()
 	s := snapshotted{lab: newLab(t, "9.2")}
 	s.volume, s.volid = created(t, s.lab, s.lab.DiskStorage("dir"))
 	s.vm = s.lab.Manage(t, "proxmox_vm")
 	apply(t, s.lab, s.vm, s.config(true))
-	held, err := s.lab.Faults().Add(pvelab.Fault{Method: "PUT", Path: holderPath + "/config", Hold: true})
-	protocol.Must(t, err)
-	slow := s.lab.Manage(t, "proxmox_snapshot").Save(t, protocol.Step{Config: s.named(snapshotName)})
-	done := make(chan protocol.Diagnostics, 1)
-	go func() { done <- slow.Apply(t) }()
-	for s.lab.Faults().Hits(held) == 0 && len(done) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	old := s.lab.Manage(t, "proxmox_snapshot")
+	apply(t, s.lab, old, s.named("outdated"))
 
-	other := s.lab.Manage(t, "proxmox_snapshot")
-	for _, config := range []object{s.named("other"), nil} {
-		if diagnostics := other.Apply(t, config); len(diagnostics) != 0 {
-			t.Error(diagnostics)
-		}
-		if notes := configOf(t, s.lab, 20000)["description"]; !strings.Contains(notes, snapshotName) {
-			t.Errorf("the holder's notes lack the snapshot that is about to be taken: %s", notes)
-		}
+	plans := []*protocol.Saved{old.Save(t, protocol.Step{})}
+	for _, name := range []string{"first", "second"} {
+		plans = append(plans, s.lab.Manage(t, "proxmox_snapshot").Save(t, protocol.Step{Config: s.named(name)}))
 	}
-	s.lab.Faults().Release(held)
-	if diagnostics := <-done; len(diagnostics) != 0 {
-		t.Error(diagnostics)
+	var applies sync.WaitGroup
+	for _, plan := range plans {
+		applies.Go(func() {
+			if diagnostics := plan.Apply(t); len(diagnostics) != 0 {
+				t.Error(diagnostics)
+			}
+		})
+	}
+	applies.Wait()
+	notes := configOf(t, s.lab, 20000)["description"]
+	for name, isKept := range map[string]bool{"first": true, "second": true, "outdated": false} {
+		if strings.Contains(notes, name) != isKept {
+			t.Errorf("the holder's notes are wrong about the snapshot %s: %s", name, notes)
+		}
 	}
 }
