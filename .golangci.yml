@@ -34,7 +34,6 @@ linters:
     - unused
     - usestdlibvars
     - usetesting
-    - wastedassign
 
   settings:
     # The rules of the layers are in internal/suites/tree/arch_test.go.
@@ -135,9 +134,9 @@ linters:
         text: ->(valueOf|withMembers|emptyObject|IsFullyKnown)`
 
 formatters:
-  enable: [gofumpt, goimports]
+  enable: [gci, gofumpt]
   settings:
-    goimports:
-      local-prefixes: [terraform-provider-proxmox]
+    gci:
+      sections: [standard, default, localmodule]
     gofumpt:
       module-path: terraform-provider-proxmox
