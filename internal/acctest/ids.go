@@ -22,6 +22,9 @@ const idsPerTest = 40
 var parts = struct {
 	sync.Mutex
 	taken map[int]*os.File
+	// tried counts the blocks that were tried. Blocks are used in turn, because PVE's cleanup after a
+	// stopped VM can hold the lock of a new VM with the same VMID for 30 seconds.
+	tried int
 }{taken: map[int]*os.File{}}
 
 // takeIDs reserves a block of the range "first-last" for one test. It skips blocks that contain a
@@ -37,7 +40,10 @@ func (target *Target) takeIDs(t *testing.T, text string) {
 
 	parts.Lock()
 	defer parts.Unlock()
-	for first := low; first+idsPerTest-1 <= high; first += idsPerTest {
+	blocks := (high - low + 1) / idsPerTest
+	for range blocks {
+		first := low + parts.tried%blocks*idsPerTest
+		parts.tried++
 		if parts.taken[first] != nil {
 			continue
 		}
