@@ -1,6 +1,7 @@
 package network_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -18,7 +19,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 func TestAccNodeNetwork(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
-	workspace := target.Workspace(t)
+	workspace := workspaceForBridges(t, target)
 	write := func(interfaces string) {
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`
 resource "proxmox_node_network" "test" {
@@ -53,6 +54,22 @@ resource "proxmox_node_network" "test" {
 	}
 }
 
+// workspaceForBridges returns a workspace that is destroyed if the test fails. Later tests would attach their guests
+// to a bridge that is left on a real node.
+func workspaceForBridges(t *testing.T, target *acctest.Target) *cli.Workspace {
+	t.Helper()
+	workspace := target.Workspace(t)
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		if output, err := workspace.Destroy(context.Background()); err != nil {
+			t.Errorf("removing the test's bridges: %v\n%s", err, output)
+		}
+	})
+	return workspace
+}
+
 func hasInterface(t *testing.T, target *acctest.Target, name string) bool {
 	t.Helper()
 	type listed struct {
@@ -67,7 +84,7 @@ func hasInterface(t *testing.T, target *acctest.Target, name string) bool {
 // alone, because a node has one set of pending changes.
 func TestAccNodeNetwork_nullEntries(t *testing.T) {
 	target := acctest.New(t)
-	workspace := target.Workspace(t)
+	workspace := workspaceForBridges(t, target)
 	for _, step := range []struct {
 		condition string
 		on        bool
