@@ -47,6 +47,8 @@ func TestAccVM_createFromImage(t *testing.T) {
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count := counted(t, target, workspace, "apply", "create.plan")
 	waits := count.Requests["POST /nodes/{node}/qemu/{vmid}/agent/ping"]
+	// During a slow boot, each failed ping but the first may be followed by a check that the VM still runs.
+	waits += min(count.Requests["GET /nodes/{node}/qemu/{vmid}/status/current"], max(waits-2, 0))
 	// Three of the calls check the template that owns the image: one read, and two for the quorum.
 	// Four list the storages and their backups, once for all new guests.
 	budget := 17

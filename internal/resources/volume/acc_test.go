@@ -123,6 +123,9 @@ func TestAccVolume_replacedVM(t *testing.T) {
 func TestAccVolume_moved(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
+	if target.Translate("local-lvm") == target.Translate("shared-nfs") {
+		t.Skip("needs two storages: set PROXMOX_SHARED_STORAGE")
+	}
 	workspace := target.Workspace(t)
 	write := func(blocks string) { acctest.Must(t, workspace.Write(target.Provider()+blocks)) }
 	withPower := func(power string) string { return vmBlock(target, fmt.Sprintf("%s\n  power = %q", attached, power)) }
