@@ -119,7 +119,7 @@ func poolsOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, obj
 	return memberships, objects.Effect{
 		Summary:     "A deleted storage leaves its pools",
 		Consequence: "Proxmox VE removes storage " + name + " from these pools",
-		Remedy:      "Add a new storage of the same name to them again, so that their users keep their access. " +
+		Remedy: "Add a new storage of the same name to them again, so that their users keep their access. " +
 			"A proxmox_pool_storage does that in the next apply, or in this one if its replace_triggered_by names the storage.",
 	}
 }
