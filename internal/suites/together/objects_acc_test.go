@@ -265,3 +265,21 @@ func TestAccConvertedVMIsKeptByARemovedBlock(t *testing.T) {
 		t.Errorf("want the template, got %v", left)
 	}
 }
+
+// TestAccReplacedStorageReturnsToItsPool follows both remedies of the warning.
+func TestAccReplacedStorageReturnsToItsPool(t *testing.T) {
+	t.Parallel()
+	e := newEditor(t, "")
+	pooled := func(path string, lines ...string) string {
+		return block("pool", "team", `name = "team"`) +
+			block("storage", "sata", `name = "sata"`, fmt.Sprintf("dir = { path = %q }", path)) +
+			block("pool_storage", "sata", append(lines, "pool = proxmox_pool.team.name", "storage = proxmox_storage.sata.name")...)
+	}
+	e.settle(false, pooled("/mnt/first"))
+
+	e.write(false, pooled("/mnt/second"))
+	acctest.OutputContains(t, acctest.MustRun(t, e.workspace, "apply", "-auto-approve"), "leaves its pools", "in the next apply", "replace_triggered_by")
+	acctest.OutputContains(t, e.settle(false, pooled("/mnt/second")), "proxmox_pool_storage.sata will be created")
+
+	e.settle(false, pooled("/mnt/third", "lifecycle { replace_triggered_by = [proxmox_storage.sata] }"))
+}
