@@ -43,6 +43,10 @@ var needed = map[string]map[warning]string{
 	"web-tier/main.tf": {{create, filtersNothing}: unprotected, {edit, filtersNothing}: unprotected, {plan, filtersNothing}: unprotected},
 	"windows/main.tf":  {{edit, pending}: needsReboot},
 
+	"actions/proxmox_snapshot/action.tf": {
+		{destroy, `VM VMID "db-1" has snapshots, which are deleted with it`}: "No resource manages the action's snapshots, so the diff does not show their loss.",
+	},
+
 	"resources/proxmox_ceph_fs/resource.tf": {
 		{destroy, "Deleting a Ceph file system stops metadata servers"}:   "The diff shows no server that Terraform does not manage, and each standby stops.",
 		{destroy, "The nodes keep the mount of a deleted CephFS storage"}: "Proxmox VE hangs in the mount until the user removes it.",
