@@ -312,6 +312,9 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 			SetupStatus *uint8    `json:"setup_status,omitempty"`
 			SlowSetup   *duration `json:"slow_setup,omitempty"`
 
+			SlowShutdown *duration `json:"slow_shutdown,omitempty"`
+			CrashAtBoot  *string   `json:"crash_at_boot,omitempty"`
+
 			BlockRPCs      []string          `json:"block_rpcs"`
 			RemovePrograms []string          `json:"remove_programs"`
 			Services       map[string]string `json:"services"`
@@ -319,6 +322,12 @@ func (a *admin) setGuest(w http.ResponseWriter, r *http.Request) {
 		err := decodeStrict(r, &body)
 		if err == nil && body.IgnoreShutdown != nil {
 			a.lab.faults.IgnoreShutdown(vmid, *body.IgnoreShutdown)
+		}
+		if err == nil && body.SlowShutdown != nil {
+			a.lab.faults.SlowShutdown(vmid, time.Duration(*body.SlowShutdown))
+		}
+		if err == nil && body.CrashAtBoot != nil {
+			a.lab.faults.CrashAtBoot(vmid, *body.CrashAtBoot)
 		}
 		if err == nil && body.MuteAgent != nil {
 			a.lab.faults.MuteAgent(vmid, *body.MuteAgent)

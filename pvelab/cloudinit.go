@@ -164,6 +164,7 @@ func (l *Lab) bootSystem(g *guest) {
 	g.run.system, g.run.isUnbootable = l.systemOf(g), !l.findsSystem(g)
 	clear(g.run.execs)
 	l.bootSeed(g)
+	l.crashIfFaulty(g)
 }
 
 func cloudInitDump(c *call) (any, error) {

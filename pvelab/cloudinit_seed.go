@@ -37,6 +37,8 @@ type guestSeed struct {
 	devices []seedDevice
 	// errors are the errors that cloud-init reports.
 	errors []string
+	// userData is the file user-data, without its compression.
+	userData string
 	// slot is the seed's drive.
 	slot string
 	// customizes is set if the seed customizes a template, and scriptFails if its commands fail.
@@ -65,6 +67,7 @@ func (l *Lab) readSeed(g *guest) *guestSeed {
 		if files := seedFiles(v.data); files != nil {
 			seed := applySeed(files)
 			seed.slot, seed.customizes, seed.scriptFails = slot, strings.Contains(files["vendor-data"], finishProgram), scriptFails(files["user-data"])
+			seed.userData = unpacked(files["user-data"])
 			return seed
 		}
 	}

@@ -55,6 +55,8 @@ type guestProcess struct {
 	started time.Time
 	// booted is when the operating system started to boot. After a reset it is later than started.
 	booted time.Time
+	// offAt is when a slow shutdown that has begun ends, on the wall clock, or zero.
+	offAt  time.Time
 	paused bool
 	// halted is the state in which QEMU has halted the VM by itself, such as "io-error", or "".
 	halted string

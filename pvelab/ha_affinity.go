@@ -79,13 +79,13 @@ func (l *Lab) blockers(sid, node string) []string {
 
 // queueMotion accepts a migration command for a service and its dependents, unless a rule blocks
 // the node.
-func (l *Lab) queueMotion(sid, target string) {
+func (l *Lab) queueMotion(sid, target string, isAsked bool) {
 	if len(l.blockers(sid, target)) > 0 || l.nodeRuleBlocks(sid, target) {
 		return
 	}
 	for _, each := range append(l.dependents(sid), sid) {
 		if s := l.ha.services[each]; s.node != target && !s.discardsCommands() {
-			s.target = target
+			s.target, s.isAsked = target, isAsked
 		}
 	}
 }

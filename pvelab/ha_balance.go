@@ -21,7 +21,7 @@ func (l *Lab) balance() {
 		s, bundle := l.ha.services[sid], append(l.dependents(sid), sid)
 		target := l.leastUsed(slices.DeleteFunc(l.priorityNodes(sid), func(node string) bool { return len(l.blockers(sid, node)) > 0 }))
 		if s.running && l.takesServices(s.node) && target != "" && !slices.ContainsFunc(bundle, isExempt) && active[s.node]-active[target] > len(bundle) {
-			l.queueMotion(sid, target)
+			l.queueMotion(sid, target, false)
 			return
 		}
 	}

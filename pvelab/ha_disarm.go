@@ -59,5 +59,5 @@ func (l *Lab) shownState(sid string) string {
 	if isFenced && !s.discardsCommands() && r != nil && r.requested() != haDisabled {
 		return "fence"
 	}
-	return s.state
+	return s.stateName(r)
 }

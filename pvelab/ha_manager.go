@@ -33,6 +33,8 @@ type haService struct {
 	stop    *haCommand
 	// target is the node of a requested migration, or "".
 	target string
+	// isAsked is set while that migration is one that a user has requested, and not the manager's own.
+	isAsked bool
 	// evacuatedFrom is the node in maintenance mode that the service returns to, or "".
 	evacuatedFrom string
 	// busy is set while the agent works on the service, and result is the outcome.
@@ -102,7 +104,7 @@ func (l *Lab) haStep() {
 		case cmd.target == "":
 			s.stop = &cmd
 		case l.takesServices(cmd.target) && cmd.target != s.node:
-			l.queueMotion(cmd.sid, cmd.target)
+			l.queueMotion(cmd.sid, cmd.target, true)
 		}
 	}
 	m.commands = nil
@@ -193,7 +195,7 @@ func (l *Lab) nextState(sid string, s *haService) {
 	case s.state == haStopped:
 		s.target = l.startNode(sid, s)
 	case s.state == haStarted && s.stop == nil:
-		s.target = l.nextNode(sid, s)
+		s.target, s.isAsked = l.nextNode(sid, s), false
 	}
 	if s.target != "" && (s.state == haStarted && wanted == haStarted || s.state == haStopped) {
 		s.setState(haMigrate)
@@ -367,7 +369,7 @@ func (s *haService) nextMigrate(wanted string) {
 	if s.result == haPending {
 		return
 	}
-	s.target = ""
+	s.target, s.isAsked = "", false
 	if wanted == haStarted {
 		s.setState(haStarted)
 		return

@@ -24,6 +24,15 @@ func (l *Lab) startFailed(sid string, s *haService) {
 	}
 }
 
+// stateName returns PVE's name for a service's state. The manager calls a move "relocate" if it is its own idea, and
+// the guest is a container. r is nil for a resource that has been deleted.
+func (s *haService) stateName(r *haResource) string {
+	if s.state == haMigrate && !s.isAsked && r != nil && r.kind == kindLXC {
+		return "relocate"
+	}
+	return s.state
+}
+
 // limit returns max_restart or max_relocate.
 func (r *haResource) limit(key string) int {
 	n, err := strconv.Atoi(r.conf[key])

@@ -177,7 +177,7 @@ func verboseState(r *haResource, s *haService) string {
 	case s.state == haError && wanted == haDisabled:
 		return "clearing error flag"
 	}
-	return s.state
+	return s.stateName(r)
 }
 
 func haManagerStatus(c *call) (any, error) {

@@ -134,6 +134,7 @@ func (l *Lab) launchCT(node string, vmid int) error {
 	now := l.clock.Now()
 	l.lastPID += 16
 	l.setRun(g, &guestProcess{pid: l.lastPID, started: now, booted: now})
+	l.crashIfFaulty(g)
 	return nil
 }
 
@@ -215,13 +216,18 @@ func shutdownCT(c *call) (any, error) {
 }
 
 func (t *task) powerdownCT(node string, vmid int, timeout time.Duration, force bool) error {
-	deaf := false
-	t.lab.locked(func() { deaf = t.lab.ignoresShutdown[vmid] })
+	deaf, takes := false, ctShutdown
+	t.lab.locked(func() {
+		deaf = t.lab.ignoresShutdown[vmid]
+		if g, err := t.lab.ctOn(node, vmid); err == nil && !deaf && g.checkLock() == nil {
+			takes = t.lab.beginShutdown(g, takes)
+		}
+	})
 	if !force { // After lxc-stop has timed out, PVE waits for the container once more.
 		timeout = 2*timeout + 5*time.Second
 	}
-	if !deaf && timeout > ctShutdown {
-		return t.endCT(node, vmid, ctShutdown)
+	if !deaf && timeout > takes {
+		return t.endCT(node, vmid, takes)
 	}
 	if force {
 		return t.endCT(node, vmid, timeout)

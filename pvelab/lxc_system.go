@@ -1,6 +1,8 @@
 package pvelab
 
 import (
+	"path"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
@@ -70,12 +72,15 @@ func (l *Lab) checkLaunch(g *guest) error {
 	devices := map[string]bool{}
 	for key, value := range g.conf {
 		switch {
+		case key == "entrypoint":
+			program, _, _ := strings.Cut(value, " ")
+			fails = fails || slices.Contains(l.removedPrograms[g.vmid], path.Base(program))
 		case guestconf.IsNet(key):
 			fails = fails || g.usesInterfaceName(key, value) || hasGatewayWithoutAddress(value)
 		case deviceRE.MatchString(key):
-			path := guestconf.ParseProps(value, "path")["path"]
-			fails = fails || devices[path]
-			devices[path] = true
+			device := guestconf.ParseProps(value, "path")["path"]
+			fails = fails || devices[device]
+			devices[device] = true
 		}
 	}
 	if fails {

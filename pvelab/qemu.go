@@ -12,6 +12,9 @@ type qemuState struct {
 	// ignoresShutdown guests ignore ACPI and agent shutdown requests, and mute guests have no running agent.
 	// Both are keyed by VMID, whether or not the guest exists yet.
 	ignoresShutdown, agentMuted map[int]bool
+	// shutdownTimes are those of [Faults.SlowShutdown], and crashesWith the texts of [Faults.CrashAtBoot], by VMID.
+	shutdownTimes map[int]time.Duration
+	crashesWith   map[int]string
 	// brokenSystems is the set of disk contents whose systems never start their agent.
 	brokenSystems map[string]bool
 	powerChanges  []PowerChange
@@ -98,6 +101,7 @@ func (l *Lab) initQemu() {
 	l.ignoresShutdown, l.agentMuted, l.services = map[int]bool{}, map[int]bool{}, map[int]map[string]string{}
 	l.blockedRPCs, l.removedPrograms, l.frozen = map[int][]string{}, map[int][]string{}, map[int]bool{}
 	l.refusesUnplug = map[int]bool{}
+	l.shutdownTimes, l.crashesWith = map[int]time.Duration{}, map[int]string{}
 	l.failingPlugs = map[int]int{}
 	l.cleanups, l.guestBridges = map[int]chan struct{}{}, map[int]string{}
 	l.cloudInitErrors, l.withoutCloudInit, l.mediaHeld = map[int]string{}, map[int]bool{}, map[int]bool{}

@@ -46,8 +46,8 @@ func agentExec(c *call) (any, error) {
 	return map[string]any{"pid": pid}, nil
 }
 
-// RemovePrograms makes a guest lack programs, by their names without a directory. Passing none
-// clears the fault. The guest need not exist yet.
+// RemovePrograms makes a guest lack programs, by their names without a directory. A container does not
+// start without that of its entrypoint. Passing none clears the fault. The guest need not exist yet.
 func (f *Faults) RemovePrograms(vmid int, names ...string) {
 	f.lab.locked(func() { f.lab.removedPrograms[vmid] = names })
 }

@@ -300,8 +300,12 @@ func (t *task) powerdown(node string, vmid int, timeout time.Duration, force boo
 	if err != nil {
 		return err
 	}
-	if heard && timeout > powerdownTime {
-		if err := t.sleep(powerdownTime); err != nil {
+	takes := powerdownTime
+	if heard {
+		t.lab.locked(func() { takes = t.lab.beginShutdown(g, takes) })
+	}
+	if heard && timeout > takes {
+		if err := t.sleep(takes); err != nil {
 			return err
 		}
 		t.vmExited(g)

@@ -25,7 +25,7 @@ type situation struct {
 // lasts is how long a state lasts that ends by itself.
 const lasts = 40 * time.Second
 
-// notInLab are the HA states that the lab passes within one round, or calls "migrate". Each shares its row with
+// notInLab are the HA states that the lab passes within one round, or shows only for a container. Each shares its row with
 // one that is tested.
 var notInLab = []string{"request_start", "request_start_balance", "relocate"}
 
