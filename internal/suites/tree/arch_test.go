@@ -48,6 +48,7 @@ var arrows = map[string][]string{
 	"porting":     {},
 	"proxies":     {},
 	"overload":    {},
+	"sweep":       {},
 	"tree":        {},
 	"manual":      {},
 	"quiet":       {},

@@ -1,0 +1,137 @@
+package sweep
+
+import (
+	"flag"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+var everything = flag.Bool("all", false, "run all cases instead of a sample")
+
+func TestSweep(t *testing.T) {
+	t.Parallel()
+	if !*everything && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
+		t.Skip("the sweep needs -all, or a pattern for its cases")
+	}
+	for _, s := range subjects(t) {
+		t.Run(s.id, func(t *testing.T) {
+			t.Parallel()
+			sweep := &sweep{subject: s}
+			var faults []fault
+			s.inWorld(t, s.created, func(w *world) {
+				run, writes, tasks := w.disturb(fault{mishap: noMishap})
+				if len(writes) == 0 {
+					w.fail("the operation changes nothing", "its plan is %s", run.Verb)
+				}
+				faults = faultsOf(writes, tasks)
+			})
+			for _, f := range append([]fault{{mishap: noMishap}}, faults...) {
+				t.Run(f.String(), func(t *testing.T) { sweep.try(t, f) })
+			}
+		})
+	}
+}
+
+// sweep runs the cases of one subject.
+type sweep struct {
+	subject
+	once sync.Once
+	// freshEdited and freshReverted are the guests that those configurations give in an empty lab.
+	freshEdited, freshReverted fields
+}
+
+// try lets a fault hit the operation, and applies again. If the first apply has failed, it also reverts first.
+func (s *sweep) try(t *testing.T, f fault) {
+	s.once.Do(func() {
+		if s.inWorld(t, s.reverted, func(w *world) { s.freshReverted = w.look().guest }); !s.breaks {
+			s.inWorld(t, s.edited, func(w *world) { s.freshEdited = w.look().guest })
+		}
+	})
+	needsRevert := true
+	t.Run("again", func(t *testing.T) {
+		s.inWorld(t, s.created, func(w *world) {
+			first := w.applyFirst(f)
+			needsRevert = w.canRevert() && (f.mishap == noMishap || len(first.Diagnostics().Errors()) != 0)
+			w.wantSurvived(first, f)
+			s.applyAgain(w)
+		})
+	})
+	if !needsRevert {
+		return
+	}
+	t.Run("revert", func(t *testing.T) {
+		s.inWorld(t, s.created, func(w *world) {
+			if w.applyFirst(f); !w.canRevert() {
+				t.Skip("the state has no guest")
+			}
+			s.revert(w)
+		})
+	})
+}
+
+func (w *world) applyFirst(f fault) *protocol.Saved {
+	first, _, _ := w.disturb(f)
+	return first
+}
+
+// canRevert reports false for a creation that has left no state, whose revert does not reach the provider.
+func (w *world) canRevert() bool { return !w.creates || w.resource.State != nil }
+
+// wantSurvived judges the disturbed apply. An update that meets a single fault leaves the guest running.
+func (w *world) wantSurvived(first *protocol.Saved, f fault) {
+	now := w.look()
+	w.wantUnharmed(now)
+	if w.breaks {
+		w.wantBroken("the first apply", first)
+	}
+	hasOneFault := !w.breaks || f.mishap == noMishap
+	if hasOneFault && f.mishap != killed && w.trouble == nil {
+		w.wantRunning("the first apply", now, w.edited)
+	}
+	if failed := first.Diagnostics().Errors(); len(failed) != 0 && f.mishap == noMishap && !w.breaks && w.trouble == nil {
+		w.fail("the undisturbed operation fails", "%s", failed)
+	}
+}
+
+func (s *sweep) applyAgain(w *world) {
+	const what = "the second apply"
+	run := w.apply(what, w.edited)
+	if w.resource.State == nil && run.Diagnostics().Errors().Contains("import") {
+		w.adopt()
+		run = w.apply(what, w.edited)
+	}
+	if !w.breaks {
+		w.wantDone(what, run, w.edited, s.freshEdited)
+		return
+	}
+	now := w.look()
+	w.wantUnharmed(now)
+	w.wantBroken(what, run)
+	w.wantRunning(what, now, w.edited)
+	w.wantDone("a late revert", w.apply("a late revert", w.reverted), w.reverted, s.freshReverted)
+}
+
+// adopt imports the guest of a creation that has left no state, as the error of the next apply advises.
+func (w *world) adopt() {
+	w.NextRun(w.t)
+	imported, said := w.Import(w.t, "proxmox_"+w.kind.name, strconv.Itoa(vmid), nil)
+	if imported == nil {
+		w.fail("the advised import fails", "%s", said)
+	}
+	w.resource = imported
+}
+
+func (s *sweep) revert(w *world) {
+	w.wantDone("the revert", w.apply("the revert", w.reverted), w.reverted, s.freshReverted)
+	switch {
+	case !w.breaks && !w.creates && !w.destroys:
+		w.wantDone("the edit after the revert", w.apply("the edit after the revert", w.edited), w.edited, s.freshEdited)
+	case w.breaks && len(w.look().unused) > 0: // A disk that only the failed update had does not block a destroy.
+		w.destroys = true
+		w.wantDone("the destroy", w.apply("the destroy", nil), nil, fields{})
+	}
+}
