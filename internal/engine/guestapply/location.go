@@ -68,6 +68,13 @@ func (l *Location) recordPlacement() {
 // recordArrival records whether the guest is on another node than planned, once the apply has done its own moves.
 func (l *Location) recordArrival() { l.hadMoved = l.isElsewhere() }
 
+// saveHome records a container's configured node, unless the apply has failed to take it there.
+func (l *Location) saveHome(ctx context.Context, state settings.Document) {
+	if l.Decided.Home != nil && state.Node() == l.Plan.Node() {
+		guests.PrivateHome.Set(ctx, l.Private, l.Decided.Home, l.Diags)
+	}
+}
+
 // afterDestroy returns the context for creating the guest. If the guest that it replaces is already destroyed, calls
 // with this context are retried while a node does not respond: see [proxmox.WhileDown].
 func (l *Location) afterDestroy(ctx context.Context) context.Context {

@@ -129,6 +129,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	if a.Configured || a.IsAsCopied() {
 		guests.PrivateReturns.SetOrDrop(ctx, a.Private, a.Kind.Table.HasRevertIfKnown(a.Managed), a.Diags)
 	}
+	a.Location.saveHome(ctx, state)
 	a.Creation.savePrivate(ctx, state)
 	a.Volumes.savePrivate(ctx, state)
 	a.Inheritance.save(ctx)

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -21,6 +22,7 @@ import (
 // PlanLocation plans the guest's node and pool, which change in place, and its VMID.
 func (d *Draft) PlanLocation(ctx context.Context) {
 	nodePlan{d}.plan(ctx)
+	nodePlan{d}.planHome(ctx)
 	// Without a configured pool, a guest stays where it is. A template's pool is not computed, so the CLI accepts no
 	// prior value for it.
 	if config := d.Config.Values["pool"]; d.Creates() || d.Kind.OnlyTemplates || !settings.IsNull(config) {
@@ -33,7 +35,7 @@ func (d *Draft) PlanLocation(ctx context.Context) {
 type nodePlan struct{ *Draft }
 
 // plan plans the guest's node. A guest that has moved to another allowed node stays there. From any other node, the
-// guest is migrated back.
+// guest is migrated back, unless that is an unasked restart.
 func (n nodePlan) plan(ctx context.Context) {
 	config, state := n.Config.Values["node"], n.State.Values["node"]
 	if !n.Kind.OnlyTemplates {
@@ -48,12 +50,21 @@ func (n nodePlan) plan(ctx context.Context) {
 		n.planNew(ctx)
 	case slices.Contains(allowed, settings.TextOf(state)), config.Equal(state):
 	case n.HasUnknownAllowedNodes(), config.IsUnknown():
-		handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(config)
-		n.Plan.SetUnknown("node")
+		n.leaveUndecided(ctx)
 	case settings.IsNull(config) && len(allowed) == 0:
+	case n.restartsUnasked(ctx) == predict.Maybe:
+		n.leaveUndecided(ctx)
+	case n.restartsUnasked(ctx) == predict.Yes:
+		n.warnOfStay()
 	default:
 		n.planMigration()
 	}
+}
+
+// leaveUndecided plans an unknown node, also in place of a configured one.
+func (n nodePlan) leaveUndecided(ctx context.Context) {
+	handover.PlanOf(ctx).HasOtherKeys = settings.IsKnown(n.Config.Values["node"])
+	n.Plan.SetUnknown("node")
 }
 
 // planNew plans the node of a new guest: the configured node, or else the provider's default node. If neither applies,

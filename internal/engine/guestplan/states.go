@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 )
 
@@ -45,24 +46,36 @@ func (c *Change) describePowerCut(of consequences.Consequence) string {
 		return fmt.Sprintf(" Its power is cut without a shutdown, because stop.shutdown_timeout is %q.", settings.TextOf(settings.Field(configured, "shutdown_timeout")))
 	case stop.ForceStop:
 		return " Its power is cut if it does not shut down in time."
-	case c.Kind.IsForcedByHA(c.State) && (of != consequences.Restart || c.Decided.StopsToMove):
-		return " HA cuts its power if it does not shut down in time, whatever stop.force is."
 	}
 	return ""
 }
 
-// rejectForcedStop fails an edit that has HA shut a VM down, if the configuration forbids cutting its power.
-func (c *Change) rejectForcedStop(f *Findings) {
-	at := settings.At("stop").AtName("force")
-	if !settings.IsFalse(c.Config.At(at)) || !c.Kind.IsForcedByHA(c.State) || !guests.WasSeenUp(c.State) {
+// rejectForcedStop fails an update that has HA shut a VM down, unless the configuration allows cutting its power.
+func (c *Change) rejectForcedStop(ctx context.Context, f *Findings) {
+	if c.Kind.Kind != guestconfig.KindVM || !guests.WasSeenUp(c.State) || c.stopOptions().ForceStop {
 		return
 	}
-	editsPower := c.Differs("power") || c.ServiceChanged(guestschema.HA)
-	if c.Decided.StopsToMove || (editsPower && c.After().ShutsDown == predict.Yes) {
-		f.RejectLoss(c, at, "HA would ignore stop.force = false",
-			fmt.Sprintf(`HA cuts the power of %s if it does not shut down in time. To accept that, set stop.force = true. `+
-				`To shut it down without HA, first apply ha.state = "ignored".`, c.who()))
+	if shutsDown := c.Decided.StopsToMove || c.After().ShutsDown == predict.Yes; !shutsDown || !c.isStoppedByHA(ctx) {
+		return
 	}
+	remedy := `To shut it down without HA, first change its HA state to "ignored", as ha.state does.`
+	if !guests.HasHAFailover(c.State) && c.HAChangesPower() {
+		remedy = `To shut it down without HA, set power = "stopped" too.`
+	}
+	f.RejectLoss(c, settings.At("stop").AtName("force"), "HA would cut the power of a VM that does not shut down in time",
+		fmt.Sprintf("HA carries out the shutdown of %s, and always forces it after a timeout. To accept that, set stop.force = true. %s", c.who(), remedy))
+}
+
+// isStoppedByHA reports whether HA carries out the update's shutdown. The guest's HA resource need not be configured here.
+func (c *Change) isStoppedByHA(ctx context.Context) bool {
+	if guests.HasHAFailover(c.State) || (c.HAChangesPower() && !guests.Stops(c.Plan, c.State)) {
+		return true
+	}
+	if !settings.IsNull(c.State.Values[guestschema.HA.Name]) { // The cluster's list follows a new state only later.
+		return false
+	}
+	listed, _, _ := c.Client.View.Guest(ctx, c.State.VMID()) // The check of the quorum has reported any error.
+	return listed.HAState != "" && listed.HAState != proxmox.HAIgnored
 }
 
 // operations returns what an update is certain to do to its guest, in the order of the apply.
@@ -127,10 +140,12 @@ func (c *Change) deferredReboot() (_ gueststate.Judgment, isDeferred bool) {
 // update's steps, which the apply checks again. An unfinished guest gets no steps, because its apply first waits for
 // the task of the earlier run.
 func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps {
-	if !c.UpdatesInPlace() || c.Unfinished() || c.IsLost() {
+	if !c.UpdatesInPlace() || c.IsLost() {
 		return gueststate.Steps{}
 	}
-	c.rejectForcedStop(f)
+	if c.rejectForcedStop(ctx, f); c.Unfinished() {
+		return gueststate.Steps{}
+	}
 	steps := c.stopOptions().Steps(c.operations()...)
 	judged := judge(ctx, c.Client, c.Kind.Found(c.State, c.states), steps, c.WasRead())
 	switch refused := judged.Refusal(); {

@@ -111,6 +111,8 @@ type Decision struct {
 	DeletedTags []string `json:",omitempty"`
 	// FollowsDestroy is set if this apply has already destroyed the guest that the new one replaces.
 	FollowsDestroy bool `json:",omitempty"`
+	// Home is what the apply records once a container is on its planned node. It is nil if the record stays.
+	Home *Home `json:",omitempty"`
 	// Nodes are the nodes among which the apply chooses one for a new guest.
 	Nodes []string
 	// Memory is the guest's memory in bytes, for choosing among the nodes.

@@ -23,7 +23,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	attributes := ctmodel.Table.WithEffects().Attributes()
 	maps.Copy(attributes, guestschema.Attributes(guestschema.Texts{
 		Kind: "container", ProvisioningSteps: "created (or cloned, restored or reinstalled), configured, started and ready according to `wait_for`", DefaultNode: "the provider's `defaults.node`, else the node of `clone_from`, else the alphabetically first of `allowed_nodes`; if that node is offline, another of `allowed_nodes`",
-		Migration: "together with its volumes on local storages; a running container is shut down and started again on the target node",
+		Migration: "together with its volumes on local storages; that restarts a running container, so one that HA or an operator has moved stays there, with a warning, until `reboot` is `auto` or you edit `node` or `allowed_nodes`",
 	}))
 	maps.Copy(attributes, sourceAttributes())
 	maps.Copy(attributes, reportedAttributes())

@@ -158,8 +158,8 @@ func TestPlanAnnouncesThatHAForcesAVMToStop(t *testing.T) {
 		if w.try().Single(w.t, "stop.force = true"); w.stops() != 0 {
 			w.t.Error("the reboot has stopped the VM")
 		}
-		w.set(o{"power": "stopped"})
-		if w.apply().WantContains(w.t, "HA cuts its power"); w.isUp() {
+		w.set(o{"power": "stopped", "stop": o{"force": true}})
+		if w.apply().WantContains(w.t, "Its power is cut"); w.isUp() {
 			w.t.Error("the VM still runs")
 		}
 	})
