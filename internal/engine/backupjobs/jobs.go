@@ -166,6 +166,22 @@ func enabled(ctx context.Context, client *proxmox.Client) []Job {
 	return jobs
 }
 
+// GuestsOn returns the guests on some nodes that a job of the cluster's list backs up, and whether it runs on one of those
+// nodes at all. A job for all guests also needs its storage on a node without guests, and then returns none.
+func GuestsOn(ctx context.Context, client *proxmox.Client, listed proxmox.Object, nodes []string) (vmids []int, runs bool, _ error) {
+	job := parse(listed)
+	if mayRun := job.Node == "" || slices.Contains(nodes, job.Node); !mayRun || job.All {
+		return nil, mayRun, nil
+	}
+	guests, err := client.View.Guests(ctx)
+	for _, guest := range guests {
+		if slices.Contains(nodes, guest.Node) && job.covers(guest) {
+			vmids = append(vmids, guest.VMID)
+		}
+	}
+	return vmids, len(vmids) > 0, err
+}
+
 func parse(listed proxmox.Object) Job {
 	listed = maps.Clone(listed)
 	listed.FlattenProperties()

@@ -67,7 +67,7 @@ func rejectStayingClones(ctx context.Context, r *guests.Resource, template int, 
 		})
 	}
 	for _, clone := range clones {
-		if r.Data.Run().RecordObjection(clone.VMID, run.Objection{Tie: tieToTemplate(ctx, r, clone, template), Report: report}) {
+		if r.Data.Run().RecordObjection(run.GuestID(clone.VMID), run.Objection{Tie: tieToTemplate(ctx, r, clone, template), Report: report}) {
 			report(ctx, diags)
 		}
 	}

@@ -39,6 +39,14 @@ type GuestUse struct {
 // AttachedTo returns a GuestUse that finds the guests with a network device on one of the bridges or VNets.
 func AttachedTo(bridges ...string) GuestUse { return Named(Network, bridges...) }
 
+// Losing narrows the use to the guests on the nodes on which a loss takes a content type. The type is "" for an object
+// without such types.
+func (u GuestUse) Losing(loss objects.Loss, content string) GuestUse {
+	u.OnNode = func(node string) bool { return loss.TakesOn(node, content) }
+	u.IsOfNode = !loss.TakesEverywhere(content)
+	return u
+}
+
 func (u GuestUse) isIn(config *guestconfig.Config) bool {
 	refers := u.Refers == nil || slices.ContainsFunc(referencesOf(config), u.Refers)
 	return refers && (u.Matches == nil || u.Matches(config))
@@ -117,7 +125,7 @@ func (u GuestUse) users(ctx context.Context, c *objects.Change, object string, b
 // lose, and how they leave the object.
 func (u GuestUse) Blockers(ctx context.Context, c *objects.Change, object, advice string) ([]objects.User, objects.Effect) {
 	effect := objects.Effect{IfBlocked: advice}
-	if !c.IsRecreated() {
+	if c.Loss().Object {
 		effect.IfBlocked += " A change that stays pending counts only after the guest's restart."
 	}
 	if u.MustLeaveFirst == nil {
@@ -146,24 +154,6 @@ func (u GuestUse) Warn(ctx context.Context, c *objects.Change, summary, object, 
 func (u GuestUse) isPlannedToEnd(c *objects.Change, config *guestconfig.Config) bool {
 	outlook := c.Data().Run().Guest(config.VMID).Outlook
 	return u.Refers != nil && outlook != nil && outlook.Ends(u.BlockerOf(config).Tie)
-}
-
-// UnlessChanged is appended to the summary of a warning about dependents that the same apply may change so that they
-// are not affected.
-const UnlessChanged = ", unless this plan changes them"
-
-// RemovedNodes returns a function that reports whether the change of the "nodes" attribute removes the object from a
-// node. It returns nil if the change removes no node. An empty set of nodes means all nodes.
-func RemovedNodes(c *objects.Change) func(node string) bool {
-	before, after := c.State.List("nodes"), c.Plan.List("nodes")
-	isUpdate := c.State.Exists() && !c.Deletes
-	namesKnownNodes := len(after) > 0 && !slices.Contains(after, "")
-	if !isUpdate || !namesKnownNodes || slices.Equal(before, after) {
-		return nil
-	}
-	return func(node string) bool {
-		return !slices.Contains(after, node) && (len(before) == 0 || slices.Contains(before, node))
-	}
 }
 
 // NamesWhere reads a list of objects from the API, and keeps the objects that the function holds accepts. It returns

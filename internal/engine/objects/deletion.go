@@ -32,6 +32,9 @@ type Deletion struct {
 	// Users has the functions that find the guests and objects which depend on the object. The plan fails for a
 	// [Blocker] that stays, and warns about the other dependents. The apply looks for them again before the deletion, where [Change.Plan] is empty.
 	Users []Use
+	// Loss returns what an update, or a replacement under the same name, takes from the dependents. It must make no call
+	// for an ordinary edit. Unless the result is empty, an update checks the uses with [Use.FollowsLoss] as a deletion does.
+	Loss func(context.Context, *Change) Loss
 	// GuardsTainted is set if guests can block a replacement under the same name, so that a tainted object is checked then too.
 	GuardsTainted bool
 	// Options returns the PVE keys that may have been set outside Terraform, because the provider does not manage
@@ -90,6 +93,9 @@ func (d deletionCheck) inPlan(ctx context.Context) {
 		d.kind.Deletion.Refuse(ctx, d.Change)
 	}
 	d.users = &ShownUsers{Of: d.kind.id(d.State), Recreated: d.kind.id(d.Plan) == d.kind.id(d.State)}
+	if d.users.Recreated && !d.data.Command.Destroys { // The refresh of a destroy also plans replacements, but applies none.
+		d.users.Loss = d.plannedLoss(ctx)
+	}
 	d.checkLosses(ctx)
 	if !d.Diags.HasError() {
 		d.checkUsers(ctx)

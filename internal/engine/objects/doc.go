@@ -21,8 +21,9 @@
 //
 // The dependents of an object are the guests and other objects that use it. The code calls them "users" ([User]), and
 // only [Deletion.Users] lists them. A deletion fails if the object has a dependent that the plan did not find
-// (late_users.go), or a guest that goes on using it (guest_users.go). blocked.go explains why removing an object and
-// changing its dependents can take two applies.
+// (late_users.go), or a guest or backup job that goes on using it (guest_users.go). So does a replacement or an update that
+// takes what such a dependent needs (loss.go). blocked.go explains why removing an object and changing its dependents
+// can take two applies.
 //
 // # Failures
 //

@@ -3,121 +3,212 @@ package objects
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/claim"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-// PVE deletes a bridge, VNet, mapping or storage under its guests, so the provider keeps the object for them.
+// PVE deletes or narrows a bridge, VNet, zone, mapping or storage under its guests and backup jobs, so the provider keeps
+// what they need. This rule is the same for a deletion, a replacement and an update, which differ only in their [Loss].
 //
-// The plan fails for an unmanaged guest, and for one whose own plan keeps using the object. It cannot judge any other
-// guest: the CLI may plan that one later, or it belongs to another provider block or another state. So the apply decides.
-// It goes on if the guest's plan has promised to leave, and otherwise waits for what the apply does with the guest.
+// The plan fails for an unmanaged guest, and for a dependent whose own plan keeps using the object. It cannot judge any
+// other: the CLI may plan that one later, or it belongs to another provider block or another state. So the apply decides.
+// It goes on if the dependent's plan has promised to leave, and otherwise waits for what the apply does with the guests.
 
-// Blocker is a guest for which an object is kept.
+// Blocker is a guest or backup job for which an object is kept.
 type Blocker struct {
-	VMID int
-	// IsManaged is set if the guest has its ownership marker, so that the run may change or destroy it.
+	// VMID identifies a guest, and Object any other dependent.
+	VMID   int
+	Object run.ResourceID
+	// IsManaged is set if the run may change or destroy the dependent: a guest with its ownership marker, or any object.
 	IsManaged bool
 	Tie       run.Tie
 	// MustLeaveFirst is set if the guest needs the object even to be changed or destroyed.
 	MustLeaveFirst bool
+	// ForGuests is set if the dependent needs the object only while one of these guests stays on its node.
+	ForGuests []int
 }
 
-func guestThing(vmid int) claim.Thing { return claim.Named("guest", strconv.Itoa(vmid)) }
+func (b *Blocker) isGuest() bool { return b.Object == run.ResourceID{} }
 
-// RecordOutlook tells the objects of a run what the plan of an existing guest does. It adds an error if the run deletes
-// an object that the guest goes on using.
+func (b *Blocker) id() run.ResourceID {
+	if b.isGuest() {
+		return run.GuestID(b.VMID)
+	}
+	return b.Object
+}
+
+// guests returns the guests whose changes can end the use.
+func (b *Blocker) guests() []int {
+	if b.isGuest() {
+		return []int{b.VMID}
+	}
+	return b.ForGuests
+}
+
+func thingOf(id run.ResourceID) claim.Thing { return claim.Named(id.Type, id.ID) }
+
+// RecordOutlook tells the objects of a run what the plan of an existing guest does. It adds an error if the run takes
+// something that the guest goes on using.
 func RecordOutlook(ctx context.Context, data *tfbase.ProviderData, vmid int, outlook run.Outlook, diags *diag.Diagnostics) {
-	promise := &handover.Promise{Thing: guestThing(vmid)}
-	if outlook.IsDestroyed || outlook.LeavesNode || len(outlook.Dropped) > 0 {
+	recordOutlook(ctx, data, run.GuestID(vmid), outlook, diags)
+}
+
+func recordOutlook(ctx context.Context, data *tfbase.ProviderData, id run.ResourceID, outlook run.Outlook, diags *diag.Diagnostics) {
+	promise := &handover.Promise{Thing: thingOf(id)}
+	if outlook.MayEndATie() {
 		promise.Content, _ = json.Marshal(outlook) // Strings and booleans cannot fail.
 	}
 	handover.PlanOf(ctx).Promise = promise
-	for _, objection := range data.Run().RecordOutlook(vmid, outlook) {
+	for _, objection := range data.Run().RecordOutlook(id, outlook) {
 		objection.Report(ctx, diags)
 	}
 }
 
-// promisedOutlook returns what the guest's plan has promised. The zero value promises nothing.
-func (b *Blocker) promisedOutlook(ctx context.Context) (outlook run.Outlook) {
-	_ = json.Unmarshal(handover.PromiseFor(ctx, guestThing(b.VMID)), &outlook)
+// recordOutlook is [RecordOutlook] for an existing object with [Kind.Outlook].
+func (r *Resource) recordOutlook(ctx context.Context, c *Change) {
+	if r.Kind.Outlook == nil || !r.Ready() || !c.State.Exists() {
+		return
+	}
+	outlook := run.Outlook{IsDestroyed: true}
+	if c.Plan.Exists() {
+		outlook = r.Kind.Outlook(c.State, c.Plan)
+	}
+	recordOutlook(ctx, r.Data, r.resourceID(c.State), outlook, c.Diags)
+}
+
+// recordApplied ends the promise of an object's plan, which a failed update or deletion has not kept.
+func (r *Resource) recordApplied(state settings.Document) {
+	if r.Kind.Outlook != nil {
+		r.Data.Run().RecordApplied(r.resourceID(state))
+	}
+}
+
+func (r *Resource) resourceID(state settings.Document) run.ResourceID {
+	return run.ResourceID{Type: r.Kind.Name, ID: r.Kind.id(state)}
+}
+
+// promisedOutlook returns what the plan of a dependent has promised. The zero value promises nothing.
+func promisedOutlook(ctx context.Context, id run.ResourceID) (outlook run.Outlook) {
+	_ = json.Unmarshal(handover.PromiseFor(ctx, thingOf(id)), &outlook)
 	return outlook
 }
 
-// WillLeave reports whether the apply has yet to destroy the guest, or to take it off the object.
-func (b *Blocker) WillLeave(ctx context.Context, data *tfbase.ProviderData) bool {
-	return !b.MustLeaveFirst && b.promisedOutlook(ctx).Ends(b.Tie) && !data.Run().Guest(b.VMID).IsApplied
+// isEndedBy reports whether the use ends with the given outlooks of the dependent and its guests.
+func (b *Blocker) isEndedBy(outlookOf func(run.ResourceID) run.Outlook) bool {
+	stays := func(vmid int) bool { return !outlookOf(run.GuestID(vmid)).Ends(run.Tie{IsOfNode: true}) }
+	return outlookOf(b.id()).Ends(b.Tie) || (len(b.ForGuests) > 0 && !slices.ContainsFunc(b.ForGuests, stays))
 }
 
-// awaitDestroys waits for the promised destroys of guests that are under way, because one may fail.
-func awaitDestroys(ctx context.Context, data *tfbase.ProviderData, users []User) {
+// WillLeave reports whether the apply has yet to destroy the dependent, or to take it off the object.
+func (b *Blocker) WillLeave(ctx context.Context, data *tfbase.ProviderData) bool {
+	return !b.MustLeaveFirst && b.isEndedBy(func(id run.ResourceID) run.Outlook {
+		if data.Run().Fate(id).IsApplied {
+			return run.Outlook{}
+		}
+		return promisedOutlook(ctx, id)
+	})
+}
+
+// isPlannedToLeave reports whether the plans so far end the use.
+func (b *Blocker) isPlannedToLeave(data *tfbase.ProviderData) bool {
+	return b.isEndedBy(func(id run.ResourceID) run.Outlook {
+		if outlook := data.Run().Fate(id).Outlook; outlook != nil {
+			return *outlook
+		}
+		return run.Outlook{}
+	})
+}
+
+// hasStayingGuest reports whether the plan of one of [Blocker.ForGuests] keeps it on its node, or the use needs none.
+func (b *Blocker) hasStayingGuest(data *tfbase.ProviderData) bool {
+	return len(b.ForGuests) == 0 || slices.ContainsFunc(b.ForGuests, func(vmid int) bool {
+		outlook := data.Run().Guest(vmid).Outlook
+		return outlook != nil && !outlook.IsDestroyed && !outlook.LeavesNode && !outlook.MayLeaveNode
+	})
+}
+
+// awaitPromises waits for the promised changes of guests that are under way, because one may fail. The CLI holds a guest's
+// update back until a deletion is done, so only an update waits for those.
+func (d deletionCheck) awaitPromises(ctx context.Context, users []User) {
 	var vmids []int
 	for _, user := range users {
-		if user.Blocker != nil && user.Blocker.promisedOutlook(ctx).IsDestroyed {
+		if user.Blocker == nil || !user.Blocker.isGuest() {
+			continue
+		}
+		promised := promisedOutlook(ctx, user.Blocker.id())
+		if promised.IsDestroyed || (d.way() == byUpdate && promised.Ends(user.Blocker.Tie)) {
 			vmids = append(vmids, user.Blocker.VMID)
 		}
 	}
-	data.Run().AwaitWork(ctx, vmids)
+	d.data.Run().AwaitWork(ctx, vmids)
 }
 
-// AwaitBlockers waits for what the apply does with the guests that block a deletion. The CLI does not order a guest and an
-// object that it names by a literal. It reports whether to look for the guests again.
+// AwaitBlockers waits for what the apply does with the guests that block a change. The CLI does not order a guest and an
+// object that it names by a literal. It reports whether to look for the dependents again.
 func AwaitBlockers(ctx context.Context, data *tfbase.ProviderData, users []User) (mayHaveLeft bool) {
 	var vmids []int
 	for _, user := range users {
 		if user.Blocker == nil || !user.Blocker.IsManaged {
 			return false
 		}
-		vmids = append(vmids, user.Blocker.VMID)
+		vmids = append(vmids, user.Blocker.guests()...)
 	}
 	data.Run().AwaitWork(ctx, vmids)
-	return ctx.Err() == nil && slices.ContainsFunc(vmids, func(vmid int) bool { return data.Run().Guest(vmid).IsApplied })
+	isApplied := func(user User) bool { return data.Run().Fate(user.Blocker.id()).IsApplied }
+	isGuestApplied := func(vmid int) bool { return data.Run().Guest(vmid).IsApplied }
+	return ctx.Err() == nil && (slices.ContainsFunc(users, isApplied) || slices.ContainsFunc(vmids, isGuestApplied))
 }
 
-// RefuseInPlan adds an error if one of [Blocked.Users] is certain to go on using the object, or leaves that error to the
-// guest's own plan.
-func (b *Blocked) RefuseInPlan(ctx context.Context, data *tfbase.ProviderData, isRecreated bool, diags *diag.Diagnostics) {
+// judgeInPlan adds an error if one of [Blocked.Users] is certain to go on using the object, or leaves that error to the
+// dependent's own plan.
+func (b *Blocked) judgeInPlan(ctx context.Context, data *tfbase.ProviderData, diags *diag.Diagnostics) {
 	isUnmanaged := func(user User) bool {
 		return !user.Blocker.IsManaged && data.Run().Guest(user.Blocker.VMID).InState == nil
 	}
 	if !data.Run().Await(ctx, func() bool { return !slices.ContainsFunc(b.Users, isUnmanaged) }) {
-		unmanaged := slices.DeleteFunc(slices.Clone(b.Users), func(user User) bool { return !isUnmanaged(user) })
-		b.refuseFor(unmanaged, "These guests use it, and the provider does not manage them: %s. Change or destroy them first, in Proxmox VE or in an earlier apply.", diags)
+		b.refuseUnmanaged(isUnmanaged, diags)
 		return
 	}
-	// The CLI may replace a guest along with the object, which the guest's first plan does not show. The refresh of a destroy
-	// is an ordinary plan.
-	if isRecreated || data.Command.Destroys {
+	if data.Command.Destroys { // The refresh of a destroy is an ordinary plan.
 		return
 	}
-	const isKept = "This plan leaves guests on it: %s. Keep it in the configuration, or change or destroy its guests too."
-	var staying []User
+	var staying, undecided []User
 	for _, user := range b.Users {
-		report := func(ctx context.Context, diags *diag.Diagnostics) {
-			tfbase.OnceInPlans(ctx, data.Facts, "users of "+b.Object, func() { b.refuseFor([]User{user}, isKept, diags) })
-		}
-		if data.Run().RecordObjection(user.Blocker.VMID, run.Objection{Tie: user.Blocker.Tie, Report: report}) {
+		switch {
+		case b.objectTo(user, data):
 			staying = append(staying, user)
+		case b.needsWarning(user) && !user.isDestroyed(data) && !user.Blocker.isPlannedToLeave(data):
+			undecided = append(undecided, user)
 		}
 	}
-	if len(staying) > 0 {
-		b.refuseFor(staying, isKept, diags)
+	switch {
+	case len(staying) > 0:
+		b.refuseStaying(staying, diags)
+	case len(undecided) > 0:
+		b.warnOfUndecided(undecided, diags)
 	}
 }
 
-// refuseFor adds the plan's error. The argument situation has a verb for the guests.
-func (b *Blocked) refuseFor(guests []User, situation string, diags *diag.Diagnostics) {
-	labels := make([]string, len(guests))
-	for i, guest := range guests {
-		labels[i] = guest.Label
+// objectTo lets the plan of a dependent fail if it keeps using the object, and reports whether an earlier plan does.
+func (b *Blocked) objectTo(user User, data *tfbase.ProviderData) (isKept bool) {
+	// The CLI may replace a guest along with the object, which the guest's first plan does not show.
+	if b.way == byReplacement && user.Blocker.isGuest() {
+		return false
 	}
-	diags.AddError(b.summary(), fmt.Sprintf(situation, JoinNames(slices.Compact(labels)))+"\n\n"+b.Advice)
+	report := func(ctx context.Context, diags *diag.Diagnostics) {
+		if user.Blocker.hasStayingGuest(data) {
+			tfbase.OnceInPlans(ctx, data.Facts, "users of "+b.Object, func() { b.refuseStaying([]User{user}, diags) })
+		}
+	}
+	return data.Run().RecordObjection(user.Blocker.id(), run.Objection{Tie: user.Blocker.Tie, Report: report}) && user.Blocker.hasStayingGuest(data)
 }
+
+// needsWarning is false for the managed guests of a deleted object, which are usually removed with it.
+func (b *Blocked) needsWarning(user User) bool { return b.way != byDeletion || !user.Blocker.isGuest() }

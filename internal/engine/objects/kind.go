@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // Kind describes one type of object, such as a pool or a storage. Only Name, Noun, Doc, ID, Settings and the API
@@ -132,7 +133,9 @@ type Kind struct {
 	Planned func(*Change) proxmox.Object
 	// Check reports during the plan what would fail in the apply.
 	Check func(context.Context, *Change)
-	// Deletion checks an object that is destroyed or replaced.
+	// Outlook is set for a type that can be a [Blocker]. It returns what a plan does to the objects that this one uses.
+	Outlook func(state, plan settings.Document) run.Outlook
+	// Deletion checks an object that is destroyed or replaced, and an update that takes something from its dependents.
 	Deletion Deletion
 	// UpdateRemedies maps a part of PVE's error message to the advice that is shown when an update fails with that
 	// error.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"terraform-provider-proxmox/internal/tfbase"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // plannedUsers carries data from the plan of a destroy or replacement to Delete: the dependent guests and objects that
@@ -21,11 +20,15 @@ type ShownUsers struct {
 	Names []string `json:"names,omitempty"`
 	// Recreated is set if the object is replaced under the same name.
 	Recreated bool `json:"recreated,omitempty"`
+	// Loss is what such a replacement takes, or an update.
+	Loss Loss `json:"loss,omitzero"`
 	// IsReportDue is set if the apply has to warn about the dependents that were left when the object was deleted. See
 	// [Effect.Afterwards].
 	IsReportDue bool `json:"report_due,omitempty"`
 	// Warnings holds the warnings from the plan of a forced replacement, which its apply repeats.
 	Warnings []warning `json:"warnings,omitempty"`
+
+	isUpdate bool
 }
 
 type warning struct {
@@ -76,19 +79,20 @@ func (c *Change) recordUsers(ctx context.Context, private tfbase.PrivateWriter) 
 func (d deletionCheck) recheckUsers(ctx context.Context, private tfbase.PrivateReader) {
 	shown := plannedUsers.Get(ctx, private, d.Diags)
 	if shown.Of != d.kind.id(d.State) {
-		shown = ShownUsers{Recreated: handover.PromiseFor(ctx, d.kind.claimFor(d.kind.id(d.State))) != nil}
+		shown = d.promisedRecreation(ctx)
 	}
 	d.compareUsers(ctx, shown)
 }
 
 // compareUsers looks up the guests and objects that use the object again. It adds an error if any of them blocks the
-// deletion, or is new since the plan. Without the plan's data, it looks only for the guests that block it.
+// change, or is new since the plan. Without the plan's data, as for an update, it looks only for those that block it.
 func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 	isPlanned := shown.Of != ""
-	if !isPlanned && shown.Recreated && !d.kind.Deletion.GuardsTainted {
+	isHarmless := shown.Recreated && shown.Loss.IsEmpty() && !d.kind.Deletion.GuardsTainted
+	if !isPlanned && isHarmless {
 		return
 	}
-	d.users = &ShownUsers{Recreated: shown.Recreated}
+	d.users = &ShownUsers{Recreated: shown.Recreated, Loss: shown.Loss, isUpdate: shown.isUpdate}
 	slices.Sort(shown.Names)
 	blocked, late := d.findAgain(ctx, shown)
 	if AwaitBlockers(ctx, d.data, blocked.Users) {
@@ -103,15 +107,12 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 	}
 }
 
-// findAgain returns the guests that block the deletion now, and the names of the dependents that the plan did not find.
+// findAgain returns the dependents that block the change now, and the names of the dependents that the plan did not find.
 func (d deletionCheck) findAgain(ctx context.Context, shown ShownUsers) (blocked Blocked, late []string) {
 	blocked, d.afterwards = d.blocked(), nil
-	for _, use := range d.kind.Deletion.Users {
-		if use.IsGuardedByPVE {
-			continue
-		}
+	for _, use := range d.uses() {
 		users, effect := use.Find(ctx, d.Change)
-		awaitDestroys(ctx, d.data, users)
+		d.awaitPromises(ctx, users)
 		users = slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil && user.Blocker.WillLeave(ctx, d.data) })
 		blocked.addBlockingUsers(use, users, effect)
 		if left := d.Staying(users); shown.IsReportDue && effect.Afterwards != "" && len(left) > 0 {

@@ -45,6 +45,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if req.Plan.Raw.IsNull() {
 		change.Deletes = true
 		r.RecordDestroyed(r.Kind.Name, r.Kind.id(change.State))
+		r.recordOutlook(ctx, &change)
 		r.waiveInDestroy(ctx, &change, resp.Private)
 		r.check(ctx, &change)
 		r.Kind.checkSharedSettings(ctx, &change, resp.Private, false)
@@ -92,6 +93,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		plannedAllowed.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
 	r.warnOfSecondResource(&change)
+	r.recordOutlook(ctx, &change)
 	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {
 		return
 	}
@@ -132,8 +134,11 @@ func (r *Resource) check(ctx context.Context, change *Change) {
 	if r.Kind.Check != nil && !change.reapplies {
 		r.Kind.Check(ctx, change)
 	}
-	if change.Deletes {
+	switch {
+	case change.Deletes:
 		deletionCheck{change}.inPlan(ctx)
+	case change.State.Exists():
+		change.checkUpdate(ctx)
 	}
 }
 
@@ -146,11 +151,11 @@ func (r *Resource) checkForcedReplacement(ctx context.Context, change *Change) {
 	// An error is ignored here, because Delete checks again and reports it.
 	found, there, _ := r.Kind.find(ctx, change.Client, change.Plan, true)
 	if there {
-		handover.PlanOf(ctx).Promise = &handover.Promise{Thing: r.Kind.claimFor(r.Kind.id(change.Plan)), Content: []byte("true")}
 		old := *change
 		old.State, old.found, old.Deletes, old.isForced = r.Kind.read(change.Plan, found, false, change.Diags), found, true, true
 		deletionCheck{&old}.inPlan(ctx)
 		change.users = old.users
+		change.promiseRecreation(ctx)
 	}
 }
 

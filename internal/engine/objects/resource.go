@@ -186,7 +186,11 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts().Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
+	defer r.recordApplied(state)
 
+	if !r.mayUpdate(ctx, state, plan, &resp.Diagnostics) {
+		return
+	}
 	if r.Kind.appliesItself() {
 		r.applyAndSave(ctx, "update", r.Kind.ChangeOf(r.Data, state, plan, &resp.Diagnostics), &resp.State, resp.Identity)
 		return
@@ -237,6 +241,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts().Delete, r.Data.Timeouts.Delete, &resp.Diagnostics)
 	defer cancel()
+	defer r.recordApplied(state)
 
 	a, action := applier{r.Kind, client}, "delete "+r.Kind.describe(state)
 	found, there, err := r.Kind.findToDelete(ctx, client, state)

@@ -23,8 +23,11 @@ type User struct {
 	Name string
 	// Label is the dependent's name in the list of a warning: "110 (web)".
 	Label string
-	// Blocker is set for a guest for which the provider keeps the object.
+	// Blocker is set for a guest or backup job for which the provider keeps the object.
 	Blocker *Blocker
+
+	// advice is the [Effect.IfBlocked] of its use.
+	advice string
 }
 
 func (u User) isDestroyed(data *tfbase.ProviderData) bool {
@@ -89,6 +92,15 @@ type Use struct {
 	// IsGuardedByPVE is set if PVE itself rejects the deletion while such dependents exist. The provider then looks for
 	// them only after PVE has rejected the deletion, to name them in the error.
 	IsGuardedByPVE bool
+	// FollowsLoss is set if Find returns only the dependents that need the [Change.Loss]. It then also runs for an update.
+	FollowsLoss bool
+}
+
+// uses returns the uses that the provider itself checks for the change.
+func (d deletionCheck) uses() []Use {
+	return slices.DeleteFunc(slices.Clone(d.kind.Deletion.Users), func(use Use) bool {
+		return use.IsGuardedByPVE || (d.users.isUpdate && !use.FollowsLoss)
+	})
 }
 
 // GuardedByPVE returns a [Use] for dependent guests or objects whose existence makes PVE reject the deletion of an
@@ -113,7 +125,7 @@ func (u Use) WithAdvice(advice string) Use {
 	return u
 }
 
-// checkUsers rejects the deletion for the guests that block it, and warns about the other dependents. It records their
+// checkUsers rejects the change for the dependents that block it, and warns about the other dependents. It records their
 // names for the apply. It records even the dependents that the plan destroys, because the apply may destroy them only after this
 // object.
 func (d deletionCheck) checkUsers(ctx context.Context) {
@@ -121,10 +133,7 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 	// count, because it plans the dependents before this object, so the plan already knows which of them are destroyed.
 	isRemoval := !d.Plan.Exists() && !d.data.PlansDestroy(ctx)
 	blocked := d.blocked()
-	for _, use := range d.kind.Deletion.Users {
-		if use.IsGuardedByPVE {
-			continue
-		}
+	for _, use := range d.uses() {
 		users, effect := use.Find(ctx, d.Change)
 		d.users.Names = append(d.users.Names, namesOf(users)...)
 		blocked.addBlockingUsers(use, users, effect)
@@ -142,19 +151,26 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		}
 		d.WarnOfUsers(slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil }), effect)
 	}
-	blocked.RefuseInPlan(ctx, d.data, d.users.Recreated, d.Diags)
+	blocked.judgeInPlan(ctx, d.data, d.Diags)
 }
 
 // namesOf returns the names of the dependent guests and objects, without duplicates.
 func namesOf(users []User) []string {
-	var names []string
-	seen := map[string]bool{}
-	for _, user := range users {
-		if !seen[user.Name] {
-			names, seen[user.Name] = append(names, user.Name), true
-		}
+	names := make([]string, len(users))
+	for i, user := range users {
+		names[i] = user.Name
 	}
-	return names
+	return distinct(names)
+}
+
+// distinct removes the repeated names in place, and keeps the order of the others.
+func distinct(names []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(names, func(name string) bool {
+		isRepeated := seen[name]
+		seen[name] = true
+		return isRepeated
+	})
 }
 
 // WarnOfUsers warns about the dependent guests and objects, except those that this run has already planned to destroy.

@@ -59,18 +59,27 @@ func (m mappingUse) byGuests(name string) inuse.GuestUse {
 	return inuse.Named(m.device, name)
 }
 
-// users returns the VMs that keep a mapping from being deleted. A VM reads it only when it starts, so a replacement
-// under the same name is harmless.
-func (m mappingUse) users(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	if c.IsRecreated() {
-		return nil, objects.Effect{}
-	}
-	name := c.State.Text("name")
-	return m.byGuests(name).Blockers(ctx, c, m.noun+" "+name, "Without it, they could not start. Remove their devices, or give those another mapping.")
+// loss returns the nodes that lose their entry. A VM reads a mapping only when it starts, so a replacement under the same
+// name takes nothing else.
+func (m mappingUse) loss(ctx context.Context, c *objects.Change) objects.Loss {
+	return objects.Loss{Nodes: c.RemovedNodes(ctx, slices.Compact(m.nodes(c.State)), slices.Compact(m.nodes(c.Plan)))}
 }
 
-// check rejects two entries for one node where only one is allowed, and warns of VMs on nodes that
-// lose their entry.
+func (m mappingUse) uses() []objects.Use { return []objects.Use{{Find: m.users, FollowsLoss: true}} }
+
+// users returns the VMs that lose the mapping on their node.
+func (m mappingUse) users(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	if c.Loss().IsEmpty() {
+		return nil, objects.Effect{}
+	}
+	name, advice := c.State.Text("name"), "Without it, they could not start. Remove their devices, or give those another mapping."
+	if !c.Loss().Object {
+		advice += " Or move them to a node that has an entry, which works in the same apply if they are stopped and refer to this resource."
+	}
+	return m.byGuests(name).Losing(c.Loss(), "").Blockers(ctx, c, m.noun+" "+name, advice)
+}
+
+// check rejects two entries for one node where only one is allowed, and warns of changed entries.
 func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 	after := m.nodes(c.Plan)
 	for i, node := range after {
@@ -81,15 +90,6 @@ func (m mappingUse) check(ctx context.Context, c *objects.Change) {
 		}
 	}
 	m.warnOfChangedEntries(ctx, c)
-	dropped := slices.DeleteFunc(m.nodes(c.State), func(node string) bool { return slices.Contains(after, node) })
-	knowsNodes := len(after) > 0 && !slices.Contains(after, "")
-	if c.Deletes || len(dropped) == 0 || !knowsNodes {
-		return
-	}
-	use := m.byGuests(c.State.Text("name"))
-	use.OnNode = func(node string) bool { return slices.Contains(dropped, node) }
-	use.Warn(ctx, c, "Guests cannot start on a node that is removed from their mapping"+inuse.UnlessChanged, m.noun+" "+c.State.Text("name"),
-		"Change their node too, which works in the same apply if they are stopped and refer to this resource.")
 }
 
 // warnOfChangedEntries warns of the running VMs on nodes whose entry gets another device or directory.

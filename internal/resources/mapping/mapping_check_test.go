@@ -89,7 +89,7 @@ func TestMappingInUse(t *testing.T) {
 		objecttest.PlanOf(t, lab, objects[each.Kind], objecttest.With(each.Config, o{"name": "other"})).Single(t, "ERROR", "them: 101 (db).")
 	}
 	elsewhere := objecttest.With(objecttest.USBCourse.Config, o{"devices": []any{o{"node": "pve2", "id": "1a86:7523"}}})
-	objecttest.PlanOf(t, lab, objects[objecttest.USBCourse.Kind], elsewhere).Single(t, "removed from their mapping", "101 (db).")
+	objecttest.PlanOf(t, lab, objects[objecttest.USBCourse.Kind], elsewhere).Single(t, "ERROR", "removes it from pve1", "101 (db).")
 }
 
 func TestAChangedMappingNamesItsRunningVMs(t *testing.T) {

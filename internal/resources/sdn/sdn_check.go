@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
@@ -85,13 +86,11 @@ func inspectZone(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// checkZone rejects conflicting settings, and warns of changes that the zone's guests or subnets
-// block.
+// checkZone rejects conflicting settings.
 func checkZone(ctx context.Context, c *objects.Change) {
 	if !c.Plan.Exists() {
 		return
 	}
-	name := c.Plan.Text("name")
 	changes := func(attribute string) bool {
 		return !settings.IsSame(c.Plan.Values[attribute], c.State.Values[attribute])
 	}
@@ -103,18 +102,27 @@ func checkZone(ctx context.Context, c *objects.Change) {
 		c.Diags.AddAttributeError(path.Root("ipam"), "Invalid SDN zone: DHCP needs an IPAM", `Without an IPAM, guests get no addresses. Set ipam = "pve", or remove dhcp.`)
 	}
 	checkReferences(ctx, c)
-	dropped := inuse.RemovedNodes(c)
-	if dropped == nil {
-		return
+}
+
+func lossOfZone(ctx context.Context, c *objects.Change) objects.Loss {
+	return objects.Loss{Nodes: c.RemovedNodes(ctx, c.State.List("nodes"), c.Plan.List("nodes"))}
+}
+
+// guestsInZone returns the guests on the nodes that leave a zone. PVE deletes no zone that has VNets.
+func guestsInZone(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
+	if c.Deletes {
+		return nil, objects.Effect{}
 	}
+	name := c.State.Text("name")
 	vnets, err := vnetsOf(ctx, c.Client, name)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check what uses SDN zone "+name, err)
-	if len(vnets) > 0 {
-		use := inuse.AttachedTo(vnets...)
-		use.OnNode = dropped
-		use.Warn(ctx, c, "Guests lose their network on a node that is removed from their SDN zone", "SDN zone "+name, "Migrate them first.")
+	if len(vnets) == 0 {
+		return nil, objects.Effect{}
 	}
+	return inuse.AttachedTo(vnets...).Losing(c.Loss(), "").Blockers(ctx, c, "SDN zone "+name, leaveVNet+" Or migrate them.")
 }
+
+const leaveVNet = "Without it, they would lose their network and could not start. Give their network devices another bridge or VNet."
 
 // PVE rejects these updates while there are subnets. Only the apply can tell, because the CLI plans a subnet's replacement later.
 var (
@@ -150,7 +158,8 @@ func subnetsOf(ctx context.Context, client *proxmox.Client, vnet string) ([]obje
 
 var zoneDeletion = objects.Deletion{
 	Options: objects.Keys("advertise-subnets bridge-disable-mac-learning dedicated-vrf disable-arp-nd-suppression dp-id exitnodes-local-routing route rt-import secondary-controllers"),
-	Users:   []objects.Use{objects.GuardedByPVE(vnetsOfZone), {Find: aclOfZone}},
+	Users:   []objects.Use{objects.GuardedByPVE(vnetsOfZone), {Find: guestsInZone, FollowsLoss: true}, {Find: aclOfZone}},
+	Loss:    lossOfZone,
 	Warn: func(ctx context.Context, c *objects.Change) {
 		before, after := settings.Fields(c.State.Values["evpn"])["vrf_vxlan"], settings.Fields(c.Plan.Values["evpn"])["vrf_vxlan"]
 		if !settings.IsKnown(before) || !settings.IsSame(before, after) || c.Plan.Text("name") == c.State.Text("name") {
@@ -170,7 +179,8 @@ var controllerDeletion = objects.Deletion{
 }
 
 var vnetDeletion = objects.Deletion{
-	Users: []objects.Use{{Find: guestsOnVNet}, objects.GuardedByPVE(subnetsOfVNet), {Find: aclOfVNet}},
+	Users: []objects.Use{{Find: guestsOnVNet, FollowsLoss: true}, objects.GuardedByPVE(subnetsOfVNet), {Find: aclOfVNet}},
+	Loss:  lossOfVNet,
 	Remedy: "The VNet's subnets must be destroyed first. Terraform does that if the subnets refer to the VNet's resource and the VNet's " +
 		"name changes; otherwise add replace_triggered_by to the subnets. With create_before_destroy the new subnets would " +
 		"collide with the old ones in the same zone.",
@@ -190,14 +200,25 @@ func subnetsOfVNet(ctx context.Context, c *objects.Change) ([]objects.User, erro
 	return subnetsOf(ctx, c.Client, c.State.Text("name"))
 }
 
-// guestsOnVNet returns the guests that keep a VNet from being deleted. One that is replaced under its name is back before
-// the pending changes are applied.
+// lossOfVNet returns the nodes that a VNet's new zone lacks. One that is replaced under its name is back before the pending
+// changes are applied.
+func lossOfVNet(ctx context.Context, c *objects.Change) objects.Loss {
+	from, to := c.State.Text("zone"), c.Plan.Text("zone")
+	if to == "" || to == from {
+		return objects.Loss{}
+	}
+	before, _ := c.Client.View.Object(ctx, inuse.ZonesPath, "zone", from) // A zone that cannot be read is on all nodes.
+	after, _ := c.Client.View.Planned().Object(ctx, inuse.ZonesPath, "zone", to)
+	return objects.Loss{Nodes: c.RemovedNodes(ctx, codec.SplitList(before["nodes"]), codec.SplitList(after["nodes"]))}
+}
+
+// guestsOnVNet returns the guests that lose a VNet on their node.
 func guestsOnVNet(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	if c.IsRecreated() {
+	if c.Loss().IsEmpty() {
 		return nil, objects.Effect{}
 	}
 	name := c.State.Text("name")
-	return inuse.AttachedTo(name).Blockers(ctx, c, "VNet "+name, "Without it, they would lose their network and could not start. Give their network devices another bridge or VNet.")
+	return inuse.AttachedTo(name).Losing(c.Loss(), "").Blockers(ctx, c, "VNet "+name, leaveVNet)
 }
 
 // checkVNet rejects settings that the VNet's zone does not allow, and warns of changes that its

@@ -120,7 +120,7 @@ func TestSDNInUse(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=web"}))
 
 	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"name": "lab2"})).Single(t, "unless vrf_vxlan changes")
-	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"nodes": []any{"pve2"}})).Single(t, "removed from their SDN zone", "101 (db)")
+	objecttest.PlanOf(t, lab, zone, objecttest.With(evpn, o{"nodes": []any{"pve2"}})).Single(t, "ERROR", "removes it from pve1, pve3", "101 (db)")
 	objecttest.PlanOf(t, lab, vnet, objecttest.With(web, o{"name": "www"})).Single(t, "101 (db)")
 	objecttest.Post(t, lab, zones, byhand.Params{"zone": "lab2", "type": "vlan", "bridge": "vmbr0"})
 	lab.NextRun(t)

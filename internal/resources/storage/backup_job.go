@@ -28,7 +28,7 @@ var backupJob = objects.Kind{
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}", Lookup: objects.ItemOnChange,
 	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
-	Decode: decodeBackupJob, Encode: encodeBackupJob, Initial: initialJob,
+	Decode: decodeBackupJob, Encode: encodeBackupJob, Initial: initialJob, Outlook: outlookOfJob,
 	Deletion: objects.Deletion{Options: objects.Keys("bwlimit dumpdir exclude-path ionice lockwait mailnotification mailto maxfiles notification-mode notification-policy " +
 		"notification-target pbs-change-detection-mode performance pigz quiet remove script stdexcludes stopwait tmpdir zstd")},
 	Settings: settings.Group{

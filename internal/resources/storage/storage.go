@@ -22,7 +22,7 @@ const storagesPath = proxmox.StoragesPath
 var storage = objects.Kind{
 	Name: "storage", Noun: "storage", ID: "{name}",
 	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. Destroying or replacing a " +
-		"storage deletes no volume and no backup, and an enabled storage is not deleted while a guest uses it. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
+		"storage deletes no volume and no backup, and an enabled storage keeps its name, location, nodes and content types while a guest or backup job needs them. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
 		"memberships. The plan warns of these effects, and names the options that a replacement drops because they are not configured. Deleting a `pbs` storage also **erases its " +
 		"encryption key**, so the provider rejects deleting a storage that has a key unless `allow_encryption_key_deletion` is set.",
 	List: storagesPath, Item: storagesPath + "/{storage}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest, Scopes: map[string]string{"storage": "name"},

@@ -75,26 +75,26 @@ func TestReplacementThatMakesSnapshotsUnusable(t *testing.T) {
 	for _, current := range []bool{true, false} {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			lab := objecttest.NewLab(t)
-			nas := func(server string, chains any) o {
-				return o{"name": "nas", "nfs": o{"server": server, "export": "/a", "snapshot_as_volume_chain": chains}}
+			nas := func(chains any) o {
+				return o{"name": "nas", "nfs": o{"server": "192.0.2.1", "export": "/a", "snapshot_as_volume_chain": chains}}
 			}
-			object := objecttest.Created(t, lab, "proxmox_storage", nas("192.0.2.1", current))
+			object := objecttest.Created(t, lab, "proxmox_storage", nas(current))
 			for _, vmid := range []int{101, 102} {
 				protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", vmid, byhand.Params{"scsi0": "nas:1,format=qcow2"}))
 			}
-			if failed := objecttest.PlanOf(t, lab, object, nas("192.0.2.1", !current)).Errors(); len(failed) > 0 {
+			if failed := objecttest.PlanOf(t, lab, object, nas(!current)).Errors(); len(failed) > 0 {
 				t.Errorf("no disk has a snapshot, but: %s", failed)
 			}
 
 			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/snapshot", byhand.Params{"snapname": "first"}))
 			remedy := fmt.Sprintf("Set snapshot_as_volume_chain = %t", current)
 			for _, other := range []any{!current, protocol.Unknown} {
-				objecttest.PlanOf(t, lab, object, nas("192.0.2.2", other)).Errors().Single(t, "would become unusable", "disks: nas:101/vm-101-disk-0.qcow2. ", remedy)
+				objecttest.PlanOf(t, lab, object, nas(other)).Errors().Single(t, "would become unusable", "disks: nas:101/vm-101-disk-0.qcow2. ", remedy)
 			}
-			if failed := object.Run(t, protocol.Step{Config: nas("192.0.2.2", current)}).Diagnostics().Errors(); len(failed) > 0 {
+			if failed := object.Run(t, protocol.Step{Config: nas(current), Replace: true}).Diagnostics().Errors(); len(failed) > 0 {
 				t.Fatal(failed)
 			}
-			objecttest.WantSettled(t, lab, object, nas("192.0.2.2", current))
+			objecttest.WantSettled(t, lab, object, nas(current))
 		})
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -186,8 +185,7 @@ func adoptCurrent(ctx context.Context, c *objects.Change, name string, current f
 
 var directoryPath = lazyregexp.New(`^/[-/a-zA-Z0-9_.@]+$`)
 
-// checkStorage rejects a new storage that PVE would reject, and warns of a change that hides
-// volumes from guests.
+// checkStorage rejects a new storage that PVE would reject, and warns of the consequences of an update.
 func checkStorage(ctx context.Context, c *objects.Change) {
 	warnOfKeptMount(ctx, c)
 	if !c.Plan.Exists() {
@@ -209,7 +207,6 @@ func checkStorage(ctx context.Context, c *objects.Change) {
 	checkBlockSize(ctx, c)
 	checkBaseIsFree(ctx, c)
 	if !isNew {
-		warnOfHiddenVolumes(ctx, c, name)
 		announceRetention(c, "storage "+c.State.Text("name"), "")
 		checkVolumeChainsOff(ctx, c)
 		checkKeyChange(ctx, c)
@@ -236,42 +233,12 @@ func checkBlockSize(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// locations are the attributes that PVE updates in place although they determine where the volumes
-// are.
-var locations = map[string][]string{"rbd": {"pool", "namespace"}, "cifs": {"folder"}, "cephfs": {"folder", "file_system"}}
-
-// dropsGuestContent reports whether new content types may leave out volumes of guests that the old ones allowed.
-func dropsGuestContent(before, after []string) bool {
-	ofFiles := []string{"iso", "vztmpl", "backup", "snippets", "import", "none"}
-	return len(before) == 0 || slices.ContainsFunc(before, func(each string) bool { return !slices.Contains(after, each) && !slices.Contains(ofFiles, each) })
-}
-
-// warnOfHiddenVolumes warns of the guests that an update cuts off from their volumes.
-func warnOfHiddenVolumes(ctx context.Context, c *objects.Change, name string) {
-	before, after := settings.Fields(c.State.Values[name]), settings.Fields(c.Plan.Values[name])
-	moved := slices.ContainsFunc(locations[name], func(key string) bool { return !settings.IsSame(before[key], after[key]) })
-	disabled := settings.IsFalse(c.Plan.Values["enabled"]) && !settings.IsFalse(c.State.Values["enabled"])
-	content, dropped := c.Plan.List("content"), inuse.RemovedNodes(c)
-	newContent := len(content) > 0 && !slices.Contains(content, "") && dropsGuestContent(c.State.List("content"), content)
-	hidesAll := moved || disabled
-	if !hidesAll && !newContent && dropped == nil {
-		return
-	}
-	guests := ownersOf(ctx, c, false, func(volume proxmox.Volume) bool {
-		guest, listed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
-		losesContent := newContent && !proxmox.AllowsContent(content, volume.Content)
-		losesNode := listed && dropped != nil && dropped(guest.Node)
-		return hidesAll || losesContent || losesNode
-	})
-	c.WarnOfUsers(guests, objects.Effect{
-		Summary: "Guests lose access to their volumes on a changed storage", Consequence: haveVolumesOn + c.State.Text("name"),
-		Remedy: "Move the volumes to another storage before you disable this one, or change its location, nodes or content types.",
-	})
-}
-
 var storageDeletion = objects.Deletion{
-	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Options: storageOptions,
-	Users: []objects.Use{{Find: ownersOfVolumes}, {Find: usersOfISOImages}, {Find: borrowersOfFiles}, {Find: aclEntriesOfStorage}, {Find: poolsOfStorage}, {Find: jobsOfStorage}, objects.GuardedByPVE(storagesOn)},
+	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Options: storageOptions, Loss: lossOfStorage,
+	Users: []objects.Use{
+		{Find: ownersOfVolumes, FollowsLoss: true}, {Find: usersOfISOImages, FollowsLoss: true}, {Find: borrowersOfFiles, FollowsLoss: true},
+		{Find: aclEntriesOfStorage}, {Find: poolsOfStorage}, {Find: jobsOfStorage, FollowsLoss: true}, objects.GuardedByPVE(storagesOn),
+	},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		warnOfErasedSecret(c)
 		warnOfErasedKey(ctx, c)

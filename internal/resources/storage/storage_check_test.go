@@ -66,17 +66,8 @@ func TestStorageDeletionWarnsOfDependents(t *testing.T) {
 
 	goes := []string{"101", "ann@pve has PVEDatastoreUser on /storage/nas", "pools: tenants"}
 	objecttest.PlanOf(t, lab, object, nil).WantContains(t, append(goes, "nightly", "Cannot delete storage nas")...)
-	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).Warnings().WantContains(t, append(goes, "on a replaced storage", "No volume is copied")...)
+	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"nfs": o{"server": "192.0.2.2", "export": "/a"}})).WantContains(t, append(goes, "Cannot change storage nas", "another location")...)
 	objecttest.PlanOf(t, lab, object, objecttest.With(config, o{"name": "filer"})).WantContains(t, append(goes, "nightly", "Cannot delete storage nas")...)
-
-	for _, change := range []o{{"enabled": false}, {"nodes": []any{"pve1"}}, {"content": []any{"backup"}}} {
-		objecttest.PlanOf(t, lab, object, objecttest.With(config, change)).Single(t, "on a changed storage", "101")
-	}
-	for _, change := range []o{{"nodes": []any{"pve2"}}, {"content": []any{"images"}}} {
-		if diagnostics := objecttest.PlanOf(t, lab, object, objecttest.With(config, change)); len(diagnostics) != 0 {
-			t.Errorf("%v: %s", change, diagnostics)
-		}
-	}
 }
 
 func TestStorageReplacementWarnsOfCredentials(t *testing.T) {
@@ -216,7 +207,7 @@ func TestStorageDeletionFindsGuestsThatNoListShows(t *testing.T) {
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 101, byhand.Params{"scsi0": "extra:1"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve2", 102, byhand.Params{"scsi0": "local-lvm:1"}))
 	protocol.Must(t, lab.Faults().NodeOffline("pve2"))
-	objecttest.PlanOf(t, lab, object, nil).Single(t, "check which guests use storage extra", "pve2")
+	objecttest.PlanOf(t, lab, object, nil).Single(t, "check which guests use volumes on storage extra", "pve2")
 
 	protocol.Must(t, lab.Faults().NodeOnline("pve2"))
 	lab.Faults().StorageAway("extra", true)

@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest/clienttest"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -99,7 +98,7 @@ func TestOwnerOfAVolumeIsLeftOutOnlyIfATwinExplainsIt(t *testing.T) {
 			c["/nodes/pve1/storage/tank/content"] = []clienttest.Entry{{"volid": fmt.Sprintf("tank:vm-%d-disk-9", test.owner), "vmid": test.owner, "content": "images"}}
 			change := changeOfTank(t, c, nil)
 			change.Rechecks = test.rechecks
-			owners := ownersOf(t.Context(), change, true, func(proxmox.Volume) bool { return true })
+			owners := ownersOf(t.Context(), change)
 			isStranded := slices.ContainsFunc(owners, func(owner objects.User) bool { return owner.Blocker != nil })
 			if (len(owners) == 1) != test.isNamed || isStranded || len(*change.Diags) != 0 {
 				t.Errorf("want the owner named: %t, got %v and %v", test.isNamed, owners, *change.Diags)

@@ -49,7 +49,7 @@ func usedVolumes(ctx context.Context, c *objects.Change) (_ []proxmox.Volume, un
 	name := c.State.Text("name")
 	if storageTypeOf(c.State) != "iscsi" {
 		listed, err := contentOf(ctx, c)
-		if c.Rechecks {
+		if c.Rechecks && c.Deletes {
 			rememberContent(c, listed)
 		}
 		return listed.ofGuests(), listed.unlistedOn, err

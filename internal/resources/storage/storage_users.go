@@ -9,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
-	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -20,86 +19,97 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
-const haveVolumesOn = "These guests have volumes on storage "
-
-// blocksDeletion reports whether guests keep a storage from being deleted. Disabling it gives their volumes up.
-func blocksDeletion(c *objects.Change) bool {
-	return !c.IsRecreated() && !settings.IsFalse(c.State.Values["enabled"])
-}
-
-const giveUpStorage = "To delete the storage anyway, apply enabled = false to it first."
-
-// ownersOfVolumes returns the guests with volumes on a storage that is deleted.
+// ownersOfVolumes returns the guests that lose their own volumes on a storage.
 func ownersOfVolumes(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
 	effect := objects.Effect{
-		Summary: "Guests cannot start or be destroyed without a deleted storage", Consequence: haveVolumesOn + c.State.Text("name"),
-		Remedy: "Move their volumes to another storage first.",
+		Summary: summaryOfLoss(c), Consequence: "These guests have volumes on storage " + c.State.Text("name"),
+		Remedy: "Move their volumes to another storage first. No data on the storage is deleted.",
 		IfBlocked: "Without it, they could neither start nor move their volumes, so move those to another storage in an earlier apply. " +
-			"A cloud-init drive moves with cloud_init.drive_storage. Unused volumes count too: move or delete those in Proxmox VE. " + giveUpStorage,
+			"A cloud-init drive moves with cloud_init.drive_storage. Unused volumes count too: move or delete those in Proxmox VE. " + howToGiveUp(c),
 	}
-	switch {
-	case c.IsRecreated():
-		effect.Summary = "Guests may not find their volumes on a replaced storage"
-		effect.Remedy = "Add a second storage and move the disks there first, unless the new storage has the volumes under the same names, " +
-			"as when only the server's address changes. No volume is copied."
-	case c.Plan.Exists():
-		effect.Remedy = "Proxmox VE cannot rename a storage. Add a second storage, and move their volumes there in an earlier apply."
+	if c.Plan.Exists() && c.Plan.Text("name") != c.State.Text("name") {
+		effect.Remedy = "Proxmox VE cannot rename a storage. Add a second storage, and move their volumes there in an earlier apply. No data on the storage is deleted."
 	}
-	effect.Remedy += " No data on the storage is deleted."
 	if storageTypeOf(c.State) == "iscsi" {
-		effect.IfBlocked = "Without it, they could not start. Remove their disks that have its LUNs. " + giveUpStorage
+		effect.IfBlocked = "Without it, they could not start. Remove their disks that have its LUNs. " + howToGiveUp(c)
 	}
-	return ownersOf(ctx, c, blocksDeletion(c), func(proxmox.Volume) bool { return true }), effect
+	if !c.Deletes && !takesVolumes(c.Loss()) { // A ZFS pool's deletion needs the list of each deleted storage.
+		return nil, effect
+	}
+	return ownersOf(ctx, c), effect
 }
 
-// usersOfISOImages returns the VMs that have an image or a seed of the storage in a drive. A VM could no longer delete its own seed.
+func takesVolumes(loss objects.Loss) bool {
+	return loss.TakesAnywhere("images") || loss.TakesAnywhere("rootdir")
+}
+
+func summaryOfLoss(c *objects.Change) string {
+	if c.Deletes && !c.IsRecreated() {
+		return "Guests cannot start or be destroyed without a deleted storage"
+	}
+	return "Guests lose access to their volumes on a changed storage"
+}
+
+// guestsWithFiles returns the guests of a use, which block the change unless the configuration gives them up.
+func guestsWithFiles(ctx context.Context, c *objects.Change, use inuse.GuestUse, files, advice string) ([]objects.User, objects.Effect) {
+	files += " on storage " + c.State.Text("name")
+	advice = "Without those, they could not start. " + advice
+	if keepsUsers(c) {
+		return use.Blockers(ctx, c, files, "They use "+files+". "+advice+" "+howToGiveUp(c))
+	}
+	return use.Find(ctx, c, summaryOfLoss(c), files, advice)
+}
+
+// usersOfISOImages returns the VMs that lose an image or a seed in a drive. A VM could no longer delete its own seed.
 func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	name := c.State.Text("name")
-	if found, _ := c.Current(ctx); !blocksDeletion(c) || !slices.Contains(strings.Split(found["content"], ","), "iso") { // The deletion reports an error.
+	if !losesFiles(ctx, c, "iso") {
 		return nil, objects.Effect{}
 	}
-	use := inuse.WithVolumes(name + ":iso/")
+	name := c.State.Text("name")
+	use := inuse.WithVolumes(name+isoDirectory).Losing(c.Loss(), "iso")
 	use.OnlyVMs = true
 	use.MustLeaveFirst = func(config *guestconfig.Config) bool {
 		marker, _ := config.Marker()
 		storages, _ := c.Client.View.Storages(ctx, config.Node) // A storage that cannot be read may be dead.
-		return bool(storages.Usable(name).Active) && slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool {
+		return !staysReachable(c) && bool(storages.Usable(name).Active) && slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool {
 			seed, isSeed := records.ParseSeed(drive.Volume)
 			return isSeed && seed.Storage == name && seed.UID == marker.UID
 		})
 	}
-	return use.Blockers(ctx, c, "ISO images on storage "+name, "Without its ISO images, they could not start. Eject those, and give a seed another seed.storage. "+giveUpStorage)
+	return guestsWithFiles(ctx, c, use, "ISO images", "Eject them, and give a seed another seed.storage.")
 }
 
-// borrowersOfFiles returns the guests that use a snippet of the storage, or a volume with another VMID in its name.
+const isoDirectory = ":iso/"
+
+// borrowersOfFiles returns the guests that lose a snippet of the storage, or a volume with another VMID in its name.
 func borrowersOfFiles(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	if !blocksDeletion(c) || !mayHaveBorrowedFiles(ctx, c) {
+	loss, name := c.Loss(), c.State.Text("name")
+	losesVolumes := takesVolumes(loss) && isEnabled(c.State) && mayHaveGuestVolumes(c)
+	if !losesVolumes && !losesFiles(ctx, c, "snippets") {
 		return nil, objects.Effect{}
 	}
-	name, use := c.State.Text("name"), volumeUse(c)
+	use := volumeUse(c)
 	isVolume := use.Refers
 	hasSnippet := func(value string) bool { return strings.Contains("="+value, "="+name+":snippets/") }
 	use.Refers = func(each run.Reference) bool {
-		return isVolume(each) || (each.Device == inuse.Snippets && hasSnippet(each.Name))
+		return (losesVolumes && isVolume(each)) || (each.Device == inuse.Snippets && loss.TakesAnywhere("snippets") && hasSnippet(each.Name))
 	}
 	use.Matches = func(config *guestconfig.Config) bool {
 		isBorrowed := func(volid string) bool {
 			return strings.HasPrefix(volid, name+":") && !codec.MayBelongTo(volid, config.VMID)
 		}
 		hasSnippets := hasSnippet(config.Current["cicustom"]) || hasSnippet(config.Current["hookscript"])
-		return hasSnippets || slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), isBorrowed)
+		hasVolumes := slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), isBorrowed)
+		return (hasSnippets && loss.TakesOn(config.Node, "snippets")) || (hasVolumes && losesItsVolumes(loss, config))
 	}
-	return use.Blockers(ctx, c, "storage "+name, "Without its snippets or volumes, they could not start. Take those out of their configurations in an earlier apply. "+giveUpStorage)
+	return guestsWithFiles(ctx, c, use, "snippets or the volumes of others", "Take them out of their configurations in an earlier apply.")
 }
 
-// hasGuestVolumes has, by storage, whether [ownersOf] has last found any. Each check of a deletion calls that first.
+// hasGuestVolumes has, by storage, whether [ownersOf] has last found any. Each check of the dependents calls that first.
 var hasGuestVolumes runfacts.Map[string, bool]
 
-// mayHaveBorrowedFiles saves reading all guests. The other checks of the deletion report the errors.
-func mayHaveBorrowedFiles(ctx context.Context, c *objects.Change) bool {
-	if found, _ := c.Current(ctx); slices.Contains(strings.Split(found["content"], ","), "snippets") {
-		return true
-	}
+// mayHaveGuestVolumes saves reading all guests.
+func mayHaveGuestVolumes(c *objects.Change) bool {
 	has, isListed := hasGuestVolumes.Get(c.Client.Facts, c.State.Text("name"))
 	return has || !isListed
 }
@@ -121,18 +131,6 @@ func poolsOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, obj
 		Consequence: "Proxmox VE removes storage " + name + " from these pools",
 		Remedy: "Add a new storage of the same name to them again, so that their users keep their access. " +
 			"A proxmox_pool_storage does that in the next apply, or in this one if its replace_triggered_by names the storage.",
-	}
-}
-
-func jobsOfStorage(ctx context.Context, c *objects.Change) ([]objects.User, objects.Effect) {
-	if c.IsRecreated() {
-		return nil, objects.Effect{}
-	}
-	name := c.State.Text("name")
-	jobs, err := inuse.NamesWhere(ctx, c.Client, "/cluster/backup", "id", func(job proxmox.Object) bool { return job["storage"] == name })
-	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which backup jobs use storage "+name, err)
-	return objects.Users("backup_job", "backup job", jobs), objects.Effect{
-		Summary: "Backup jobs fail without a deleted storage" + inuse.UnlessChanged, Consequence: "These jobs use storage " + name, Remedy: "Give them another storage.",
 	}
 }
 
@@ -164,27 +162,55 @@ func poolsWith(ctx context.Context, client *proxmox.Client, storage string) ([]s
 	return slices.DeleteFunc(pools, func(id string) bool { return id == "" }), err
 }
 
-// ownersOf returns the guests that own affected volumes on the storage. blocks is set if they keep it from being deleted.
-func ownersOf(ctx context.Context, c *objects.Change, blocks bool, affected func(proxmox.Volume) bool) []objects.User {
-	name := c.State.Text("name")
+// ownersOf returns the guests whose volumes the change takes.
+func ownersOf(ctx context.Context, c *objects.Change) []objects.User {
+	name, loss := c.State.Text("name"), c.Loss()
 	volumes, unlistedOn, err := usedVolumes(ctx, c)
+	if !takesVolumes(loss) {
+		return nil
+	}
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check whether guests have volumes on storage "+name, err)
 	hasGuestVolumes.Put(c.Client.Facts, name, len(volumes) > 0)
 	var guests []objects.User
 	twinned := c.Rechecks || (len(volumes) > 0 && hasTwin(ctx, c.Client, name)) // The apply may have deleted the twin.
 	for _, volume := range volumes {
-		if affected(volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
+		if isTaken(ctx, c, volume) && (!twinned || mayReferTo(ctx, c.Client, volume)) {
 			owner := ownerOf(volume)
-			if blocks {
+			if keepsUsers(c) {
 				owner.Blocker = blockerOf(ctx, c, volume)
 			}
 			guests = append(guests, owner)
 		}
 	}
-	if c.Deletes && err == nil && len(unlistedOn) > 0 && holdsGuestVolumes(ctx, c) {
-		guests = append(guests, guestsWithoutList(ctx, c, unlistedOn, blocks)...)
+	if err == nil && len(unlistedOn) > 0 && (offers(ctx, c, "images") || offers(ctx, c, "rootdir")) {
+		guests = append(guests, guestsWithoutList(ctx, c, unlistedOn)...)
 	}
 	return guests
+}
+
+// isTaken reports whether the owner of a volume loses it. Some storages list every volume with the same content type, so
+// the type of the owner decides.
+func isTaken(ctx context.Context, c *objects.Change, volume proxmox.Volume) bool {
+	if c.Loss().TakesEverywhere("") {
+		return true
+	}
+	owner, isListed, _ := c.Client.View.Guest(ctx, int(volume.VMID))
+	if !isListed {
+		return c.Loss().TakesEverywhere(volume.Content)
+	}
+	return c.Loss().TakesOn(owner.Node, contentFor(guestconfig.Kind(owner.Type)))
+}
+
+// contentFor returns the content type that the volumes of a type of guest need.
+func contentFor(kind guestconfig.Kind) string {
+	if kind == guestconfig.KindVM {
+		return "images"
+	}
+	return "rootdir"
+}
+
+func losesItsVolumes(loss objects.Loss, config *guestconfig.Config) bool {
+	return loss.TakesOn(config.Node, contentFor(config.Kind))
 }
 
 // ownerOf returns the guest that owns a volume. That of a proxmox_volume is its holder.
@@ -227,8 +253,14 @@ func mayReferTo(ctx context.Context, client *proxmox.Client, volume proxmox.Volu
 
 // volumeUse describes the guests with volumes on the storage. A guest gives up a LUN without its storage.
 func volumeUse(c *objects.Change) inuse.GuestUse {
-	use := inuse.WithVolumes(c.State.Text("name") + ":")
-	use.MustLeaveFirst = func(*guestconfig.Config) bool { return storageTypeOf(c.State) != "iscsi" }
+	name := c.State.Text("name")
+	use := inuse.WithVolumes(name + ":")
+	isOnStorage := use.Refers
+	use.Refers = func(each run.Reference) bool {
+		return isOnStorage(each) && !strings.HasPrefix(each.Name, name+isoDirectory)
+	}
+	use.IsOfNode = len(c.Loss().Nodes) > 0
+	use.MustLeaveFirst = func(*guestconfig.Config) bool { return storageTypeOf(c.State) != "iscsi" && !staysReachable(c) }
 	return use
 }
 
@@ -238,27 +270,17 @@ func blockerOf(ctx context.Context, c *objects.Change, volume proxmox.Volume) *o
 	if config == nil || !config.RefersTo(volume.VolID) {
 		return nil
 	}
-	return volumeUse(c).BlockerOf(config)
+	return volumeUse(c).Losing(c.Loss(), contentFor(config.Kind)).BlockerOf(config)
 }
 
-// holdsGuestVolumes reports whether the storage's content types allow the disks of VMs or the volumes of containers.
-func holdsGuestVolumes(ctx context.Context, c *objects.Change) bool {
-	found, _ := c.Current(ctx) // The deletion reports an error.
-	content := strings.Split(found["content"], ",")
-	return proxmox.AllowsContent(content, "images") || proxmox.AllowsContent(content, "rootdir")
-}
-
-// guestsWithoutList returns the guests on some nodes whose configurations refer to a volume on the storage.
-func guestsWithoutList(ctx context.Context, c *objects.Change, nodes []string, blocks bool) []objects.User {
+// guestsWithoutList returns the guests on some nodes whose configurations refer to a volume that the change takes.
+func guestsWithoutList(ctx context.Context, c *objects.Change, nodes []string) []objects.User {
 	name, use := c.State.Text("name"), volumeUse(c)
 	use.OnNode = func(node string) bool { return slices.Contains(nodes, node) }
 	use.Matches = func(config *guestconfig.Config) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), func(volid string) bool { return strings.HasPrefix(volid, name+":") })
+		isOnStorage := func(volid string) bool { return strings.HasPrefix(volid, name+":") }
+		return losesItsVolumes(c.Loss(), config) && slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), isOnStorage)
 	}
-	if blocks {
-		guests, _ := use.Blockers(ctx, c, "storage "+name, "")
-		return guests
-	}
-	guests, _ := use.Find(ctx, c, "", "storage "+name, "")
+	guests, _ := guestsWithFiles(ctx, c, use, "volumes", "")
 	return guests
 }

@@ -80,41 +80,13 @@ func TestCloneWithACopiedMarkerIsUnmanaged(t *testing.T) {
 	})
 }
 
-func TestStorageWithAManagedGuestsDiskIsReplacedButNotDeleted(t *testing.T) {
-	t.Parallel()
-	protocol.OnFakeClock(t, func(t *testing.T) {
-		lab := objecttest.GuestLab(t)
-		storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
-		lab.Manage(t, "proxmox_vm").Run(t, protocol.Step{Config: o{"name": "web", "power": "stopped", "disks": o{"scsi0": o{"storage": "extra", "size_gib": 1}}}})
-		objecttest.Post(t, lab, "/cluster/backup", byhand.Params{"id": "nightly", "schedule": "02:00", "storage": "extra", "all": 1})
-		storage.Run(t, protocol.Step{}).Diagnostics().Errors().Single(t, "Cannot delete storage extra", "20000")
-		objecttest.StoredObject(t, lab, "/storage/extra")
-		said := storage.Run(t, protocol.Step{Config: storageOfFiles.With(t, "dir.path", "/mnt/extra")}).Diagnostics()
-		if len(said.Errors()) != 0 || said.Contains("nightly") {
-			t.Error(said)
-		}
-	})
-}
-
-func TestStorageWithTheSeedOfAVMCanBeReplaced(t *testing.T) {
-	t.Parallel()
-	protocol.OnFakeClock(t, func(t *testing.T) {
-		lab, storage := storageWithASeed(t)
-		moved := protocol.Step{Config: storageOfFiles.With(t, "dir.path", "/mnt/extra")}
-		if failed := storage.Run(t, moved).Diagnostics().Errors(); len(failed) != 0 {
-			t.Error(failed)
-		}
-		objecttest.WantSettled(t, lab, storage, moved.Config)
-	})
-}
-
 func TestImageInAnUnmanagedVMBlocksAStorageDeletion(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
 	storage := objecttest.Created(t, lab, "proxmox_storage", storageOfFiles)
 	objecttest.Post(t, lab, "/nodes/pve1/storage/extra/download-url", byhand.Params{"content": "iso", "filename": "a.iso", "url": "https://images.example.com/a.iso"})
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"ide2": "extra:iso/a.iso,media=cdrom"}))
-	storage.Run(t, protocol.Step{}).Planning.Single(t, "ERROR", "Without its ISO images", "101")
+	storage.Run(t, protocol.Step{}).Planning.Single(t, "ERROR", "They use ISO images", "101")
 }
 
 func TestBorrowedFileBlocksAStorageDeletion(t *testing.T) {

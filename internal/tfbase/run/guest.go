@@ -11,7 +11,7 @@ import (
 // Guest is what a run does with the guest that has one VMID. The new guests whose VMID is unknown share the
 // record of VMID 0. What its fields point to must not be modified.
 type Guest struct {
-	// Fate has IsKept and IsDestroyed.
+	// Fate has IsKept, IsDestroyed, Outlook and IsApplied.
 	Fate
 	// IsNew is set if the run creates a guest with the VMID.
 	IsNew bool
@@ -37,9 +37,6 @@ type Guest struct {
 	Failover  *failover.Guest
 	Template  Template
 	Filtering Filtering
-	// Outlook is nil until the guest is planned. IsApplied is set once its update or destroy has ended, even with an error.
-	Outlook   *Outlook
-	IsApplied bool
 	// MayBeTainted is set from the guest's refresh until a plan gets its state, which that of a tainted guest never does.
 	MayBeTainted bool
 	// IsTreatedAsTainted is set once the plan of a new guest has taken it for its tainted predecessor.
@@ -49,8 +46,6 @@ type Guest struct {
 	// the new one. forTemplates is set if it belongs to the template range.
 	managed      *ManagedGuest
 	forTemplates bool
-	// objections are those of the deleted objects that the guest uses.
-	objections []Objection
 }
 
 // Name identifies a guest for the old guest that is kept until it is ready. A VMID would not do, because a new guest may

@@ -13,33 +13,43 @@ type Reference struct {
 	Device, Name string
 }
 
-// Tie is how one guest uses an object.
+// Tie is how one guest or backup job uses an object.
 type Tie struct {
 	References []Reference
 	// IsOfNode is set if the object belongs to the guest's node, so that a migration ends the use.
 	IsOfNode bool
+	// OnNodes is set if a job's use matters only on these nodes.
+	OnNodes []string
 }
 
-// Outlook is what the plan of an existing guest does to its references. The zero value keeps them all.
+// Outlook is what the plan of an existing guest or backup job does to its references. The zero value keeps them all.
 type Outlook struct {
 	IsDestroyed bool `json:",omitzero"`
 	// LeavesNode is set if the guest migrates, and MayLeaveNode if an unknown value decides that.
 	LeavesNode, MayLeaveNode bool `json:",omitzero"`
+	// OnlyOn is the node to which the plan restricts a job, or "".
+	OnlyOn string `json:",omitzero"`
 	// Dropped has the references that are neither in effect nor pending after the apply, and Undecided those that
 	// depend on an unknown value.
 	Dropped, Undecided []Reference `json:",omitzero"`
 }
 
-// Ends reports whether the guest is certain to stop using an object.
+// MayEndATie reports whether [Outlook.Ends] is true for any tie.
+func (o Outlook) MayEndATie() bool {
+	return o.IsDestroyed || o.LeavesNode || o.OnlyOn != "" || len(o.Dropped) > 0
+}
+
+// Ends reports whether the guest or job is certain to stop using an object.
 func (o Outlook) Ends(tie Tie) bool {
-	if o.IsDestroyed || (tie.IsOfNode && o.LeavesNode) {
+	avoidsNodes := o.OnlyOn != "" && len(tie.OnNodes) > 0 && !slices.Contains(tie.OnNodes, o.OnlyOn)
+	if o.IsDestroyed || avoidsNodes || (tie.IsOfNode && o.LeavesNode) {
 		return true
 	}
 	isKept := func(each Reference) bool { return !slices.Contains(o.Dropped, each) }
 	return len(tie.References) > 0 && !slices.ContainsFunc(tie.References, isKept)
 }
 
-// Keeps reports whether the guest is certain to go on using an object.
+// Keeps reports whether the guest or job is certain to go on using an object.
 func (o Outlook) Keeps(tie Tie) bool {
 	if o.Ends(tie) || (tie.IsOfNode && o.MayLeaveNode) {
 		return false
@@ -49,32 +59,43 @@ func (o Outlook) Keeps(tie Tie) bool {
 	})
 }
 
-// Objection is the error of a plan that deletes an object, for the case that a guest keeps its tie. The CLI plans object
-// and guest in either order, so each plan records its part, and the later one fails.
+// Objection is the error of a plan that takes an object, for the case that a guest or job keeps its tie. The CLI plans
+// the two in either order, so each plan records its part, and the later one fails.
 type Objection struct {
 	Tie    Tie
 	Report func(context.Context, *diag.Diagnostics)
 }
 
-// RecordOutlook sets [Guest.Outlook], and returns the objections that apply to it.
-func (r *Run) RecordOutlook(vmid int, outlook Outlook) []Objection {
-	before := r.change(vmid, func(g *Guest) { g.Outlook = &outlook })
+// changeFate changes the record of a resource, and returns what it was before.
+func (r *Run) changeFate(id ResourceID, change func(*Fate)) (before Fate) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before = *r.fate(id)
+	change(r.fate(id))
+	return before
+}
+
+// RecordOutlook sets [Fate.Outlook], and returns the objections that apply to it.
+func (r *Run) RecordOutlook(id ResourceID, outlook Outlook) []Objection {
+	before := r.changeFate(id, func(f *Fate) { f.Outlook = &outlook })
 	return slices.DeleteFunc(slices.Clone(before.objections), func(each Objection) bool { return !outlook.Keeps(each.Tie) })
 }
 
-// RecordObjection saves an objection for the plan of a guest, and reports whether an earlier plan of that guest keeps
-// the tie.
-func (r *Run) RecordObjection(vmid int, objection Objection) (isKept bool) {
-	before := r.change(vmid, func(g *Guest) { g.objections = append(g.objections, objection) })
+// RecordObjection saves an objection for the plan of a guest or job, and reports whether its earlier plan keeps the tie.
+func (r *Run) RecordObjection(id ResourceID, objection Objection) (isKept bool) {
+	before := r.changeFate(id, func(f *Fate) { f.objections = append(f.objections, objection) })
 	return before.Outlook != nil && before.Outlook.Keeps(objection.Tie)
 }
+
+// RecordApplied sets [Fate.IsApplied].
+func (r *Run) RecordApplied(id ResourceID) { r.changeFate(id, func(f *Fate) { f.IsApplied = true }) }
 
 // RecordWork records that the apply changes or destroys a guest, or the volume of a holder, until the context of the
 // CLI's call ends.
 func (r *Run) RecordWork(ctx context.Context, vmid int) {
 	r.working.Add(1)
 	context.AfterFunc(ctx, func() {
-		r.change(vmid, func(g *Guest) { g.IsApplied = true })
+		r.RecordApplied(GuestID(vmid))
 		r.working.Add(-1)
 	})
 }

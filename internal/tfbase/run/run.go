@@ -98,7 +98,17 @@ type Fate struct {
 	// IsKept is set if a guest stays, with or without an update. IsDestroyed is set if a resource is removed, and for a VM or
 	// container also if its changed configuration forces replacement.
 	IsKept, IsDestroyed bool
+	// Outlook is nil until a guest or backup job is planned. IsApplied is set once its update or destroy has ended, even
+	// with an error.
+	Outlook   *Outlook
+	IsApplied bool
+
+	// objections are those of the objects that the run takes from it.
+	objections []Objection
 }
+
+// Fate returns a copy of a resource's record.
+func (r *Run) Fate(id ResourceID) Fate { return r.changeFate(id, func(*Fate) {}) }
 
 // IsDestroyed returns [Fate.IsDestroyed] of any resource.
 func (r *Run) IsDestroyed(id ResourceID) bool {
