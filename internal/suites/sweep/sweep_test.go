@@ -126,7 +126,14 @@ func (w *world) adopt() {
 }
 
 func (s *sweep) revert(w *world) {
-	w.wantDone("the revert", w.apply("the revert", w.reverted), w.reverted, s.freshReverted)
+	config := w.reverted
+	run := w.apply("the revert", config)
+	// A guest that the user has asked to stop or start is not switched back unasked, and each plan says so.
+	if w.edited["power"] != config["power"] && run.Planning.Warnings().Contains("Set enforce_power = true") {
+		config = config.With(w.t, "enforce_power", true)
+		run = w.apply("the advised apply", config)
+	}
+	w.wantDone("the revert", run, config, s.freshReverted)
 	switch {
 	case !w.breaks && !w.creates && !w.destroys:
 		w.wantDone("the edit after the revert", w.apply("the edit after the revert", w.edited), w.edited, s.freshEdited)

@@ -82,6 +82,7 @@ func (w *world) disturb(f fault) (run *protocol.Saved, writes, tasks []string) {
 			protocol.Must(w.t, w.WriteVolume(v.Node, v.ID))
 		}
 	}
+	time.Sleep(time.Second) // The lists of tasks count in seconds.
 	w.start = w.look()
 	began, endTrouble := time.Now(), func() {}
 	if w.trouble != nil {
