@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -37,7 +38,7 @@ const (
 
 // limit is a row of [excuses].
 type limit struct {
-	// atMost is how often the fixed seeds may meet the limit.
+	// atMost is how many of the fixed seeds may fail without the excuse.
 	atMost int
 	// history passes with the excuse. Without it, the history fails with a kind that begins with failure.
 	failure string
@@ -46,13 +47,27 @@ type limit struct {
 
 func (e excuse) counter() string { return "excuses: " + string(e) }
 
-// accepts counts an excuse, and reports whether the judge may use it. Call it last, once its situation is certain.
+// accepts reports whether the judge may use an excuse. Call it last, once its situation is certain.
 func (w *world) accepts(e excuse) bool {
 	if _, isListed := excuses[e]; !isListed || e == w.history.Without {
 		return false
 	}
-	w.counts[e.counter()]++
+	if !slices.Contains(w.met, e) {
+		w.met = append(w.met, e)
+	}
 	return true
+}
+
+// countExcuses counts the excuses without which a history fails. Most situations of an excuse break no rule.
+func countExcuses(t *testing.T, r result, counted counts) {
+	t.Helper()
+	for _, e := range r.met {
+		r.history.Without = e
+		if failure := playAgain(t, r.history).failure; failure != nil {
+			t.Logf("the excuse %q suppresses the failure %q: %s", e, failure.kind, failure.detail)
+			counted[e.counter()]++
+		}
+	}
 }
 
 func TestEachExcuseIsNeeded(t *testing.T) {
@@ -75,7 +90,7 @@ func checkExcuseCounts(t *testing.T, counted counts) {
 	t.Helper()
 	for e, known := range excuses {
 		if got := counted[e.counter()]; got > known.atMost {
-			t.Errorf("the fixed seeds use the excuse %q %d times, want at most %d", e, got, known.atMost)
+			t.Errorf("%d fixed seeds need the excuse %q, want at most %d", got, e, known.atMost)
 		}
 	}
 }

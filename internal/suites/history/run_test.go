@@ -55,6 +55,7 @@ func TestHistories(t *testing.T) {
 			r := playSeed(t, seed, counted)
 			counted["histories"]++
 			if r.failure == nil {
+				countExcuses(t, r, counted)
 				if count == 1 {
 					t.Logf("%s\n%s", r.history.source("TestName"), strings.Join(r.diary, "\n"))
 				}

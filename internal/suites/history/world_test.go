@@ -73,6 +73,8 @@ type world struct {
 	// runs counts the calls of [world.take].
 	runs     int
 	refusals []forecastRun
+	// met has the excuses whose situations have occurred.
+	met []excuse
 	memory
 }
 
@@ -146,6 +148,7 @@ type result struct {
 	missed   []string
 	diary    []string
 	refusals []forecastRun
+	met      []excuse
 }
 
 // play runs the steps that next returns, and then converges and destroys.
@@ -173,7 +176,7 @@ func play(t *testing.T, h history, counted counts, next func(*world) (step, bool
 		}
 		protocol.Must(t, w.lab.Close())
 		time.Sleep(time.Hour) // Reads that outlive their callers end.
-		r = result{w.history, w.t.first, w.missed, w.t.diary, w.refusals}
+		r = result{w.history, w.t.first, w.missed, w.t.diary, w.refusals, w.met}
 	})
 	return r
 }
