@@ -28,7 +28,7 @@ func TestRecordDeletedLines(t *testing.T) {
 		t.Skip("run by `make add-release`, for a release that has scenarios")
 	}
 	e := &example{Name: "deleted lines"}
-	if (scenario{file: "deleted-lines.tf", holds: "earlier_uids.0=", begin: reinstallAndRecover}).record(t, e); !t.Failed() {
+	if (scenario{file: "deleted-lines.tf", holds: "restore_from=", begin: reinstallAndRecover}).record(t, e); !t.Failed() {
 		save(t, *recordName, deletedLinesFile, e)
 	}
 }
@@ -88,14 +88,14 @@ func TestAccDeletedLinesOfReleases(t *testing.T) {
 		acctest.OutputContains(t, s.apply(t), "Removed settings keep their present values")
 		acctest.EmptyPlan(t, s.workspace)
 
-		wantResultsOfDeletedLines(t, s, strings.Contains(recordsOf(t, s.example.State), "\ninherited="))
+		wantResultsOfDeletedLines(t, s, recordsOf(t, s.example.State))
 		if strings.Contains(recordsOf(t, readFile(t, filepath.Join(s.workspace.Dir(), "terraform.tfstate"))), "placeholder") {
 			t.Error("the state has the value of a deleted variable")
 		}
 	})
 }
 
-func wantResultsOfDeletedLines(t *testing.T, s *stage, hasRecords bool) {
+func wantResultsOfDeletedLines(t *testing.T, s *stage, records string) {
 	const firmware, untagged = "bios=ovmf scsihw=virtio-scsi-single", " net0=.*vmbr."
 	const uefi = firmware + " cpu=x86-64-v3 machine=q35"
 	wants := map[string]string{
@@ -114,7 +114,10 @@ func wantResultsOfDeletedLines(t *testing.T, s *stage, hasRecords bool) {
 		"lxc/20020":  "tags= env=A=1",
 		"lxc/20021":  "env=MODE=base",
 	}
-	if !hasRecords { // Only a record has what the first template or the pruned backup had.
+	if !strings.Contains(records, "earlier_uids.0=") { // A restore in place keeps the value from before the line.
+		wants["qemu/20008"] = uefi + " memory=4096"
+	}
+	if !strings.Contains(records, "\ninherited=") { // Only a record has what the first template or the pruned backup had.
 		wants["qemu/20005"], wants["qemu/20010"], wants["qemu/20012"] = untagged, firmware+" cpu="+untagged, firmware+" cpu="
 	}
 	for guest, want := range wants {

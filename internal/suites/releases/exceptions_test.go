@@ -21,8 +21,8 @@ var exceptions = map[string]string{
 	// Its output no longer has cloud_init_effective.
 	"7bb6825 configurations/deprecated-attributes.tf": "- cloud_init = {",
 	// The outputs show the version of the upgraded lab.
-	"de96b4b3 data-sources/proxmox_node/data-source.tf": `"9.3.1" You can apply this plan to save these new output values`,
-	"de96b4b3 resources/proxmox_connection/resource.tf": "without changing any real infrastructure",
+	"bf7e8249 data-sources/proxmox_node/data-source.tf": `"9.3.1" You can apply this plan to save these new output values`,
+	"bf7e8249 resources/proxmox_connection/resource.tf": "without changing any real infrastructure",
 	// Each lab generates other SSH host keys, which these outputs show.
 	"3128b596 first-fleet/main.tf":                            "~ known_hosts =",
 	"3128b596 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
@@ -40,6 +40,8 @@ var exceptions = map[string]string{
 	"fee506d5 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	"de96b4b3 first-fleet/main.tf":                            "~ known_hosts =",
 	"de96b4b3 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
+	"bf7e8249 first-fleet/main.tf":                            "~ known_hosts =",
+	"bf7e8249 data-sources/proxmox_guest_file/data-source.tf": "~ known_hosts =",
 	// One update guards a volume's holder against bulk start and bulk migrate.
 	"31ca24fe resources/proxmox_volume/resource.tf": "0 to add, 1 to change, 0 to destroy",
 	"31ca24fe rolling-update/main.tf":               "0 to add, 1 to change, 0 to destroy",

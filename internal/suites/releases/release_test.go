@@ -18,7 +18,7 @@ const (
 )
 
 // latest is the last release, of which a short run tests everything.
-const latest = "de96b4b3"
+const latest = "bf7e8249"
 
 func TestMain(m *testing.M) { acctest.Main(m) }
 
