@@ -65,7 +65,7 @@ func pollHA(ctx context.Context, c *proxmox.Client, patience time.Duration, read
 // the others wait without a lock.
 func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, target string, request codec.UPID) error {
 	source := guest
-	var ha haWatch
+	ha := haWatch{began: c.Clock.Now()}
 	arrive := func() (haProgress, error) {
 		s, err := c.Gate.Observe(ctx, guest)
 		if err != nil || s.Config() == nil {
@@ -82,7 +82,7 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	leaveState := func() (haProgress, error) {
 		status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
 		switch {
-		case apierrors.IsNotFound(err), err == nil && status.HA.State != proxmox.HAMigrate:
+		case apierrors.IsNotFound(err), err == nil && !isHAMoving(status.HA.State):
 			return haDone, nil
 		case err != nil:
 			return haWaiting, err
@@ -95,8 +95,10 @@ func awaitMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, targ
 	err := pollHA(ctx, c, proxmox.HARetryInterval, arrive, late)
 	for errors.Is(err, late) {
 		status, unread := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID)
-		if status.HA.State != proxmox.HAMigrate && !apierrors.IsNotFound(unread) {
-			return cmp.Or(lastFailure(ctx, c, source, migrationTasks, request.Start), late)
+		if !isHAMoving(status.HA.State) && !apierrors.IsNotFound(unread) {
+			if failure := lastFailure(ctx, c, source, migrationTasks, request.Start); failure != nil || !ha.mayAwaitManager(ctx, c) {
+				return cmp.Or(failure, late)
+			}
 		}
 		if err := ha.check(ctx, c, guest); err != nil {
 			return err
