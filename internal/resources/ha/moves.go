@@ -265,6 +265,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 		return
 	}
 	c.afterUpdates = true
+	c.rejectLateRelease(change.Diags)
 	if c.rejectOutages(ctx, change.Diags, "change"); !change.Diags.HasError() {
 		c.warnOfMoves(change.Diags, "saved", change.Client.View.Planned().HARuleChanges())
 		c.warnOfFailover(ctx, change.Diags)
