@@ -99,7 +99,7 @@ func (t *VolumeTracker) tryFree(ctx context.Context) error {
 // checkUnattached returns an error if another guest has attached one of the leftover volumes, as an operator may do
 // to rescue its data.
 func (t *VolumeTracker) checkUnattached(ctx context.Context, volids []string) error {
-	uses, err := t.c.View.ForeignUsesOf(ctx, t.guest.Node, t.guest.VMID, volids)
+	uses, err := t.c.View.ForeignUsesOf(t.c.View.ForDeletion(ctx), t.guest.Node, t.guest.VMID, volids)
 	if err != nil || len(uses) == 0 {
 		return err
 	}

@@ -102,9 +102,7 @@ func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scop
 	if params.Get(digestParam) == "" {
 		params.Del(digestParam)
 	}
-	if addsReference(params) {
-		defer s.c.View.forget(referencesKey(false), referencesKey(true))
-	}
+	defer s.c.View.forget(referencesKey(scope, false), referencesKey(scope, true))
 	return s.c.callInTurn(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
 }
 

@@ -122,25 +122,21 @@ func (s *FirewallService) Names(ctx context.Context, scope FirewallScope) ([]Fir
 // ReferencedBy returns, for each of a scope's names, the firewalls whose rules or IP sets refer to it. A
 // guest's names can be used only by that guest, and the cluster's by any firewall. PVE deletes a
 // name even if it is in use, after which those rules have no effect. A firewall that cannot be read
-// is assumed to refer to all names, unless it has vanished.
+// is assumed to refer to all names, unless it has vanished. A deletion calls [View.ForDeletion] first.
 func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope, names []FirewallName) (map[FirewallName][]string, error) {
-	scopes := map[FirewallScope]error{scope: nil}
+	scopes := []FirewallScope{scope}
 	if !scope.IsGuest() {
 		// The caller relies on an empty result. There is none while a node is offline, because that node's firewall cannot be read.
 		ctx = s.c.withQuorum(ctx)
 		var err error
-		if scopes, err = s.possibleUsers(ctx, names); err != nil {
+		if scopes, err = ReadFresh(ctx, s.c, "firewalls", s.scopes); err != nil {
 			return nil, err
 		}
 	}
 	var mu sync.Mutex
 	found := map[FirewallName][]string{}
-	readEach(slices.Collect(maps.Keys(scopes)), func(each FirewallScope) {
-		var used []FirewallName
-		err := scopes[each]
-		if err == nil {
-			used, err = s.namesUsed(ctx, each, names)
-		}
+	readEach(scopes, func(each FirewallScope) {
+		used, err := s.namesUsed(ctx, each, names)
 		if s.HasVanished(ctx, each, err) {
 			return
 		}

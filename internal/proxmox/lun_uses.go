@@ -18,7 +18,7 @@ type lunSurvey struct {
 	unreadOn []string
 }
 
-var lunSurveyKey = viewKey[lunSurvey]{viewID{what: "LUN uses", ttl: foreignUsesTTL}}
+var lunSurveyKey = viewKey[lunSurvey]{viewID{what: "LUN uses", ttl: foreignUsesTTL, showsUsers: true}}
 
 // LUNUses returns the slots of VMs that have a matching LUN or host device, or get it at their next start. All VMs
 // are read once for all callers, and those that cannot be read are omitted. Each use is then confirmed.

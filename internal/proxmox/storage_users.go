@@ -45,8 +45,7 @@ func IsUncheckedVMs(err error) bool {
 	return errors.As(err, &unasked)
 }
 
-// drivesTTL is how long a cached VM configuration is trusted to show that a volume is unused and
-// can be deleted.
+// drivesTTL is how long a cached VM configuration is trusted to show that a volume is unused.
 const drivesTTL = 5 * time.Second
 
 // VolumeUsers returns the sorted list of VMs whose current or pending configuration refers to a
@@ -54,8 +53,8 @@ const drivesTTL = 5 * time.Second
 // cannot read are omitted. If some VMs are unreachable, it returns the users that it found and an
 // [*UncheckedVMsError].
 //
-// Callers delete unused volumes, so the guest list is never cached. A VM's configuration is cached
-// for at most five seconds, so that deleting many volumes at once reads each VM only once. A VM is
+// The guest list is never cached. A VM's configuration is cached for at most five seconds, and a
+// deletion gets only what was read since its [View.ForDeletion]. A VM is
 // read again if it refers to the volume or is locked, and this client's own changes are seen
 // immediately. The VMs in except, such as the volume's owner, are not read.
 func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string, except ...int) ([]VolumeUser, error) {
@@ -126,7 +125,7 @@ func vmsThatReach(guests []Resource, node string, isShared bool) []Resource {
 }
 
 func snapshotsKey(node string, vmid int) viewKey[map[string][]string] {
-	return viewKey[map[string][]string]{viewID{what: "snapshots", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL}}
+	return viewKey[map[string][]string]{viewID{what: "snapshots", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL, showsUsers: true}}
 }
 
 // volumeSearch checks which VMs refer to a volume.
@@ -208,7 +207,7 @@ func (v *View) VMWithUID(ctx context.Context, uid string) (owner Guest, found bo
 }
 
 func drivesKey(node string, vmid int) viewKey[*guestconfig.Config] {
-	return viewKey[*guestconfig.Config]{viewID{what: "drives", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL}}
+	return viewKey[*guestconfig.Config]{viewID{what: "drives", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL, showsUsers: true}}
 }
 
 func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {

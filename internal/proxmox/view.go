@@ -43,6 +43,8 @@ type viewCache struct {
 	slowStorages map[string]time.Time
 	// members are the nodes in the latest resource list, or nil before the first.
 	members atomic.Pointer[nodeStatuses]
+	// begunReads counts the reads that have begun.
+	begunReads int
 }
 
 // viewKey is the key of a cached T. The type parameter prevents collisions with values of other
@@ -54,6 +56,8 @@ type viewKey[T any] struct{ place viewID }
 type viewID struct {
 	what, node, id string
 	ttl            time.Duration
+	// showsUsers is set for a value by which a deletion finds users: see [View.ForDeletion].
+	showsUsers bool
 }
 
 func (k viewKey[T]) of() viewID { return k.place }
@@ -65,6 +69,8 @@ type anyKey interface{ of() viewID }
 type viewEntry struct {
 	*sharedread.Read
 	start time.Time
+	// number orders the reads by their start. It is 0 until the read begins.
+	number int
 	// met is what the read demanded of its endpoint.
 	met wire.Need
 	// isOutdated is set if the value lacks changes to new guests, and no others: see [IgnoringNewGuests].
@@ -83,7 +89,7 @@ func (v *View) Guests(ctx context.Context) ([]Resource, error) {
 
 // Inventory returns the cluster's cached resource list.
 func (v *View) Inventory(ctx context.Context) (Inventory, error) {
-	return shared(ctx, v, viewKey[Inventory]{viewID{what: "guests"}}, v.c.inventory)
+	return shared(ctx, v, viewKey[Inventory]{viewID{what: "guests", showsUsers: true}}, v.c.inventory)
 }
 
 // Guest looks up a guest by VMID. A miss does not prove that it does not exist: see
@@ -217,7 +223,7 @@ func (v *View) GuestConfig(ctx context.Context, kind guestconfig.Kind, node stri
 }
 
 func configKey(kind guestconfig.Kind, node string, vmid int) viewKey[*guestconfig.Config] {
-	return viewKey[*guestconfig.Config]{viewID{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid)}}
+	return viewKey[*guestconfig.Config]{viewID{what: "config", node: node, id: string(kind) + "/" + strconv.Itoa(vmid), showsUsers: true}}
 }
 
 // CachedConfig is like [View.GuestConfig], but returns only a cached value and makes no call. Every refresh
@@ -369,9 +375,15 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	need := wire.NeedOf(ctx)
 	isCurrent := ok && entry.fresh(key, now) && entry.serves(ctx, now)
 	hasFailed := isCurrent && entry.Ended() && entry.Err != nil
-	if !isCurrent || hasFailed || entry.met < need {
+	isUsable := isCurrent && !hasFailed && entry.met >= need
+	if !isUsable || entry.isTooEarly(ctx, key) {
+		var after *sharedread.Read
+		if isUsable { // The deletions that arrive until it has ended share the next read.
+			after = entry.Read
+		}
 		v.sweep(now)
-		entry = &viewEntry{Read: sharedread.Begin(ctx, nil, load), start: now, met: need}
+		entry = &viewEntry{start: now, met: need}
+		beginRead(ctx, v, entry, after, load)
 		v.entries[key] = entry
 	}
 	v.mu.Unlock()

@@ -172,7 +172,7 @@ func (v *View) reaches(ctx context.Context, use ForeignUse, node string) bool {
 }
 
 func (v *View) surveyUses(ctx context.Context, node string) (useSurvey, error) {
-	key := viewKey[useSurvey]{viewID{what: "foreign uses", node: node, ttl: foreignUsesTTL}}
+	key := viewKey[useSurvey]{viewID{what: "foreign uses", node: node, ttl: foreignUsesTTL, showsUsers: true}}
 	return shared(ctx, v, key, func(ctx context.Context) (useSurvey, error) { return v.readUses(ctx, node) })
 }
 

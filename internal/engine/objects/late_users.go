@@ -109,6 +109,7 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 
 // findAgain returns the dependents that block the change now, and the names of the dependents that the plan did not find.
 func (d deletionCheck) findAgain(ctx context.Context, shown ShownUsers) (blocked Blocked, late []string) {
+	ctx = d.Client.View.ForDeletion(ctx)
 	blocked, d.afterwards = d.blocked(), nil
 	for _, use := range d.uses() {
 		users, effect := use.Find(ctx, d.Change)

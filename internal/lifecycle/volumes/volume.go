@@ -307,10 +307,11 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (err err
 			return err
 		}
 	}
+	deleting := c.View.ForDeletion(ctx)
 	for _, volid := range append(v.OldCopies(), v.ID()) {
 		each := v
 		each.Disk = codec.Disk{Volume: volid}
-		users, err := VolumeUsers(ctx, c, each)
+		users, err := VolumeUsers(deleting, c, each)
 		if err != nil {
 			return err
 		}

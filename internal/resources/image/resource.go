@@ -260,6 +260,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 // isUsed reports whether VMs have or may have an ISO image in a drive, and adds the error. Disk
 // images and templates are copied, so no guest refers to them afterwards.
 func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, diags *diag.Diagnostics) bool {
+	ctx = client.View.ForDeletion(ctx)
 	users, err := seedconfig.Users(ctx, client, node, volid)
 	if err != nil {
 		explain.AddError(diags, "delete "+volid, err)

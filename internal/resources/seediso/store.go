@@ -137,12 +137,14 @@ func (k imageStore) isOutOfReach(ctx context.Context, former image) bool {
 // or a snapshot that refers to it prevents the deletion.
 func (k imageStore) remove(ctx context.Context, data *tfbase.ProviderData, former image) {
 	action := "delete the seed " + former.VolID
+	ctx = k.client.View.ForDeletion(ctx)
 	users, err := k.users(ctx, former)
 	var blockers []objects.User
 	for _, user := range stayingUsers(ctx, data, former, users) {
 		blockers = append(blockers, objects.User{Blocker: blockerOf(user, former)})
 	}
 	if objects.AwaitBlockers(ctx, data, blockers) {
+		ctx = k.client.View.ForDeletion(ctx)
 		users, err = k.users(ctx, former)
 	}
 	if err != nil {

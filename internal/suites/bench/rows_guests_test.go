@@ -187,7 +187,7 @@ func fileRows() []row {
 			// Each volume has a holder. The holder's task allocates it, and the holder is read for the volume's name.
 			create:  calls{once: 8, each: 5, perTen: 1},
 			refresh: calls{once: 2, each: 1},
-			change:  calls{once: 4, each: 4, perGuest: scans}, destroy: calls{once: 4, each: 4, perGuest: scans},
+			change:  calls{once: 4, each: 4, perGuest: scans}, destroy: calls{once: 4, each: 4, perGuest: scans, rescans: 1},
 			list:       &calls{once: 2, each: 1},
 			exceptions: except{"change": {2.1, provesUnused}, "destroy": {2.4, searchesSnapshots}},
 		},
@@ -195,13 +195,13 @@ func fileRows() []row {
 			kind: "image", config: image,
 			// The upload's task. The name must be free before it, and the file there after it.
 			create:  calls{once: 6, each: 2, perTen: 2},
-			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans}, list: &listFiles,
+			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans, rescans: 2}, list: &listFiles,
 			sources: []use{{kind: "storage", only: o{"name": "seeds", "node": node, "content": "iso"}, fewest: calls{once: 2}}},
 		},
 		{
 			kind: "seed_iso", config: numbered(o{"storage": "seeds"}, "host_name", "seed-%d"),
 			create:  calls{once: 6, each: 2, perTen: 2},
-			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans}, list: &listFiles,
+			refresh: calls{once: 2}, destroy: calls{once: 2, each: 2, perTen: 2, perGuest: scans, rescans: 2}, list: &listFiles,
 		},
 	}
 }
@@ -232,7 +232,7 @@ func firewallRows() []row {
 			config:  func(_ *world, i int) o { return o{"scope": group(i), "foreign": true, "rules": firewallRules(5, 1000)} },
 			create:  calls{once: 4, each: 1 + 5 + 1}, // The group, its rules, and their order.
 			refresh: calls{once: 1, each: 1}, change: calls{once: 2, each: 3},
-			destroy: calls{once: 4, each: 1 + 5 + 1, perGuest: 1, perNode: 1},
+			destroy: calls{once: 4, each: 1 + 5 + 1, perGuest: 1, rescans: 1, perNode: 1},
 			list:    &calls{once: 7, each: 1, perNode: 2, perGuest: 5}, filter: o{"foreign": true},
 			exceptions: except{
 				"change": {1.8, sharesInTime}, "destroy": {2, provesEachRule},

@@ -78,13 +78,16 @@ type calls struct {
 	perTen int
 	// perGuest and perNode count everything in the cluster, also what the row does not manage.
 	perGuest, perNode int
+	// rescans is the part of perGuest that each further ten deletions repeat, because an earlier scan proves nothing for them.
+	rescans int
 }
 
 // scale is the size of a row, and of the cluster that it runs in.
 type scale struct{ size, guests, nodes int }
 
 func (c calls) at(s scale) int {
-	return c.once + c.each*s.size + c.perTen*((s.size+parallelism-1)/parallelism) + c.perGuest*s.guests + c.perNode*s.nodes
+	tens := (s.size + parallelism - 1) / parallelism
+	return c.once + c.each*s.size + c.perTen*tens + (c.perGuest+c.rescans*(tens-1))*s.guests + c.perNode*s.nodes
 }
 
 // session is what each provider process reads whatever it does: PVE's version, the cluster's name and quorum, its CA,

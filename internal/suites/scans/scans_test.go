@@ -59,7 +59,9 @@ func TestSeeds(t *testing.T) {
 		plan, apply := c.run(t, all, protocol.Delete, nil)
 		plan.wantAtMost(t, 1, guestList)
 		apply.wantAtMost(t, c.size/2, guestList) // A deletion needs a list that is newer than its start.
-		apply.wantAtMost(t, 2*c.guestsOn(t, "pve1"), vmConfig, snapshotList)
+		// It also needs a scan that is newer, which those share that wait at the same time.
+		scans := 2*c.waves() - 1
+		apply.wantAtMost(t, scans*2*c.guestsOn(t, "pve1"), vmConfig, snapshotList)
 	})
 }
 
