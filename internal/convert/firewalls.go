@@ -31,7 +31,7 @@ func (s scope) finishFirewall(res *resource, tree *node) []expr.Expr {
 	mayBeNewGroup := isGroup && s.module.state == nil
 	res.withoutImport = res.isOfGuests() || mayBeNewGroup || takesOver(func(name string) bool { return tree.find(name) != nil })
 	if tree.find("foreign") != nil && !isGroup && !res.withoutImport {
-		s.report.add(res.block.DefRange(), Differs, "the whole firewall is imported, so a destroy of this resource also removes what was added by hand")
+		s.report.add(res.block.DefRange(), Differs, "the firewall is imported, so a destroy of this resource leaves it as it is, until an apply has updated the resource")
 	}
 	if slices.Contains(kinds, "cluster") && tree.find("options") != nil {
 		s.report.add(res.block.DefRange(), Differs, "a change of the enabled firewall now fails, unless a rule or the IP set management allows the provider "+

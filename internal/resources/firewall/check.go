@@ -29,8 +29,12 @@ type check struct {
 	scope          proxmox.FirewallScope
 	want           ruleset
 	diags          *diag.Diagnostics
-	// sharesRules is set if the firewall already has rules, all of which are configured.
-	sharesRules bool
+	// findsOwnRules is set if the firewall already has rules, all of which are configured.
+	findsOwnRules bool
+	// hasOthers is set if the list has rules that the resource has not applied.
+	hasOthers bool
+	// sharedRules is that whole list, if those rules stay.
+	sharedRules []proxmox.FirewallRule
 }
 
 // run checks a plan that changes something.
@@ -51,6 +55,7 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	if data.Command.Destroys { // The CLI discards this plan, and an error would block the destroy.
 		return
 	}
+	c.order()
 	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
 	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
 	c.forwardInterfaces(ctx)
@@ -207,6 +212,7 @@ func (c *check) lockoutReason(ctx context.Context, planned definitions) (why str
 // anything is changed.
 func (j *job) checkLockout(ctx context.Context, planned, state model) bool {
 	c := check{client: j.client, planned: planned, state: state, scope: j.scope, want: j.want, diags: j.diags}
+	c.sharedRules = j.sharedRules()
 	why, err := c.lockoutReason(ctx, newDefinitions())
 	explain.AddError(j.diags, "check whether the cluster's firewall locks the provider out", err)
 	if why != "" {

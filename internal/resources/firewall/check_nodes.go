@@ -148,8 +148,8 @@ func (h hostRules) after(changes []check) hostRules {
 		if !isRead {
 			continue
 		}
-		if c.planned.managesAllRules() {
-			host.rules = c.want.rules
+		if c.planned.hasUntaggedRules() {
+			host.rules = c.resultingRules()
 		} else {
 			lists := c.possibleRules(host.rules)
 			host.rules = lists[len(lists)-1]

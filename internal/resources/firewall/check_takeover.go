@@ -22,7 +22,7 @@ func (c *check) secondOwner(ctx context.Context) {
 			found, undone = append(found, "is already enabled"), append(undone, "turns the firewall off for all nodes and guests")
 		}
 	}
-	if c.sharesRules {
+	if c.findsOwnRules {
 		found, undone = append(found, "already has rules of this configuration"), append(undone, "deletes the rules")
 	}
 	if len(found) > 0 {
@@ -41,7 +41,7 @@ func (c *check) takeover(ctx context.Context) {
 	}
 	t := takeover{client: c.client, scope: c.scope, planned: c.planned}
 	if before, _ := c.state.scope(ctx, c.diags); !c.state.ID.IsNull() && before.String() == c.scope.String() {
-		t.state = c.state
+		t.state, t.deletesOthers = c.state, c.hasOthers && c.planned.Ownership.ValueString() == ownsAll
 	}
 	parts := t.parts()
 	has, err := readParts(ctx, c.client, c.scope, parts)
@@ -49,7 +49,7 @@ func (c *check) takeover(ctx context.Context) {
 		return
 	}
 	lost := t.lost(parts, has)
-	c.sharesRules = len(has.rules) > 0 && !hasUnknown(c.planned.Rules) && !slices.ContainsFunc(lost, entry.isRule)
+	c.findsOwnRules = len(has.rules) > 0 && !hasUnknown(c.planned.Rules) && !slices.ContainsFunc(lost, entry.isRule)
 	switch {
 	case !t.isAllowed(ctx, parts, lost):
 		c.diags.AddError(takeoverSummary, t.refusal(lost))

@@ -40,7 +40,7 @@ func (c *check) defined() definitions {
 	d, was := newDefinitions(), c.state.ruleset()
 	if c.scope.Kind == proxmox.FirewallGroup {
 		if c.want.managed && c.planned.marker() == "" {
-			d.groups[c.scope.Group] = c.want.rules
+			d.groups[c.scope.Group] = c.resultingRules()
 		}
 		return d
 	}

@@ -1,7 +1,9 @@
 package firewall
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -74,4 +76,19 @@ func (m model) without(names []string) model {
 		m.Options = types.ObjectValueMust(optionTypes, values)
 	}
 	return m
+}
+
+// giveUpImported lets a destroy remove the imported parts that a written ownership covers: all, or the rules with the tag.
+func (j *job) giveUpImported() {
+	j.inherited = slices.DeleteFunc(j.inherited, func(name string) bool { return j.isExclusive || (name == "rules" && j.own != "") })
+}
+
+// warnOfImported names the imported parts that a destroy has left.
+func (j *job) warnOfImported() {
+	if len(j.inherited) == 0 {
+		return
+	}
+	j.diags.AddWarning("Imported firewall settings stay in effect",
+		fmt.Sprintf("This resource has imported these parts of the firewall of %s, and has never applied them: %s. "+
+			"Remove them in Proxmox VE if nobody needs them.", j.scope, strings.Join(j.inherited, ", ")))
 }

@@ -21,6 +21,10 @@ type job struct {
 	// guest is the owner of a guest firewall.
 	guest proxmox.Guest
 	own   marker
+	// isAround is set if the job has no marker, and leaves the rules alone that are in neither want nor was.
+	isAround bool
+	// predecessor is set for a create that replaces a resource which has shared its list.
+	predecessor *predecessor
 	// want is the desired state and was the previous one. Anything that is only in was is removed.
 	want, was ruleset
 	diags     *diag.Diagnostics
@@ -52,8 +56,9 @@ type job struct {
 	// inherited names the imported values that have not been configured since. Unlike a guest's
 	// inherited settings, they appear in plan and state.
 	inherited []string
-	// applied is [privateApplied].
-	applied *appliedRules
+	// shared is [privateShared], and isExclusive is [privateExclusive].
+	shared      *sharedList
+	isExclusive bool
 }
 
 // current is the firewall as read from PVE.
@@ -130,7 +135,7 @@ func (j *job) attempt(ctx context.Context) error {
 	if j.before == nil {
 		j.before = j.snapshot()
 	}
-	if err := sequence(ctx, j.keepUnplanned, j.checkTakeover, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {
+	if err := sequence(ctx, j.recordPredecessor, j.keepUnplanned, j.checkTakeover, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {
 		return err
 	}
 	j.unwritten = j.commentChanges()
@@ -208,13 +213,15 @@ func paused(rules []proxmox.FirewallRule, names map[string]bool) []proxmox.Firew
 
 // owned returns the rules in the list that belong to the resource.
 func (j *job) owned(list []proxmox.FirewallRule) []proxmox.FirewallRule {
-	var out []proxmox.FirewallRule
-	for _, rule := range list {
-		if j.own.has(rule) {
-			out = append(out, rule)
-		}
+	return selected(list, j.ownedAt(list), true)
+}
+
+// ownedAt returns [plan.Options.Owned] for a list.
+func (j *job) ownedAt(list []proxmox.FirewallRule) []bool {
+	if j.isAround {
+		return ownedByContent(list, j.was.rules, j.want.rules)
 	}
-	return out
+	return j.own.in(list)
 }
 
 // syncRules returns the work that turns the current rules into the wanted list. turn runs at the plan's
@@ -224,9 +231,11 @@ func (j *job) syncRules(wanted []proxmox.FirewallRule, o plan.Options, turn ...w
 		if !j.want.managed {
 			return sequence(ctx, turn...)
 		}
-		if j.own != "" {
-			o.Owned = j.own.has
+		list := j.cur.rules.Rules
+		o.Owned = j.ownedAt(list)
+		if whole, applies := j.predecessor.layout(wanted, selected(list, o.Owned, false)); applies {
+			wanted, o.Owned = whole, nil
 		}
-		return ruleWriter{j, plan.NewList(j.cur.rules.Rules)}.execute(ctx, plan.Rules(j.cur.rules.Rules, wanted, o), turn)
+		return ruleWriter{j, plan.NewList(list)}.execute(ctx, plan.Rules(list, wanted, o), turn)
 	}
 }

@@ -37,13 +37,29 @@ func (j *job) lateRules() []string {
 		shown[rule] = true
 	}
 	var late []string
+	isConcerned := j.concernedRules()
 	for position, rule := range j.cur.rules.Rules {
 		// A refresh may put a rule into the state in another form.
-		if j.own.has(rule) && !shown[rule] && !shown[normalizeRule(j.own.put(ruleModelOf(ruleValue(j.own.strip(rule))).rule()))] {
+		if (isConcerned == nil || isConcerned[position]) && !shown[rule] && !shown[normalizeRule(j.own.put(ruleModelOf(ruleValue(j.own.strip(rule))).rule()))] {
 			late = append(late, fmt.Sprintf("rule %d (%s)", position, summaryOf(rule)))
 		}
 	}
 	return late
+}
+
+// concernedRules is [job.ownedAt] for the current list. Before the job's first write of a shared list, it includes the
+// edits of the state's rules, which would otherwise stay beside them as somebody else's.
+func (j *job) concernedRules() []bool {
+	list := j.cur.rules.Rules
+	owned := j.ownedAt(list)
+	keepsRules := !j.destroying && slices.Equal(j.owned(list), j.want.rules)
+	if !j.isAround || j.changed || keepsRules {
+		return owned
+	}
+	for at, each := range attribute(list, j.was.rules, j.shared.others()).origins {
+		owned[at] = owned[at] || each.kind != theirs
+	}
+	return owned
 }
 
 func summaryOf(rule proxmox.FirewallRule) string {

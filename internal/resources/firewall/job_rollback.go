@@ -30,7 +30,7 @@ func (j *job) rollBack(ctx context.Context) {
 	if !j.changed {
 		return
 	}
-	ctx, cancel := objects.Undoing(ctx)
+	ctx, cancel := objects.Undoing(j.client.View.ForDeletion(ctx))
 	defer cancel()
 
 	isNewGroup := j.update == nil && j.createdGroup

@@ -26,10 +26,11 @@ func (j *job) keepUnplanned(ctx context.Context) error {
 	for i, rule := range has.rules {
 		has.rules[i].Enabled = rule.Enabled || j.pausedRules[rule]
 	}
-	if has.equal(j.want) {
+	drifted := j.isAround && !slices.Equal(selected(j.cur.rules.Rules, j.ownedAt(j.cur.rules.Rules), false), j.shared.others())
+	if has.equal(j.want) && !drifted {
 		return nil
 	}
-	drifted := keepUnchanged(j.want.aliases, j.was.aliases, has.aliases, sameText)
+	drifted = keepUnchanged(j.want.aliases, j.was.aliases, has.aliases, sameText) || drifted
 	drifted = keepUnchanged(j.want.sets, j.was.sets, has.sets, maps.Equal[members, members]) || drifted
 	keepUnchanged(j.want.comments, j.was.comments, has.comments, sameText)
 	for key, value := range j.want.options {

@@ -14,13 +14,15 @@ func TestEntriesAddedAfterThePlanAreNotDeleted(t *testing.T) {
 	t.Parallel()
 	before := of(20000, object{
 		"rules": []any{allow(object{"macro": "HTTPS"})}, "ip_sets": object{"blocked": []any{"10.0.0.1"}}, "aliases": object{"lan": "10.0.0.0/8"},
+		"ownership": "exclusive",
 	})
 	for name, after := range map[string]object{
 		"update": of(20000, object{
 			"rules":   []any{allow(object{"macro": "HTTPS"}), allow(object{"macro": "SSH"})},
 			"ip_sets": object{"blocked": []any{"10.0.0.1", "10.0.0.2"}}, "aliases": object{"lan": "10.2.0.0/16"},
+			"ownership": "exclusive",
 		}),
-		"removal": of(20000, object{"rules": []any{}}),
+		"removal": of(20000, object{"rules": []any{}, "ownership": "exclusive"}),
 		"destroy": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -36,9 +38,6 @@ func TestEntriesAddedAfterThePlanAreNotDeleted(t *testing.T) {
 			saved.Apply(t).Single(t, "changed since the plan", "rule 0 (in DROP from 10.0.0.8)", "10.0.0.9 in IP set blocked", "10.1.0.0/16 of alias lan")
 			wantRules(t, lab.Hand, at(20000), "in DROP 10.0.0.8", "in ACCEPT HTTPS")
 
-			if after != nil {
-				step.Config = after.With(t, "ownership", "exclusive")
-			}
 			if next := wall.Run(t, step); len(next.Diagnostics()) != 0 {
 				t.Errorf("the next plan shows the entries, but: %s", next.Diagnostics())
 			}
@@ -54,7 +53,10 @@ func TestRuleAddedToAGroupAfterThePlanIsNotDeleted(t *testing.T) {
 	apply(t, group, shares(object{"security_group": "web"}, object{"rules": []any{port("443", nil)}}))
 	destroy := group.Save(t, protocol.Step{})
 	byHand(t, lab.Hand, http.MethodPost, "/cluster/firewall/groups/web", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
-	destroy.Apply(t).Single(t, "changed since the plan", "in DROP from 10.0.0.8")
+	destroy.Apply(t).Warnings().Single(t, "it is not empty")
+	if left := namesOf(t, lab.Hand, "/cluster/firewall/groups/web", "source"); len(left) != 1 || left[0] != "10.0.0.8" {
+		t.Errorf("the group has rules for %q, want only the added one", left)
+	}
 }
 
 func TestRollbackKeepsARuleAddedMeanwhile(t *testing.T) {
@@ -75,7 +77,7 @@ func TestRollbackKeepsARuleAddedMeanwhile(t *testing.T) {
 	}()
 	said := firewall.Apply(t, of(20000, object{"rules": []any{}, "ip_sets": object{"new": []any{"192.0.2.1"}}}))
 	protocol.Must(t, <-added)
-	said.WantContains(t, "not now", "partly in effect")
+	said.Single(t, "not now")
 	wantRules(t, lab.Hand, at(20000), "in DROP")
 }
 

@@ -50,7 +50,7 @@ func (d definitions) blockReason(ctx context.Context, client *proxmox.Client, fr
 // clusterRules returns the rule lists that the cluster may have after the apply.
 func (c *check) clusterRules(ctx context.Context) ([][]proxmox.FirewallRule, error) {
 	if c.want.managed && c.planned.marker() == "" {
-		return [][]proxmox.FirewallRule{c.want.rules}, nil
+		return [][]proxmox.FirewallRule{c.resultingRules()}, nil
 	}
 	has, err := readNormalizedRules(ctx, c.client, c.scope)
 	return c.possibleRules(has.Rules), err
@@ -95,24 +95,34 @@ func (c *check) newBlockReason(ctx context.Context, planned definitions) (why st
 // steps, and so the positions of new rules among the others, depend on whether the firewall is
 // active by then.
 func (c *check) possibleRules(has []proxmox.FirewallRule) [][]proxmox.FirewallRule {
-	own := c.planned.marker()
-	if before := c.state.marker(); !c.state.Rules.IsNull() && before != own {
+	own, before := c.planned.marker(), c.state.marker()
+	owned := own.in(has)
+	switch {
+	case c.sharedRules != nil:
+		owned = ownedByContent(has, c.state.ruleset().rules, c.want.rules)
+	case !c.state.Rules.IsNull() && before != own:
 		// A different tag replaces the resource, so the rules with the old tag are removed first.
 		has = slices.DeleteFunc(slices.Clone(has), before.has)
+		owned = own.in(has)
 	}
 	if !c.want.managed {
 		return [][]proxmox.FirewallRule{has}
 	}
 	var lists [][]proxmox.FirewallRule
-	for _, o := range []plan.Options{{}, {Live: true, Exact: true}} {
-		o.Owned = own.has
-		list := plan.NewList(has)
-		for _, step := range plan.Rules(has, c.want.rules, o) {
-			list.Apply(step)
-		}
-		lists = append(lists, list.Rules())
+	for _, o := range writeModes {
+		o.Owned = owned
+		lists = append(lists, arranged(has, c.want.rules, o))
 	}
 	return lists
+}
+
+// resultingRules returns the wanted rules, among those of others if the list is known to have any.
+func (c *check) resultingRules() []proxmox.FirewallRule {
+	if c.sharedRules == nil || !c.want.managed {
+		return c.want.rules
+	}
+	lists := c.possibleRules(c.sharedRules)
+	return lists[len(lists)-1]
 }
 
 // rulesBlockReason is [definitions.rulesBlockReason] with only the resource's own definitions.

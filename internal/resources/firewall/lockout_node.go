@@ -22,11 +22,11 @@ func (c *check) nodeLockout(ctx context.Context, run *plannedDefinitions) {
 	if err != nil {
 		return
 	}
-	known := newDefinitions()
-	port := known.blockedPort(from, c.want.rules, actionAccept)
+	known, rules := newDefinitions(), c.resultingRules()
+	port := known.blockedPort(from, rules, actionAccept)
 	// The rules may name groups, sets and aliases. Those that cannot be read may block anything.
-	if planned, undecided := run.merged(); port != 0 && !undecided && planned.fill(ctx, c.client, c.want.rules) == nil {
-		known, port = planned, planned.blockedPort(from, c.want.rules, actionAccept)
+	if planned, undecided := run.merged(); port != 0 && !undecided && planned.fill(ctx, c.client, rules) == nil {
+		known, port = planned, planned.blockedPort(from, rules, actionAccept)
 	}
 	const remedy = "Add a rule before them that accepts this traffic. If something else keeps the node reachable, set accept_lockout_risk = true."
 	switch {

@@ -143,8 +143,14 @@ func (m model) marker() marker {
 	return marker(m.Tag.ValueString())
 }
 
-// managesAllRules reports whether the resource manages the whole list of rules, and not only those with its marker.
-func (m model) managesAllRules() bool { return !m.Rules.IsNull() && m.marker() == "" }
+// hasUntaggedRules reports whether the resource manages rules, and has no marker for them.
+func (m model) hasUntaggedRules() bool { return !m.Rules.IsNull() && m.marker() == "" }
+
+// unmarkedRules returns the normalized rules without the marker.
+func (m model) unmarkedRules() []proxmox.FirewallRule {
+	m.Tag = types.StringNull()
+	return m.ruleset().rules
+}
 
 // identifier returns the resource's ID, which is also its import ID.
 func (m model) identifier(scope proxmox.FirewallScope) string {

@@ -13,6 +13,7 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -36,32 +37,45 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	r.warnWithoutEffect(ctx, req.Config, d.diags)
 	guestReplaced := r.IsReplaced(d.guestID(ctx))
-	applied := loadApplied(ctx, req.Private, req.State, d.diags)
-	if !d.changes() && !guestReplaced && applied == nil {
+	shared := loadShared(ctx, req.Private, req.State, d.diags)
+	if !d.changes() && !guestReplaced && shared == nil {
 		resp.Plan.Raw = req.State.Raw
 		d.warnOfOpenRules(d.plan["rules"])
 		return
 	}
 	d.diags.Append(req.Config.Get(ctx, &d.wanted)...)
-	reapplies := guestReplaced
 	if d.state != nil {
 		d.diags.Append(req.State.Get(ctx, &d.before)...)
-		decided := decision{Inherited: d.wanted.unconfigured(privateInherited.Get(ctx, req.Private, d.diags))}
-		d.keepInherited(decided.Inherited)
-		if isInDestroy := r.Ready() && r.Data.Command.Destroys; !guestReplaced && !isInDestroy {
-			reapplies = d.adoptsAddedRules(applied)
-			decided.KeepsAddedRules = d.keepAddedRules(applied)
+	}
+	if guestReplaced || !d.wanted.Scope.Equal(d.before.Scope) { // The second plan of a replacement has no state either.
+		shared = nil
+	}
+	reapplies := guestReplaced
+	if d.state != nil {
+		d.wasExclusive = privateExclusive.Get(ctx, req.Private, d.diags)
+		decided := decision{Inherited: d.wanted.unconfigured(privateInherited.Get(ctx, req.Private, d.diags)), IsExclusive: d.wanted.Ownership.ValueString() == ownsAll}
+		if shared != nil && !decided.IsExclusive {
+			d.leaveOutOthers(ctx, shared)
+			reapplies = d.wanted.hasUntaggedRules() && !slices.Equal(d.wanted.ruleset().rules, d.before.ruleset().rules)
 		}
+		d.keepInherited(decided.Inherited)
 		tfbase.RecordDecision(ctx, resp.Private, decided, d.diags)
 	}
 	want := d.finalize(ctx)
+	if isInDestroy := r.Ready() && r.Data.Command.Destroys; d.mayShareRules() && !isInDestroy {
+		d.rejectDoubt(shared.attribution())
+	}
 	if d.diags.HasError() {
 		return
 	}
 	d.warnOfOpenRules(fields(req.Config.Raw)["rules"])
 	d.warnOfKeptRules()
 	if reapplies {
-		d.planReapply(req.Config.Raw)
+		d.planReapply(req.Config.Raw, req.State.Raw)
+	}
+	if !d.changes() {
+		resp.Plan.Raw = req.State.Raw
+		return
 	}
 	resp.Plan.Raw = tftypes.NewValue(req.Config.Raw.Type(), d.plan)
 	for _, name := range []string{"scope", "tag"} {
@@ -75,12 +89,15 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if !guestReplaced {
 		tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, d.diags)
 	}
-	if !d.changes() || !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {
+	if !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {
 		return
 	}
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags}
+	if c.hasOthers = shared != nil; d.mayShareRules() {
+		c.sharedRules = shared.seen()
+	}
 	c.run(ctx, r.Data, d.state == nil)
 	if d.state == nil {
 		r.planNextOwner(ctx, &c, req.Private)
@@ -91,8 +108,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 type decision struct {
 	// Inherited names the imported values that are still not configured.
 	Inherited []string `json:"inherited,omitempty"`
-	// KeepsAddedRules is set if the plan has the state's rules instead of the configured ones.
-	KeepsAddedRules bool `json:"keeps_added_rules,omitempty"`
+	// IsExclusive is set if the configuration has ownership = "exclusive", and not only the state.
+	IsExclusive bool `json:"exclusive,omitempty"`
 }
 
 // draft is a plan under construction. It starts as a copy of the configuration.
@@ -101,7 +118,9 @@ type draft struct {
 	plan, state map[string]tftypes.Value
 	// wanted is the configuration; before is the part of the state that the resource manages.
 	wanted, before model
-	diags          *diag.Diagnostics
+	// wasExclusive is [privateExclusive].
+	wasExclusive bool
+	diags        *diag.Diagnostics
 }
 
 // fields returns the attributes of an object, or nil if it is null or unknown.
@@ -116,6 +135,20 @@ func fields(object tftypes.Value) map[string]tftypes.Value {
 // changes reports whether the plan differs from the state.
 func (d *draft) changes() bool {
 	return d.state == nil || !maps.EqualFunc(d.plan, d.state, tftypes.Value.Equal)
+}
+
+// leaveOutOthers makes the draft compare the configuration with the resource's own rules, if the state has the whole list.
+func (d *draft) leaveOutOthers(ctx context.Context, shared *sharedList) {
+	d.before = shared.ownPart(d.before)
+	rules, err := d.before.Rules.ToTerraformValue(ctx)
+	explain.AddError(d.diags, "plan the firewall of "+d.before.ID.ValueString(), err)
+	d.state["rules"] = rules
+}
+
+// mayShareRules reports whether the plan is known to manage rules, without a consent to the deletion of others.
+func (d *draft) mayShareRules() bool {
+	ownership := d.wanted.Ownership
+	return !d.wanted.Rules.IsNull() && !ownership.IsUnknown() && ownership.ValueString() != ownsAll
 }
 
 // keepInherited keeps the imported values that have never been configured.
@@ -162,7 +195,7 @@ func (d *draft) finalize(ctx context.Context) ruleset {
 		}
 	}
 	// Earlier releases stored defaults for unconfigured attributes.
-	if d.plan["ownership"].IsNull() && d.before.Ownership.ValueString() == ownsAll {
+	if d.plan["ownership"].IsNull() && d.before.Ownership.ValueString() == ownsAll && !d.wasExclusive {
 		d.plan["ownership"] = d.state["ownership"]
 	}
 	if rules := d.plan["rules"]; !rules.IsNull() && rules.IsKnown() && d.isRespelled("rules", rules) {

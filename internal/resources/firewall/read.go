@@ -63,13 +63,14 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	if state.hasUntaggedRules() && !imported {
+		has.rules = j.observe(state, had.rules, has.rules)
+	}
 	if imported || len(j.kept) > 0 || !has.equal(had) {
 		state.refresh(had, has)
 		if imported {
 			state.trim()
 			j.inherited = state.filled()
-		} else {
-			j.recordApplied(had, has)
 		}
 		state.restoreNulls(before)
 		state.ID = types.StringValue(state.identifier(j.scope))
@@ -149,7 +150,11 @@ func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
 	if all {
 		has.comments = j.cur.allComments(setComments)
 	}
-	if j.scope.IsGuest() && !all && !has.equal(j.want) {
+	expected := j.want
+	if j.shared != nil {
+		expected.rules = j.shared.seen()
+	}
+	if j.scope.IsGuest() && !all && !has.equal(expected) {
 		// The firewall may belong to another guest now. If that cannot be determined here, the gate
 		// checks it later.
 		if err := j.verifyGuest(ctx); isGone(err) {

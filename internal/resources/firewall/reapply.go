@@ -23,11 +23,11 @@ func (d *draft) guestID(ctx context.Context) int {
 	return 0
 }
 
-// planReapply plans an update because the guest is being replaced, or added rules are adopted; see
+// planReapply plans an update because the guest is being replaced, or the rules of others in the state are adopted; see
 // [tfbase.Reapply]. If the plan already has a known change, the attribute stays null, which is valid
 // whatever the order of the apply.
-func (d *draft) planReapply(config tftypes.Value) {
-	if !d.changes() || !config.IsFullyKnown() {
+func (d *draft) planReapply(config, state tftypes.Value) {
+	if tftypes.NewValue(config.Type(), d.plan).Equal(state) || !config.IsFullyKnown() {
 		d.plan["reapply"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)
 	}
 }
@@ -55,5 +55,6 @@ func (j *job) followGuest(ctx context.Context, planned model) error {
 		return err
 	}
 	j.want, j.was, j.kept, j.update = planned.ruleset(), ruleset{}, nil, nil
+	j.isAround, j.shared = false, nil
 	return nil
 }

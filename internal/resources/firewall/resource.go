@@ -62,6 +62,8 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	defer cancel()
 
 	j.want, j.takeover = planned.ruleset(), &takeover{client: j.client, planned: planned}
+	j.isExclusive = planned.Ownership.ValueString() == ownsAll
+	j.followPredecessor(r.IsReplaced(j.scope.VMID))
 	if !j.checkLockout(ctx, planned, model{}) {
 		return
 	}
@@ -83,6 +85,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 		return
 	}
 	j.joinGroup()
+	j.recordShared(planned)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &planned)...)
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)
@@ -97,16 +100,14 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if j == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Update)
+	ctx, cancel := context.WithTimeout(j.client.View.ForDeletion(ctx), r.Data.Timeouts.Update)
 	defer cancel()
 
 	j.load(ctx, req.Private, req.State)
-	j.inherited = decided.Inherited
-	if !decided.KeepsAddedRules {
-		j.applied = nil
-	}
-	j.update = &update{planned: planned.without(j.inherited), state: state.without(j.inherited)}
+	j.inherited, j.isExclusive = decided.Inherited, decided.IsExclusive
+	j.update = &update{planned: planned.without(j.inherited), state: j.managedPart(state)}
 	j.want, j.was = j.update.planned.ruleset(), j.update.state.ruleset()
+	j.isAround = j.update.state.hasUntaggedRules() && !j.isExclusive
 	j.takeover = &takeover{client: j.client, planned: j.update.planned, state: j.update.state}
 	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, j.update.planned, j.update.state) {
 		return
@@ -123,12 +124,13 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()
+	j.recordShared(planned)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &planned)...)
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)
 }
 
-// Delete resets the parts of the firewall that the resource manages to PVE's defaults. If the guest
+// Delete removes what the resource has applied, and resets its options to PVE's defaults. If the guest
 // is gone, its firewall was deleted with it.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
@@ -136,16 +138,22 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	if j == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Data.Timeouts.Delete)
+	ctx, cancel := context.WithTimeout(j.client.View.ForDeletion(ctx), r.Data.Timeouts.Delete)
 	defer cancel()
 
 	j.load(ctx, req.Private, req.State)
-	j.was = state.ruleset()
+	j.giveUpImported()
+	state = j.managedPart(state)
+	j.was, j.isAround = state.ruleset(), state.hasUntaggedRules() && !j.isExclusive
 	j.want, j.destroying = ruleset{managed: j.was.managed}, true
 	err := j.verifyGuest(ctx)
 	if err == nil {
+		j.spareUnproven()
 		err = j.clear(ctx)
 		j.recordKept()
+	}
+	if err == nil {
+		j.warnOfImported()
 	}
 	if gone, unmanaged := classifyGone(err); gone || j.isGoneWithNode(ctx, err) {
 		if unmanaged {
@@ -206,7 +214,7 @@ func (j *job) load(ctx context.Context, from tfbase.PrivateReader, state tfsdk.S
 	j.createdGroup = privateCreatedGroup.Get(ctx, from, j.diags)
 	j.kept = privateKept.Get(ctx, from, j.diags)
 	j.inherited = privateInherited.Get(ctx, from, j.diags)
-	j.applied = loadApplied(ctx, from, state, j.diags)
+	j.shared, j.isExclusive = loadShared(ctx, from, state, j.diags), privateExclusive.Get(ctx, from, j.diags)
 }
 
 func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
@@ -216,7 +224,8 @@ func (j *job) save(ctx context.Context, to tfbase.PrivateWriter) {
 	privateCreatedGroup.Set(ctx, to, j.createdGroup, j.diags)
 	privateKept.Set(ctx, to, j.kept, j.diags)
 	privateInherited.Set(ctx, to, j.inherited, j.diags)
-	privateApplied.SetOrDrop(ctx, to, j.applied, j.diags)
+	privateShared.SetOrDrop(ctx, to, j.shared, j.diags)
+	privateExclusive.SetOrDrop(ctx, to, j.isExclusive, j.diags)
 	privateAdded.Drop(ctx, to, j.diags)
 }
 
@@ -243,7 +252,8 @@ func (j *job) clear(ctx context.Context) error {
 		}
 		if who := users[name]; len(who) > 0 {
 			j.keep(name, who)
-			return nil
+			j.cur.rules.Rules = j.shared.seen()
+			return j.recordPredecessor(ctx)
 		}
 	}
 	if err := j.run(ctx); err != nil || !j.createdGroup || joinedGroups.Has(j.client.Facts, j.scope.Group) {

@@ -129,6 +129,17 @@ func (m marker) has(r proxmox.FirewallRule) bool {
 	return m == "" || records.FirewallTag(m).IsIn(r.Comment)
 }
 
+// in reports for each rule of a list whether it carries the marker, or returns nil for an empty marker.
+func (m marker) in(list []proxmox.FirewallRule) (marked []bool) {
+	if m == "" {
+		return nil
+	}
+	for _, rule := range list {
+		marked = append(marked, m.has(rule))
+	}
+	return marked
+}
+
 // strip removes the marker from a rule.
 func (m marker) strip(r proxmox.FirewallRule) proxmox.FirewallRule {
 	if m != "" {

@@ -21,7 +21,7 @@ import (
 func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages the firewall of a guest, a node, a VNet or the cluster, or a security group: options, ordered rules, IP " +
-			"sets and aliases.\n\nThe resource manages the whole list of rules, unless `ownership` is `tagged`. It applies a change " +
+			"sets and aliases.\n\nThe resource manages its own rules around those of others, unless `ownership` is `exclusive`. It applies a change " +
 			"with the fewest calls, in an order that allows no traffic which neither the old nor the new list allows, unless an alias moves to an unrelated address in the same apply. " +
 			"Restrictions come first and relaxations last. In between, the resource adds rules from first to last and removes them from last to " +
 			"first. The firewall is enabled last and disabled first. If someone else changes the firewall meanwhile, the provider " +
@@ -43,8 +43,8 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 				Optional: true, Computed: true,
 				Validators: []validator.String{stringvalidator.OneOf(ownsAll, ownsTagged)},
 				MarkdownDescription: "Which rules this resource manages. `exclusive` manages the whole list of rules and removes all others. `tagged` manages only the rules whose comment ends with the `tag`, and leaves the " +
-					"others and their order unchanged. If omitted, the resource manages the whole list too, but the plan fails if it would delete rules, members of IP sets or addresses of aliases that " +
-					"existed before the resource managed them, and rules that somebody adds later stay. Only a written `exclusive` deletes those.",
+					"others and their order unchanged. If omitted, the resource manages the rules that it has applied, and those that somebody adds later stay. The plan then fails if it would delete " +
+					"rules, members of IP sets or addresses of aliases that existed before the resource managed them. Only a written `exclusive` deletes those.",
 			},
 			"tag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{nameLike("a tag")},
@@ -60,7 +60,7 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 			},
 			"rules": schema.ListNestedAttribute{
 				Optional: true, Computed: true, NestedObject: schema.NestedAttributeObject{Attributes: ruleAttributes()},
-				MarkdownDescription: "The rules, in order: the first that matches applies. If omitted, existing rules are left unchanged. An empty list removes them.",
+				MarkdownDescription: "The rules, in order: the first that matches applies. If omitted, existing rules are left unchanged. An empty list removes those that the resource manages.",
 			},
 			"ip_sets": schema.MapAttribute{
 				Optional: true, Computed: true, ElementType: membersType,

@@ -2,7 +2,6 @@ package firewall_test
 
 import (
 	"fmt"
-	"net/http"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -39,29 +38,33 @@ func TestCostOfSomeGroups(t *testing.T) {
 	})
 }
 
-// TestSharedScanFollowsTheRun destroys a group, whose scan the later destroys share, and then changes who uses the others.
-func TestSharedScanFollowsTheRun(t *testing.T) {
+// TestEarlierScanProvesNothing deletes one name, and then gives a guest a rule with the next, outside the run.
+func TestEarlierScanProvesNothing(t *testing.T) {
 	t.Parallel()
-	lab := newLab(t)
-	var groups []*protocol.Resource
-	for i := range 3 {
-		groups = append(groups, lab.Manage(t, "proxmox_firewall"))
-		apply(t, groups[i], groupOfFive(i))
+	for name, test := range map[string]struct {
+		config func(name string) object
+		rule   byhand.Params
+	}{
+		"group": {
+			func(name string) object { return shares(object{"security_group": name}, nil) }, byhand.Params{"type": "group", "action": "second"},
+		},
+		"IP set": {
+			func(name string) object { return ofCluster(object{"ip_sets": object{name: []any{}}}) }, byhand.Params{"type": "in", "action": "DROP", "source": "+second"},
+		},
+		"alias": {
+			func(name string) object { return ofCluster(object{"aliases": object{name: "10.0.0.1"}}) }, byhand.Params{"type": "in", "action": "DROP", "source": "second"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			lab := newLab(t)
+			createManagedVM(t, lab, 20000, filtered)
+			first, second := applied(t, lab, test.config("first")), applied(t, lab, test.config("second"))
+			apply(t, first, nil)
+			objecttest.Post(t, lab, at(20000)+"/rules", test.rule)
+			second.Apply(t, nil).Single(t, "it is in use", "20000")
+		})
 	}
-	createManagedVM(t, lab, 20000, filtered)
-	objecttest.Post(t, lab, clusterFirewall+"/rules", byhand.Params{"type": "group", "action": "g1"})
-	lab.NextRun(t)
-	apply(t, groups[0], nil)
-
-	objecttest.Call{Method: http.MethodDelete, Path: clusterFirewall + "/rules/0"}.Send(t, lab)
-	apply(t, groups[1], nil)
-
-	user := of(20000, object{"rules": []any{object{"direction": "group", "action": "g2"}}})
-	if failed := lab.Manage(t, "proxmox_firewall").Apply(t, user).Errors(); len(failed) > 0 {
-		t.Fatal(failed)
-	}
-	groups[2].Apply(t, nil).Single(t, "it is in use", "20000")
-	wantGroups(t, lab, "g2")
 }
 
 func TestIPSetsAreReadInParallel(t *testing.T) {

@@ -92,6 +92,8 @@ type takeover struct {
 	client         *proxmox.Client
 	scope          proxmox.FirewallScope
 	planned, state model
+	// deletesOthers is set if the resource has shared its list so far.
+	deletesOthers bool
 }
 
 // parts returns the planned values of what is taken over, as far as they are known. It is empty for a guest that this run
@@ -101,8 +103,11 @@ func (t takeover) parts() ruleset {
 		return ruleset{}
 	}
 	parts, was := t.planned.ruleset(), t.state.ruleset()
-	managedAllRules := was.managed && t.state.marker() == ""
-	if managedAllRules || !t.planned.managesAllRules() || t.planned.Rules.IsUnknown() {
+	hadList := t.state.hasUntaggedRules() && !t.deletesOthers
+	_, hasPredecessor := predecessors.Get(t.client.Facts, t.scope.String())
+	keepsSharing := hasPredecessor && t.planned.Ownership.IsNull()
+	listsRules := t.planned.hasUntaggedRules() && !t.planned.Rules.IsUnknown()
+	if hadList || keepsSharing || !listsRules {
 		parts.managed, parts.rules = false, nil
 	}
 	for prefix, sets := range map[string]types.Map{"": t.planned.IPSets, filterSet: t.planned.Spoofing} {

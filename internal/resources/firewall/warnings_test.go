@@ -104,13 +104,13 @@ func TestLockoutCheckReportsEachFailedRead(t *testing.T) {
 func TestAddedRuleWarningIsOnlyForAnExclusiveList(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
-	exclusive := ofCluster(object{"rules": []any{}})
+	untagged := ofCluster(object{"rules": []any{port("22", nil)}})
 	tagged := ofCluster(object{"rules": []any{}, "ownership": "tagged", "tag": "mine"})
-	all, some := applied(t, lab, exclusive), applied(t, lab, tagged)
+	all, some := applied(t, lab, untagged), applied(t, lab, tagged)
 	byHand(t, lab.Hand, http.MethodPost, clusterFirewall+"/rules", byhand.Params{"type": "in", "action": "DROP", "comment": "[terraform:mine]"})
 	all.Refresh(t)
 	planCases{
-		"exclusive":         {exclusive, addedRulesStay},
+		"untagged":          {untagged, ""},
 		"unknown rules":     {ofCluster(object{"rules": protocol.Unknown}), ""},
 		"no longer managed": {ofCluster(nil), "stay in effect"},
 	}.check(t, lab, all)

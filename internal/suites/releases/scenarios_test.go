@@ -346,7 +346,7 @@ func addRule(t *testing.T, s *stage) {
 }
 
 func keepAddedRule(t *testing.T, s *stage) {
-	acctest.OutputContains(t, s.apply(t), "Firewall rules that are not in the configuration stay in effect")
+	acctest.OutputContains(t, s.apply(t), "No changes")
 	if rules := read[[]struct{ DPort string }](t, s.Target, webRules); len(rules) != 2 {
 		t.Errorf("the rules are for the ports %v", rules)
 	}

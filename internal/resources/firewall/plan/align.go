@@ -6,6 +6,8 @@ type slot struct {
 	old, now, want *Rule
 	// index is the slot's position in the merged list.
 	index int
+	// isForeign is set for a rule that is not owned.
+	isForeign bool
 }
 
 // Alignment costs, in calls times scale. The remainder below scale favors pairing similar rules.
@@ -27,7 +29,7 @@ const (
 func merge(current, wanted []Rule, o Options) []*slot {
 	var owned []int
 	for i := range current {
-		if o.Owned == nil || o.Owned(current[i]) {
+		if o.Owned == nil || o.Owned[i] {
 			owned = append(owned, i)
 		}
 	}
@@ -73,8 +75,8 @@ func beginning(partner, owned []int) int {
 
 func currentSlot(current []Rule, i int, o Options) *slot {
 	s := &slot{old: &current[i], now: &current[i]}
-	if o.Owned != nil && !o.Owned(current[i]) {
-		s.want = s.old
+	if o.Owned != nil && !o.Owned[i] {
+		s.want, s.isForeign = s.old, true
 	}
 	return s
 }

@@ -56,9 +56,9 @@ type Options struct {
 	Exact bool
 	// Turn requests a Turn step, even if the plan has no other.
 	Turn bool
-	// Owned reports whether a rule may be changed; the others keep their places. If nil, all rules
-	// are owned.
-	Owned func(Rule) bool
+	// Owned reports for each current rule whether it may be changed; the others keep their places. If
+	// nil, all rules are owned.
+	Owned []bool
 }
 
 // Apply returns a copy of the list after a step.

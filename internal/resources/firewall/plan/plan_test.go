@@ -259,7 +259,10 @@ func TestUnownedRulesAreKept(t *testing.T) {
 			mixed = slices.Insert(mixed, r.IntN(len(mixed)+1), foreign)
 		}
 		final := mixed
-		options := plan.Options{Live: true, Owned: owned}
+		options := plan.Options{Live: true, Owned: []bool{}}
+		for _, rule := range mixed {
+			options.Owned = append(options.Owned, owned(rule))
+		}
 		steps := plan.Rules(mixed, after, options)
 		for _, step := range steps {
 			final = step.Apply(final)
