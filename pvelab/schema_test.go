@@ -9,9 +9,9 @@ import (
 
 func TestEveryEndpointIsInASchema(t *testing.T) {
 	t.Parallel()
-	s9, s8 := schemaOf(t, "9.2"), schemaOf(t, "8.4")
+	s93, s92, s8 := schemaOf(t, "9.3"), schemaOf(t, "9.2"), schemaOf(t, "8.4")
 	for _, e := range endpoints() {
-		if s9.Methods[e] == nil && s8.Methods[e] == nil {
+		if s93.Methods[e] == nil && s92.Methods[e] == nil && s8.Methods[e] == nil {
 			t.Errorf("%s is served, but PVE has no such method", e)
 		}
 	}

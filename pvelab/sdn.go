@@ -29,7 +29,7 @@ const (
 	dnsFile         = "sdn/dns.cfg"
 )
 
-var sdnFiles = []string{zonesFile, vnetsFile, subnetsFile, controllersFile, fabricsFile, fabricNodesFile}
+var sdnFiles = []string{zonesFile, vnetsFile, subnetsFile, controllersFile, fabricsFile, fabricNodesFile, prefixListsFile, routeMapsFile}
 
 func (l *Lab) routeSDN() {
 	l.handle("GET", sdnPath, sdnIndex)
@@ -41,6 +41,7 @@ func (l *Lab) routeSDN() {
 	l.serveSDN(sdnDNS())
 	l.routeSDNLock()
 	l.routeFabrics()
+	l.routeSDNFilters()
 	l.routeNodeSDN()
 }
 

@@ -85,7 +85,7 @@ const (
 	partialAliasUpdates = feature(pve93)
 	// canonicalRanges: the keys of a DHCP range are stored in alphabetical order.
 	canonicalRanges = feature(pve93)
-	// routeFilters are the prefix lists and route maps of the SDN, which the lab only names in the index.
+	// routeFilters are the prefix lists and route maps of the SDN.
 	routeFilters = feature(pve93)
 	// bulkActions are the endpoints under /cluster/bulk-action.
 	bulkActions = feature(pve91)

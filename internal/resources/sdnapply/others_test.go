@@ -38,7 +38,12 @@ const (
 
 func newWorkspace(t *testing.T) *workspace {
 	t.Helper()
-	w := &workspace{Lab: objecttest.NewLab(t), t: t}
+	return workspaceIn(t, objecttest.NewLab(t))
+}
+
+func workspaceIn(t *testing.T, lab *protocol.Lab) *workspace {
+	t.Helper()
+	w := &workspace{Lab: lab, t: t}
 	for kind := range strings.FieldsSeq("network_interface sdn_apply sdn_zone sdn_vnet sdn_subnet sdn_apply") {
 		w.resources = append(w.resources, w.Manage(t, "proxmox_"+kind))
 	}

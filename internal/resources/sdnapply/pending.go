@@ -66,7 +66,8 @@ func (s *stagedObjects) add(name string, object proxmox.Object) {
 	s.objects, s.changes = append(s.objects, name), append(s.changes, changesOf(name, object)...)
 }
 
-// pendingObjects reads the zones, VNets, subnets, controllers and fabrics.
+// pendingObjects reads every kind of object that PVE copies into the running configuration (compile_running_cfg in
+// PVE::Network::SDN): zones, VNets, subnets, controllers, fabrics with their nodes, prefix lists and route maps.
 func pendingObjects(ctx context.Context, client *proxmox.Client) (s stagedObjects, _ error) {
 	query := url.Values{"pending": {"1"}}
 	for _, list := range []struct {
@@ -97,15 +98,38 @@ func pendingObjects(ctx context.Context, client *proxmox.Client) (s stagedObject
 			}
 		}
 	}
-	err := s.addFabrics(ctx, client)
+	if version, err := client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) { // PVE 8 has none of the others.
+		return s, err
+	}
+	if err := s.addFabrics(ctx, client); err != nil {
+		return s, err
+	}
+	err := s.addRouteFilters(ctx, client)
 	return s, err
 }
 
-// addFabrics reads the fabrics and their nodes, which PVE 8 does not have.
-func (s *stagedObjects) addFabrics(ctx context.Context, client *proxmox.Client) error {
-	if version, err := client.Cluster.Version(ctx); err != nil || !version.AtLeast(9, 0) {
+// addRouteFilters reads the prefix lists and route maps. Both came with one update of pve-network, which the version of
+// PVE does not show.
+func (s *stagedObjects) addRouteFilters(ctx context.Context, client *proxmox.Client) error {
+	lists, err := client.Objects.Read(ctx, "/cluster/sdn/prefix-lists", nil, url.Values{"pending": {"1"}, "verbose": {"1"}})
+	if apierrors.IsNotImplemented(err) {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
+	for _, list := range lists {
+		s.add("SDN prefix list "+nameIn(list, "id"), list)
+	}
+	entries, err := client.Objects.Read(ctx, "/cluster/sdn/route-maps/entries", nil, url.Values{"pending": {"1"}})
+	for _, entry := range entries {
+		s.add("SDN route map entry "+nameIn(entry, "route-map-id")+"/"+nameIn(entry, "order"), entry)
+	}
+	return err
+}
+
+// addFabrics reads the fabrics and their nodes.
+func (s *stagedObjects) addFabrics(ctx context.Context, client *proxmox.Client) error {
 	fabrics, err := client.Objects.Read(ctx, "/cluster/sdn/fabrics/fabric", nil, url.Values{"pending": {"1"}})
 	if err != nil {
 		return err
@@ -143,7 +167,7 @@ func (s *stagedObjects) addNodes(ctx context.Context, client *proxmox.Client, fa
 	return err
 }
 
-// nameIn returns the name of a fabric or its node, which a new one has only among its pending keys.
+// nameIn returns the name of a fabric, a fabric's node or a route filter, which a new one has only among its pending keys.
 func nameIn(object proxmox.Object, key string) string {
 	if pending := proxmox.NestedObjects(object["pending"]); object[key] == "" && len(pending) > 0 {
 		return pending[0][key]
