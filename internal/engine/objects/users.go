@@ -133,6 +133,7 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 	// count, because it plans the dependents before this object, so the plan already knows which of them are destroyed.
 	isRemoval := !d.Plan.Exists() && !d.data.PlansDestroy(ctx)
 	blocked := d.blocked()
+	var warnings []warning
 	for _, use := range d.uses() {
 		users, effect := use.Find(ctx, d.Change)
 		d.users.Names = append(d.users.Names, namesOf(users)...)
@@ -149,8 +150,9 @@ func (d deletionCheck) checkUsers(ctx context.Context) {
 		if isReportable && precedesUsers {
 			continue
 		}
-		d.WarnOfUsers(slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil }), effect)
+		warnings = d.withWarning(warnings, slices.DeleteFunc(users, func(user User) bool { return user.Blocker != nil }), effect)
 	}
+	d.addWarnings(warnings)
 	blocked.judgeInPlan(ctx, d.data, d.Diags)
 }
 
@@ -177,13 +179,29 @@ func distinct(names []string) []string {
 // The CLI may plan a dependent only after the deleted object, so the warning can list dependents that the run also
 // changes or destroys.
 func (c *Change) WarnOfUsers(users []User, effect Effect) {
+	c.addWarnings(c.withWarning(nil, users, effect))
+}
+
+// withWarning adds the warning about some dependents to a list. It joins those with one summary, of which the CLI would
+// show only the first.
+func (c *Change) withWarning(warnings []warning, users []User, effect Effect) []warning {
 	staying := c.Staying(users)
 	if len(staying) == 0 {
-		return
+		return warnings
 	}
 	detail := strings.TrimSpace(effect.Consequence + ": " + JoinNames(staying) + ". " + effect.Remedy)
-	if c.Deletes {
-		detail += "\n\nIgnore those that this plan also changes or destroys."
+	if at := slices.IndexFunc(warnings, func(each warning) bool { return each.Summary == effect.Summary }); at >= 0 {
+		warnings[at].Detail += "\n\n" + detail
+		return warnings
 	}
-	c.Diags.AddWarning(effect.Summary, detail)
+	return append(warnings, warning{effect.Summary, detail})
+}
+
+func (c *Change) addWarnings(warnings []warning) {
+	for _, each := range warnings {
+		if c.Deletes {
+			each.Detail += "\n\nIgnore those that this plan also changes or destroys."
+		}
+		c.Diags.AddWarning(each.Summary, each.Detail)
+	}
 }

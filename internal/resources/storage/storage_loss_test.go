@@ -239,6 +239,15 @@ func TestDisablingAStorageNamesItsUsersAndAllowsTheChange(t *testing.T) {
 	})
 }
 
+func TestDisablingAStorageNamesAllGuestsInOneWarning(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		lab, storage, _ := storageUsers()["seed"].create(t)
+		protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"scsi0": "extra:1"}))
+		objecttest.PlanOf(t, lab, storage, wideStorage.With(t, "enabled", false)).Single(t, accessIsLost, "101", "20000")
+	})
+}
+
 func TestTaintedStorageKeepsItsLocationUnderAGuest(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {

@@ -75,6 +75,27 @@ func TestAccDestroyWithLiteralNames(t *testing.T) {
 	}
 }
 
+// TestAccNarrowedStorage has users that refer to the storage also after they have left it, so the CLI changes the storage first.
+func TestAccNarrowedStorage(t *testing.T) {
+	t.Parallel()
+	e := newEditor(t, "")
+	e.workspace.Setenv("TF_IN_AUTOMATION", "1")
+	storage := func(content string) string {
+		return block("storage", "sata", `name = "sata"`, `dir = { path = "/mnt/sata" }`, "content = "+content)
+	}
+	const on = `local.wide ? proxmox_storage.sata.name : "shared-nfs"`
+	users := vm("disks = { scsi1 = { storage = "+on+", size_gib = 1 } }") +
+		block("backup_job", "nightly", `id = "nightly"`, `schedule = "02:00"`, "storage = "+on, "guests = [proxmox_vm.user.vmid]")
+	e.settle(true, storage(`["images", "backup"]`), users)
+
+	for content, user := range map[string]string{`["images"]`: "backup job nightly", `["backup"]`: "(user)"} {
+		e.write(true, storage(content), users)
+		e.wantFailure([]string{"plan"}, "Cannot change storage sata", user)
+	}
+
+	e.settle(false, storage(`["iso"]`), users)
+}
+
 func TestAccReplacedSeedUnderItsVM(t *testing.T) {
 	t.Parallel()
 	e, p := newEditor(t, ""), pairs()["seed"]
