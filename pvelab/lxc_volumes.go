@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 
 	"terraform-provider-proxmox/pvelab/internal/guestconf"
 	"terraform-provider-proxmox/pvelab/internal/mkfs"
@@ -200,6 +201,9 @@ func (m *volumeMove) copy(t *task, g *guest) error {
 	err := t.step(func() (err error) {
 		if from, err = t.lab.volume(g.node, guestconf.ParseMount(g.conf[m.key]).Volume()); err != nil {
 			return err
+		}
+		if !from.storage.allows("rootdir") && !strings.Contains(from.volid, "subvol-") { // Only a subvolume is mounted without this check.
+			return fail("storage '%s' does not support containers", from.storageID)
 		}
 		to, err = t.lab.copyCTVolume(g.node, m.vmid, from, m.storage, t.logf)
 		return err

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // lossOfStorage returns what an update, or a replacement under the same name, takes from guests and backup jobs.
@@ -31,9 +32,10 @@ func isEnabled(d settings.Document) bool { return !settings.IsFalse(d.Values["en
 // keepsUsers reports whether guests and backup jobs block the change.
 func keepsUsers(c *objects.Change) bool { return isEnabled(c.State) && !c.Loss().IsAccepted }
 
-// staysReachable reports whether an update only removes content types. PVE then still moves and deletes their volumes.
-func staysReachable(c *objects.Change) bool {
-	return !c.Deletes && !c.Loss().TakesAnywhere("")
+// isReachableFor reports whether a guest can still move and delete its volumes after the change. A VM can if an update only
+// removes content types. PVE mounts a container's volume to move it, which needs its content type.
+func isReachableFor(c *objects.Change, guest *guestconfig.Config) bool {
+	return guest.Kind == guestconfig.KindVM && !c.Deletes && !c.Loss().TakesAnywhere("")
 }
 
 // howToGiveUp returns the way out of the error about a storage that is in use.

@@ -182,6 +182,11 @@ func TestUserThatLeavesDoesNotKeepTheStorage(t *testing.T) {
 			if lab.NextRun(t); each.isStorageFirst {
 				slices.Reverse(plans)
 			}
+			if each.isStorageFirst && u.kind == "container" { // PVE could not mount its volume for the move.
+				plans[0].Apply(t).Errors().Single(t, "it is in use", "two applies")
+				lab.NextRun(t)
+				plans = []*protocol.Saved{user.Save(t, each.step), storage.Save(t, narrows)}
+			}
 			for _, saved := range plans {
 				wantNoError(t, saved.Apply(t))
 			}

@@ -71,7 +71,7 @@ func usersOfISOImages(ctx context.Context, c *objects.Change) ([]objects.User, o
 	use.MustLeaveFirst = func(config *guestconfig.Config) bool {
 		marker, _ := config.Marker()
 		storages, _ := c.Client.View.Storages(ctx, config.Node) // A storage that cannot be read may be dead.
-		return !staysReachable(c) && bool(storages.Usable(name).Active) && slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool {
+		return !isReachableFor(c, config) && bool(storages.Usable(name).Active) && slices.ContainsFunc(slices.Collect(maps.Values(config.CDROMs())), func(drive codec.Disk) bool {
 			seed, isSeed := records.ParseSeed(drive.Volume)
 			return isSeed && seed.Storage == name && seed.UID == marker.UID
 		})
@@ -260,7 +260,9 @@ func volumeUse(c *objects.Change) inuse.GuestUse {
 		return isOnStorage(each) && !strings.HasPrefix(each.Name, name+isoDirectory)
 	}
 	use.IsOfNode = len(c.Loss().Nodes) > 0
-	use.MustLeaveFirst = func(*guestconfig.Config) bool { return storageTypeOf(c.State) != "iscsi" && !staysReachable(c) }
+	use.MustLeaveFirst = func(config *guestconfig.Config) bool {
+		return storageTypeOf(c.State) != "iscsi" && !isReachableFor(c, config)
+	}
 	return use
 }
 

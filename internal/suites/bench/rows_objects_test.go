@@ -198,10 +198,10 @@ func networkRows() []row {
 			exceptions: except{"create": {1.7, provesAbsence}},
 		}),
 		{
-			// The pending zones, VNets, controllers, fabrics and route filters, in the plan, before the apply and after it. Each node has pending
-			// changes of its own, reloads in a task, and reports the result.
+			// The pending zones, VNets, controllers, fabrics and prefix lists, in the plan, before the apply and after it. A lab
+			// without prefix lists has no route maps either. Each node has pending changes of its own, reloads in a task, and reports the result.
 			kind: "sdn_apply", sizedBy: entries, prepare: zones, config: set(o{"apply_waiting": true}),
-			refresh: calls{once: 4}, create: calls{once: 3*4 + 4 + lockout, perNode: 5},
+			refresh: calls{once: 5}, create: calls{once: 3*5 + 4 + lockout, perNode: 5},
 			exceptions: except{"plan": {2, checksNodes}, "destroy": {4.2, checksNodes}},
 		},
 	}

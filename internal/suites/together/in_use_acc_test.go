@@ -88,7 +88,7 @@ func TestAccNarrowedStorage(t *testing.T) {
 		block("backup_job", "nightly", `id = "nightly"`, `schedule = "02:00"`, "storage = "+on, "guests = [proxmox_vm.user.vmid]")
 	e.settle(true, storage(`["images", "backup"]`), users)
 
-	for content, user := range map[string]string{`["images"]`: "backup job nightly", `["backup"]`: "(user)"} {
+	for content, user := range map[string]string{`["images"]`: "backup job nightly", `["backup"]`: "removes images from its content"} {
 		e.write(true, storage(content), users)
 		e.wantFailure([]string{"plan"}, "Cannot change storage sata", user)
 	}
