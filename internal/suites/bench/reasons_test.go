@@ -12,6 +12,7 @@ const (
 // The reasons for the exceptions of firewalls and objects.
 const (
 	provesEachRule  = "Rules are addressed by position, and each write changes the digest that protects the next. PVE returns that digest only in a read."
+	scansInTurn     = "Each deleted rule needs a read for its digest. The groups' writes take turns, so their deletions begin one by one, and share little of a short scan."
 	noDigest        = "PVE has no digest for a node's interfaces, so only a read before and after each write shows an edit that somebody else makes meanwhile."
 	reloadsEach     = "Each interface has its own reload and checks, so that a failure reverts no other resource. proxmox_node_network reloads once."
 	checksNodes     = "Applying the SDN reloads every node, so each node's pending interfaces and zones are read. A destroy does so in its refresh, plan and apply."

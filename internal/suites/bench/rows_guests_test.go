@@ -235,7 +235,7 @@ func firewallRows() []row {
 			destroy: calls{once: 4, each: 1 + 5 + 1, perGuest: 1, rescans: 1, perNode: 1},
 			list:    &calls{once: 7, each: 1, perNode: 2, perGuest: 5}, filter: o{"foreign": true},
 			exceptions: except{
-				"change": {1.8, sharesInTime}, "destroy": {2, provesEachRule},
+				"change": {1.8, sharesInTime}, "destroy": {3, scansInTurn},
 			},
 		},
 		{

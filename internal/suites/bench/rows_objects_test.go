@@ -31,7 +31,7 @@ func destroyObjects(lists int) calls { return calls{once: 2*lists + quorum, each
 // destroyUnderGuests is for a type that PVE would delete under its guests. The plan and the apply each read all guests.
 func destroyUnderGuests(lists int) calls {
 	need := destroyObjects(lists + 1)
-	need.perGuest = 2
+	need.perGuest, need.rescans, need.perTen = 2, 1, 1
 	return need
 }
 
@@ -163,13 +163,13 @@ func networkRows() []row {
 		fromCourse(row{
 			// The zones. A VNet has its own list of subnets, and its own firewall.
 			kind: "sdn_vnet", edit: set(o{"alias": "Changed"}), config: func(_ *world, i int) o { return o{"name": fmt.Sprint("v", i+1), "tag": i + 2} },
-			refresh: oneList, create: createChecking(1), change: changeObjects, destroy: calls{once: 2 + quorum, each: 4, perGuest: 2}, list: &oneList,
+			refresh: oneList, create: createChecking(1), change: changeObjects, destroy: calls{once: 2 + quorum, each: 4, perGuest: 2, rescans: 1}, list: &oneList,
 			sources: plural("sdn_vnets", oneList),
 		}),
 		fromCourse(row{
 			// The VNets and zones. The apply of a destroy reads all guests, because any may have an address in the subnet.
 			kind: "sdn_subnet", edit: set(o{"dns_zone_prefix": "changed"}), config: numbered(o{"gateway": nil, "snat": nil, "dhcp_ranges": nil}, "cidr", "10.7.%d.0/24"),
-			refresh: calls{once: 2}, create: createChecking(2), change: changeObjects, destroy: calls{once: 2 + quorum, each: 2, perGuest: 1}, list: &calls{once: 2},
+			refresh: calls{once: 2}, create: createChecking(2), change: changeObjects, destroy: calls{once: 2 + quorum, each: 2, perGuest: 1, rescans: 1}, list: &calls{once: 2},
 			sources: plural("sdn_subnets", calls{once: 2}),
 		}),
 		fromCourse(row{
@@ -223,7 +223,7 @@ func storageRows() []row {
 			},
 			// The plan of a destroy and its apply each list the directory on all three nodes, and the backup jobs, pools and guests.
 			refresh: oneList, create: createChecking(1), change: changeObjects, list: &oneList,
-			destroy: calls{once: 2*3 + quorum, each: 2 + 2*3, perGuest: 2},
+			destroy: calls{once: 2*3 + quorum, each: 2 + 2*3, perGuest: 2, rescans: 1},
 		},
 		fromCourse(row{
 			// The storages, pools and guests.
