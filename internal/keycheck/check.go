@@ -175,14 +175,6 @@ func (c *checker) verdictOn(object hclsyntax.Expression, given advice) Verdict {
 	return Suspect
 }
 
-// verdictOnDecoy judges a decoy that is set. A comment cannot hide it, but keeps it from being an error.
-func (c *checker) verdictOnDecoy(object hclsyntax.Expression, at hcl.Range) Verdict {
-	if c.inResources[object] && !c.config.silenced[fileLine{at.Filename, at.Start.Line}] {
-		return Wrong
-	}
-	return Suspect
-}
-
 // report keeps one finding for a position. A key is only spare if it is so for all its readers.
 func (c *checker) report(at hcl.Range, f Finding) {
 	f.File, f.Line = at.Filename, at.Start.Line
@@ -232,7 +224,7 @@ func (c *checker) checkAttribute(value located, owner, name string, attribute At
 			case !literal:
 			case inner.Decoy != "" && isNull(entry.ValueExpr): // Generated configurations have null decoys.
 			case inner.Decoy != "":
-				c.report(entry.KeyExpr.Range(), Finding{Kind: SetsDecoy, Verdict: c.verdictOnDecoy(object, entry.KeyExpr.Range()), Message: path + "." + key + ": " + inner.Decoy})
+				c.report(entry.KeyExpr.Range(), Finding{Kind: SetsDecoy, Message: path + "." + key + ": " + inner.Decoy})
 			case known:
 				c.usedKeys[entry.KeyExpr.Range()] = true
 				c.checkAttribute(located{entry.ValueExpr, each.env}, path, key, inner)

@@ -194,11 +194,12 @@ func (s *setting) limit(diags *diag.Diagnostics) int {
 
 func (s *settings) defaults() tfbase.Defaults {
 	return tfbase.Defaults{
-		Node:    s.node.value,
-		Storage: s.storage.value,
-		Bridge:  s.bridge.value,
-		Pool:    s.pool.value,
-		Replace: s.replace.value,
+		Node:         s.node.value,
+		Storage:      s.storage.value,
+		Bridge:       s.bridge.value,
+		Pool:         s.pool.value,
+		Replace:      s.replace.value,
+		OnKeyRemoval: s.onKeyRemoval.value,
 	}
 }
 

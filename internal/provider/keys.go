@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/convert/renames"
 	"terraform-provider-proxmox/internal/keycheck"
 	"terraform-provider-proxmox/internal/server"
+	"terraform-provider-proxmox/internal/server/decoys"
 	"terraform-provider-proxmox/internal/server/replan"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -35,7 +36,11 @@ func (p *proxmoxProvider) reportKeys(ctx context.Context, req provider.Configure
 		check = root(checkKeysAttribute, checkKeysVariable, boolText(configured.ValueBoolPointer()))
 	}
 	fill(p.env, check)
-	if turnedOff := check.isSet() && !check.readBool(diags); turnedOff || p.moduleDir == "" {
+	if check.isSet() && !check.readBool(diags) {
+		decoys.Tolerate(ctx)
+		return
+	}
+	if p.moduleDir == "" {
 		return
 	}
 	findings, err := p.checkKeys(ctx, req.TerraformVersion)
@@ -51,7 +56,7 @@ func (p *proxmoxProvider) reportKeys(ctx context.Context, req provider.Configure
 			null = append(null, finding)
 		case finding.Verdict == keycheck.Wrong && handover.CommandOf(ctx).PlansChanges:
 			wrong = append(wrong, finding)
-		case finding.Kind == keycheck.Dropped && finding.Verdict != keycheck.Spare: // A decoy that is set has its own warning.
+		case finding.Kind == keycheck.Dropped && finding.Verdict != keycheck.Spare: // A decoy that is set has its own message.
 			suspect = append(suspect, finding)
 		}
 	}

@@ -47,11 +47,12 @@ type vmidRangeModel struct {
 }
 
 type defaultsModel struct {
-	Node    *string `tfsdk:"node"`
-	Storage *string `tfsdk:"storage"`
-	Bridge  *string `tfsdk:"bridge"`
-	Pool    *string `tfsdk:"pool"`
-	Replace *string `tfsdk:"replace"`
+	Node         *string `tfsdk:"node"`
+	Storage      *string `tfsdk:"storage"`
+	Bridge       *string `tfsdk:"bridge"`
+	Pool         *string `tfsdk:"pool"`
+	Replace      *string `tfsdk:"replace"`
+	OnKeyRemoval *string `tfsdk:"on_ssh_key_removal"`
 }
 
 type limitsModel struct {

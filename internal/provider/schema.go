@@ -51,6 +51,7 @@ func (p *proxmoxProvider) Schema(_ context.Context, _ provider.SchemaRequest, re
 			checkKeysAttribute: schema.BoolAttribute{
 				Optional: true,
 				MarkdownDescription: "Whether each plan and apply reads the configuration's files, and reports the unknown keys inside `{ }` that Terraform and OpenTofu drop. One that is written in a resource of a local module fails the plan. " +
+					"So does a [known misspelling](guides/switching.md#check-for-dropped-names) from any source, in an entry that is created or changed; with `false`, it only warns. " +
 					"Defaults to `true`. Environment: `PROXMOX_CHECK_KEYS`.",
 			},
 			"insecure": schema.BoolAttribute{
@@ -216,6 +217,11 @@ func defaultsAttribute() schema.Attribute {
 				MarkdownDescription: "Whether a new source replaces the VMs and containers that do not set `replace`, for modules that you cannot edit. " +
 					"With `auto`, it destroys them with all their disks. With `never`, they stay without a warning. " +
 					"It does not cover other edits, such as a new `vmid`, and has no environment variable.",
+			},
+			guestschema.OnKeyRemovalName: schema.StringAttribute{
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf(guestschema.OnKeyRemovalFail, guestschema.OnKeyRemovalWarn)},
+				MarkdownDescription: "Whether the removal of an SSH key that would still log in fails the plan (`fail`) or only warns (`warn`), " +
+					"for the VMs and containers that do not set `on_ssh_key_removal`. Defaults to `fail`, and has no environment variable.",
 			},
 		},
 	}

@@ -35,7 +35,7 @@ type settings struct {
 	headers, clientCertificateFile, clientCertificatePEM *setting
 	clientKeyFile, clientKeyPEM                          *setting
 	cluster, previousCluster, vmidRange, templateRange   *setting
-	node, storage, bridge, pool, replace                 *setting
+	node, storage, bridge, pool, replace, onKeyRemoval   *setting
 	reportInherited                                      *setting
 
 	limits                                  *setting
@@ -93,6 +93,7 @@ func newSettings(config model, env lookup) *settings {
 		bridge:            nested(defaults, "bridge", "PROXMOX_BRIDGE", config.Defaults.Bridge),
 		pool:              nested(defaults, "pool", "PROXMOX_POOL", config.Defaults.Pool),
 		replace:           nested(defaults, "replace", "", config.Defaults.Replace),
+		onKeyRemoval:      nested(defaults, "on_ssh_key_removal", "", config.Defaults.OnKeyRemoval),
 		reportInherited:   root("report_inherited_values", "PROXMOX_REPORT_INHERITED_VALUES", boolText(config.ReportInherited)),
 		limits:            root("limits", "", nil),
 		requests:          nested(limits, "requests", "PROXMOX_LIMIT_REQUESTS", numberText(config.Limits.Requests)),

@@ -72,6 +72,8 @@ type Defaults struct {
 	Pool    string
 	// Replace says whether a new source replaces a guest.
 	Replace string
+	// OnKeyRemoval says whether the removal of an SSH key that stays valid fails the plan.
+	OnKeyRemoval string
 	// ReportInherited makes guests also report the settings that they do not configure.
 	ReportInherited bool
 }

@@ -17,7 +17,7 @@ import (
 
 // Reverts warns of the surprising results of removing settings from the Terraform configuration, where the updated
 // guest differs from a new guest with the same configuration. It also warns of tags that the update deletes although
-// the diff does not show them.
+// the diff does not show them, and rejects a removed network device that would stay on another network.
 func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if !c.UpdatesInPlace() {
 		return
@@ -25,7 +25,7 @@ func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	warnOfKeptValues(c, f)
 	warnOfRevertedValues(c, f)
 	warnOfDeletedTags(c, f)
-	warnOfOtherNetworks(c, f)
+	rejectOtherNetworks(c, f)
 	guest := c.Kind.Describe(c.State)
 	for _, device := range c.Reverts().LostDevices {
 		if problem := device.Origin.Problem; problem != "" {
@@ -114,14 +114,19 @@ func warnOfRevertedValues(c *guestplan.Change, f *guestplan.Findings) {
 
 // mayCutOff reports whether a removed setting changes the guest's boot hardware or network. Two cases do not count: a
 // network device that stays in the guest although it was removed from the Terraform configuration, which has its own
-// warning, and a new guest that has not started yet.
+// error, and a new guest that has not started yet.
 func mayCutOff(c *guestplan.Change, r guestplan.Revert) bool {
-	isStillBeingCreated := c.Unfinished() && (c.IsAsCopied() || c.Kind.OnlyTemplates)
-	if isStillBeingCreated && !guests.WasSeenUp(c.State) {
+	if hasNotStarted(c) {
 		return false
 	}
 	isNetwork := c.Kind.Network.Has(r.Key) && !c.Stays(r.Key) && slices.Contains([]string{"bridge", "vlan", "trunks"}, r.Row.Name)
 	return r.Row.BootHardware || (isNetwork && !isInEffect(c, r))
+}
+
+// hasNotStarted reports whether a guest is still being created, and so ends like any new guest with its configuration.
+func hasNotStarted(c *guestplan.Change) bool {
+	isStillBeingCreated := c.Unfinished() && (c.IsAsCopied() || c.Kind.OnlyTemplates)
+	return isStillBeingCreated && !guests.WasSeenUp(c.State)
 }
 
 // isInEffect reports whether the guest already runs with the value that a removed setting returns to. That is so if the
@@ -133,12 +138,15 @@ func isInEffect(c *guestplan.Change, r guestplan.Revert) bool {
 	return isDefault || r.Result.Equal(r.Row.Predicted(current.Get(r.Key)))
 }
 
-// warnOfOtherNetworks warns of a network device that stays in the guest although it was removed from the Terraform
-// configuration, and names the network that the device joins. The diff shows the device as removed.
-func warnOfOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
+// rejectOtherNetworks rejects the removal of a network device from the Terraform configuration if the device would stay
+// in the guest, and reach what it has not reached before. The diff would show the device as removed.
+func rejectOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
+	if hasNotStarted(c) {
+		return
+	}
 	lost := map[string][]string{}
 	for _, r := range c.Reverts().Changed() {
-		if r.Group != c.Kind.Network || !c.Stays(r.Key) || r.Result.IsUnknown() {
+		if r.Group != c.Kind.Network || !c.Stays(r.Key) || r.Result.IsUnknown() || isInEffect(c, r) {
 			continue
 		}
 		switch name := r.Row.Name; {
@@ -148,6 +156,8 @@ func warnOfOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
 			lost[r.Key] = append(lost[r.Key], "It gets a VLAN tag.")
 		case name == "vlan":
 			lost[r.Key] = append(lost[r.Key], "It loses the VLAN tag "+r.Prior.String()+".")
+		case name == "trunks":
+			lost[r.Key] = append(lost[r.Key], "It gets other VLAN trunks.")
 		case name == "firewall" && settings.IsTrue(r.Prior):
 			lost[r.Key] = append(lost[r.Key], "The firewall no longer filters it.")
 		case name == "link_down" && settings.IsTrue(r.Prior):
@@ -161,9 +171,10 @@ func warnOfOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
 		} else {
 			network += " without a VLAN tag"
 		}
-		f.AddAttributeWarning(settings.At(c.Kind.Network.Name), fmt.Sprintf("A network device stays, and joins %s: %s of %s", network, slot, c.Kind.Describe(c.State)),
-			strings.TrimSpace(fmt.Sprintf("To keep %s as it is, keep its entry. To remove it, also list it in drop_inherited. It is the guest's only network device, so it returns to its inherited options. %s",
-				slot, strings.Join(lost[slot], " "))))
+		f.RejectLoss(c, settings.At(c.Kind.Network.Name), fmt.Sprintf("A deleted network device would stay, and join %s: %s of %s", network, slot, c.Kind.Describe(c.State)),
+			fmt.Sprintf("It is the guest's only network device, so it would return to its inherited options. %[2]s\n\n"+
+				"To disconnect it, keep its entry and set link_down = true. To remove it, also list %[1]q in drop_inherited. "+
+				"To join that network, keep an entry without options: network = { %[1]s = {} }.", slot, strings.Join(lost[slot], " ")))
 	}
 }
 

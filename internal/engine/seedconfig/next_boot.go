@@ -2,7 +2,6 @@ package seedconfig
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -11,7 +10,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -103,9 +101,9 @@ func (b NextBoot) warnOfRun(diags *diag.Diagnostics, holds predict.Fact, detail 
 // guest.
 func (b NextBoot) warnOfFormerLogin(diags *diag.Diagnostics) {
 	const guide = `"Revoke a key" in the guide "Cloud-init seeds"`
-	if b.onceOnly(b.Before).hasKeyBeyond(b.After) {
+	if len(b.onceOnly(b.Before).keysBeyond(b.After)) > 0 {
 		summary := "A removed SSH key stays valid in the guest"
-		if isPartlyUnknown(b.After.Keys) || b.After.hidesData {
+		if b.After.hidesKeys() {
 			summary = "An SSH key that an unknown value replaces may stay valid in the guest"
 		}
 		warn(diags, summary, b.At,
@@ -147,7 +145,7 @@ func (b NextBoot) loginAdditions() []string {
 		// The old user data and vendor data are not available, so their SSH keys may be the same as the new ones.
 		after.dataKeys = nil
 	}
-	addsKnownKey := b.Before.Keys != nil && after.hasKeyBeyond(b.Before)
+	addsKnownKey := b.Before.Keys != nil && len(after.keysBeyond(b.Before)) > 0
 	if addsKnownKey || isPartlyUnknown(after.Keys) {
 		parts = append(parts, "a new SSH key")
 	}
@@ -167,18 +165,4 @@ func (b NextBoot) onceOnly(login Login) Login {
 
 func isPartlyUnknown(value attr.Value) bool {
 	return !settings.IsNull(value) && !settings.IsFullyKnown(value)
-}
-
-// encodedKey matches a public SSH key without its type, options and comment.
-var encodedKey = lazyregexp.New(`\bAAAA[A-Za-z0-9+/]+`)
-
-// knownKeys returns the [encodedKey] of each SSH key that is known.
-func (l Login) knownKeys() []string {
-	return encodedKey.FindAllString(strings.Join(slices.Concat(settings.KeyList.Items(l.Keys), l.dataKeys), " "), -1)
-}
-
-// hasKeyBeyond reports whether l has an SSH key that is not among the known keys of other.
-func (l Login) hasKeyBeyond(other Login) bool {
-	known := other.knownKeys()
-	return slices.ContainsFunc(l.knownKeys(), func(key string) bool { return !slices.Contains(known, key) })
 }

@@ -72,7 +72,7 @@ func TestProperty(t *testing.T) {
 		t.Run(fmt.Sprintf("seed=%d", each), func(t *testing.T) {
 			random, guest := rand.New(rand.NewPCG(each, 0)), lab.Manage(t, "proxmox_container")
 			for _, what := range []string{"created", "changed"} {
-				config := placed(object{"node": "pve1", "power": "stopped", "root_volume": object{}})
+				config := placed(object{"node": "pve1", "power": "stopped", "root_volume": object{}, "on_ssh_key_removal": "warn"})
 				for _, name := range slices.Sorted(maps.Keys(spellings)) {
 					if all := spellings[name]; random.Float64() < 0.4 {
 						config[name] = all[random.IntN(len(all))]

@@ -23,7 +23,7 @@ func TestMisreadLoginIsReportedOnlyWhenItIsWritten(t *testing.T) {
 		{name: "a plain password", edit: block{"cloud_init.password_wo": "example"}, warns: keys, omits: hash},
 	})
 	mustRun(t, d.Resource, base).Planning.WantContains(t, keys)
-	d.checkEdits(t, base.With(t, "cloud_init.password_wo", yescrypt), []checkedEdit{
+	d.checkEdits(t, base.With(t, "cloud_init.password_wo", yescrypt).With(t, "on_ssh_key_removal", "warn"), []checkedEdit{
 		{name: "another key", edit: block{"cloud_init.ssh_keys": []any{vmKey(2) + ": laptop"}}, warns: keys, omits: hash},
 		{name: "a key without a colon", edit: block{"cloud_init.ssh_keys": []any{vmKey(2)}}, omits: keys},
 		{name: "another password", edit: block{"cloud_init.password_wo_version": 2}, rejects: hash, omits: keys},
@@ -56,7 +56,8 @@ func TestFirstSeedWarnsOfTheKeysThatTheDriveInstalled(t *testing.T) {
 	d := newCheckedVM(t, config(block{"cloud_init": block{"ssh_keys": []any{vmKey(1)}}}))
 	base, other := seeded(nil, nil), block{"seed.ssh_keys": []any{vmKey(2)}}
 	d.checkEdits(t, base, []checkedEdit{
-		{name: "another key", edit: other, warns: stays},
+		{name: "another key", edit: other, rejects: "A removed SSH key would still log in"},
+		{name: "an accepted removal", edit: block{"seed.ssh_keys": []any{vmKey(2)}, "on_ssh_key_removal": "warn"}, warns: stays},
 		{name: "the same key", edit: block{"seed.ssh_keys": []any{vmKey(1)}}, omits: stays},
 		{name: "the user data may have the key", omits: stays},
 	})

@@ -34,7 +34,7 @@ func TestPlanPredictsTheDevicesOfCloudInit(t *testing.T) {
 		block{"type": "nocloud", "ssh_keys": []any{}, "dns": block{"domain": "example.org"}, "interfaces": block{"net0": block{}}},
 		nil,
 	} {
-		d.wantPredicted(t, config(block{"cloud_init": cloudInit}), "devices")
+		d.wantPredicted(t, config(block{"cloud_init": cloudInit, "on_ssh_key_removal": "warn"}), "devices")
 	}
 }
 

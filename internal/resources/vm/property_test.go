@@ -101,7 +101,7 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 		// A new VM with the name of one that is refreshed but not yet planned counts as its replacement.
 		config["name"] = fmt.Sprintf("%s-%d", config["name"], seed)
 		block := object(config)
-		block["template"] = 9000
+		block["template"], block["on_ssh_key_removal"] = 9000, "warn"
 		if !r.Running {
 			block["power"] = "stopped"
 		}

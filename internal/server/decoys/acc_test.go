@@ -46,7 +46,14 @@ output "whole" { value = [proxmox_vm.web.network, proxmox_vm.web.reinstall, prox
 	acctest.OutputContains(t, output, "use protocol instead", "use destination_port instead")
 
 	write(`protocol = "tcp", destination_port = 22`)
+	if output, err = workspace.Apply(t.Context()); err == nil || len(target.Named(t, "acc-decoys")) != 0 {
+		t.Fatalf("a VM that lost its VLAN is created: %s", output)
+	}
+	acctest.OutputContains(t, output, rejected, "check_keys = false")
+
+	workspace.Setenv("PROXMOX_CHECK_KEYS", "false")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "An unsupported attribute has no effect")
+	workspace.Setenv("PROXMOX_CHECK_KEYS", "true")
 	acctest.EmptyPlan(t, workspace)
 	if output := acctest.MustRun(t, workspace, "plan", "-json"); !strings.Contains(output, "use vlan instead") || !strings.Contains(output, "use keep instead") {
 		t.Errorf("the next plan does not warn: %s", output)

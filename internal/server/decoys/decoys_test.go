@@ -18,7 +18,8 @@ type object = protocol.Object
 func newLab(t *testing.T) *protocol.Lab {
 	t.Helper()
 	lab := protocol.NewLab(t, provider.New("test")(), "full", object{
-		"vmid_range": object{"first": 20000, "last": 20099}, "defaults": object{"node": "pve1", "storage": "local-lvm", "bridge": "vmbr0"},
+		"vmid_range": object{"first": 20000, "last": 20099}, "template_range": object{"first": 9100, "last": 9109},
+		"defaults": object{"node": "pve1", "storage": "local-lvm", "bridge": "vmbr0"},
 	})
 	lab.AddDecoys(t)
 	return lab
@@ -89,6 +90,7 @@ func TestLostConditionIsAnError(t *testing.T) {
 			}
 		}
 	}
+	checkKeys(t, lab, false)
 	for effect, rule := range map[string]object{
 		"loses no condition": {"dest": ""}, "protocol is in effect": {"proto": "udp", "protocol": "tcp"}, "The rule is enabled": {"enable": "0"},
 	} {
@@ -103,6 +105,7 @@ func TestLostConditionIsAnError(t *testing.T) {
 func TestDecoyHasNoEffect(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
+	checkKeys(t, lab, false)
 	plain := object{"name": "web", "template": 9000, "power": "stopped", "network": object{"net0": object{"bridge": "vmbr0"}}}
 	config := plain.With(t, `network["net0"].vlan_id`, "20")
 	vm := lab.Manage(t, "proxmox_vm")

@@ -61,8 +61,11 @@ func (o *object) usesInOne(at *tftypes.AttributePath, label string, value rawval
 // has an action.
 func (d decoy) lacksAttribute() bool { return d.instead == "action" }
 
+// losesValue reports whether the use has a value, which nothing else gives to the attribute that it resembles.
+func (u use) losesValue() bool { return !u.superseded && !u.value.IsEmpty() }
+
 // losesCondition reports whether a rule would match more than its configuration says.
-func (u use) losesCondition() bool { return u.condition && !u.superseded && !u.value.IsEmpty() }
+func (u use) losesCondition() bool { return u.condition && u.losesValue() }
 
 // diagnostic reports the use. It does not quote the value, which may be sensitive.
 func (u use) diagnostic() *tfprotov6.Diagnostic {
@@ -79,6 +82,15 @@ func (u use) diagnostic() *tfprotov6.Diagnostic {
 	if u.losesCondition() {
 		found.Severity, found.Summary = tfprotov6.DiagnosticSeverityError, "Unsupported attribute in a firewall rule"
 	}
+	return found
+}
+
+// rejection is the error for a use in an entry that is created or changed.
+func (u use) rejection() *tfprotov6.Diagnostic {
+	found := u.diagnostic()
+	found.Severity, found.Summary = tfprotov6.DiagnosticSeverityError, "Unsupported attribute in a new or changed entry"
+	found.Detail += "\n\nRename the key where it is written, which may be a local value, a variable or a module, or set it to null. " +
+		"To accept it in a module that you cannot edit, set check_keys = false in the provider block."
 	return found
 }
 

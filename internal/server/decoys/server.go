@@ -3,7 +3,8 @@
 // a name only if the schema declares it.
 //
 // [Wrap] declares these names, reports them, and removes them from every request, so that no
-// resource knows them. It returns their values in plans and states, as the CLI requires.
+// resource knows them. It returns their values in plans and states, as the CLI requires. reject.go
+// decides which of them fail a plan.
 //
 //   - Symptom: an unknown key inside { } gets no error and has no effect.
 //   - Upstream: https://github.com/hashicorp/terraform/issues/33570
@@ -13,7 +14,9 @@ package decoys
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
@@ -24,6 +27,8 @@ type server struct {
 	rawvalue.Server
 	// schemas are needed only once a decoy is set.
 	schemas func() (*tfprotov6.GetProviderSchemaResponse, error)
+	// tolerates is set if a decoy fails no plan: see [Tolerate].
+	tolerates atomic.Bool
 }
 
 // Wrap returns a server whose resources have decoys.
@@ -93,7 +98,7 @@ func (s *server) ReadResource(ctx context.Context, req *tfprotov6.ReadResourceRe
 	return resp, err
 }
 
-// PlanResourceChange plans the configured decoys.
+// PlanResourceChange plans the configured decoys, or rejects them.
 func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	sent := *req
 	config, state := strip(req.TypeName, &sent.Config), strip(req.TypeName, &sent.PriorState)
@@ -106,7 +111,11 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	if config == nil && state == nil {
 		return resp, nil
 	}
-	resp.Diagnostics = append(resp.Diagnostics, resources[req.TypeName].report(config, true)...)
+	rejections, err := s.reject(ctx, req, resp.PlannedState.MsgPack)
+	if err != nil {
+		return nil, err
+	}
+	resp.Diagnostics = slices.Concat(resp.Diagnostics, resources[req.TypeName].report(config, true), rejections)
 	if req.PriorState != nil {
 		resp.PlannedState.MsgPack, err = s.keepUnchanged(req.TypeName, resp.PlannedState.MsgPack, req.PriorState.MsgPack)
 		resources[req.TypeName].leaveUndecided(req, resp)
@@ -145,14 +154,19 @@ func (s *server) keepUnchanged(resource string, planned, state rawvalue.Value) (
 // ApplyResourceChange stores the planned decoys.
 func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyResourceChangeRequest) (*tfprotov6.ApplyResourceChangeResponse, error) {
 	sent := *req
-	strip(req.TypeName, &sent.Config)
+	config := strip(req.TypeName, &sent.Config)
 	strip(req.TypeName, &sent.PriorState)
 	planned := strip(req.TypeName, &sent.PlannedState)
 	resp, err := s.Server.ApplyResourceChange(ctx, &sent)
-	if err == nil {
-		fill(req.TypeName, &resp.NewState, planned)
+	if err != nil || resources[req.TypeName] == nil {
+		return resp, err
 	}
-	return resp, err
+	fill(req.TypeName, &resp.NewState, planned)
+	hasAllDecoys := config == nil || rawvalue.Of(req.PriorState).IsNull()
+	if hasAllDecoys && !rawvalue.Of(resp.NewState).IsNull() {
+		resp.Private = withRecorded(resp.Private)
+	}
+	return resp, nil
 }
 
 // ImportResourceState adds null decoys.

@@ -10,7 +10,9 @@ import (
 // turns out the same or another one.
 func TestDecoyBesideAnUnknownValue(t *testing.T) {
 	t.Parallel()
-	vm := newLab(t).Manage(t, "proxmox_vm")
+	lab := newLab(t)
+	checkKeys(t, lab, false)
+	vm := lab.Manage(t, "proxmox_vm")
 	config := func(bridge string, vlan any) object {
 		return object{"name": "web", "template": 9000, "power": "stopped", "network": object{"net0": object{"bridge": bridge, "vlan_id": vlan}}}
 	}

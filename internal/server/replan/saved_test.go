@@ -81,6 +81,7 @@ func TestOtherSpellingBesideAnUnknownElementAppliesElsewhere(t *testing.T) {
 		return object{"direction": "in", "action": "DROP", "source": source, "enabled": enabled}
 	}
 	unknown, one, two := protocol.Unknown, sshKey+"l a", sshKey+"m b"
+	losesKeys := vm.With(t, "on_ssh_key_removal", "warn")
 	for name, each := range map[string]struct {
 		resource  string
 		config    object
@@ -91,8 +92,8 @@ func TestOtherSpellingBesideAnUnknownElementAppliesElsewhere(t *testing.T) {
 		"VM tags":        {"proxmox_vm", vm, "tags", list("Web", "db"), list("web", unknown), list("web", "db"), list("web", "new")},
 		"container tags": {"proxmox_container", container, "tags", list("web", "db"), list("WEB", unknown), list("WEB", "db"), list("WEB", "new")},
 		"template tags":  {"proxmox_template", template, "tags", list("web", "db"), list("WEB", unknown), list("WEB", "db"), list("WEB", "new")},
-		"SSH keys":       {"proxmox_vm", vm, "cloud_init.ssh_keys", list(one, two), list(one+"\n", unknown), list(one+"\n", two), list(one+"\n", two+"c")},
-		"a key file":     {"proxmox_vm", vm, "cloud_init.ssh_keys", list(one, two), list(unknown), list(one + "\n" + two), list(two)},
+		"SSH keys":       {"proxmox_vm", losesKeys, "cloud_init.ssh_keys", list(one, two), list(one+"\n", unknown), list(one+"\n", two), list(one+"\n", two+"c")},
+		"a key file":     {"proxmox_vm", losesKeys, "cloud_init.ssh_keys", list(one, two), list(unknown), list(one + "\n" + two), list(two)},
 		"privileges": {
 			"proxmox_role",
 			object{"name": "ops"},

@@ -103,7 +103,7 @@ const labSpeed = 400
 // worldBlock is the provider's configuration.
 var worldBlock = o{
 	"vmid_range": o{"first": 20000, "last": 20099}, "template_range": o{"first": 9100, "last": 9199},
-	"defaults": o{"node": "pve1", "bridge": "vmbr0"}, "fence_scope": o{"vmids": []any{110, 111}, "nodes": []any{"pve2", "pve3"}},
+	"defaults": o{"node": "pve1", "bridge": "vmbr0", "on_ssh_key_removal": "warn"}, "fence_scope": o{"vmids": []any{110, 111}, "nodes": []any{"pve2", "pve3"}},
 }
 
 func (s stand) newWorld(t *testing.T, in *subject, prepare ...setup) *world {

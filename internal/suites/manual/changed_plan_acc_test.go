@@ -29,6 +29,7 @@ resource "proxmox_vm" "app" {
     ssh_keys   = [%[2]q]
     interfaces = { net0 = { ipv4 = { address = "192.0.2.7/24" } } }
   }
+  on_ssh_key_removal = "warn"
 }
 resource "proxmox_vm" "seeded" {
   name     = "seeded"

@@ -224,6 +224,9 @@ func TestSwitchDoesNotWarnOfUnchangedKeys(t *testing.T) {
 	container, _ := lab.Move(t, "proxmox_lxc", "proxmox_container", `{"id": "pve1/lxc/20000", "hostname": "web"}`)
 	for i, end := range []string{"3", "4"} {
 		config := object{"hostname": "web", "template": osTemplate, "ssh_keys": []any{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJmQ3w5nVb0c1m0Yx8n1m2m3n4o5p6q7r8s9t0u1v2w" + end}}
+		if i > 0 {
+			config["on_ssh_key_removal"] = "warn"
+		}
 		if said := settle(t, container, config, protocol.Update); said.Contains("Changing ssh_keys") != (i == 1) {
 			t.Errorf("plan %d says: %s", i, said)
 		}

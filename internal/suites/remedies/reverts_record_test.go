@@ -131,7 +131,7 @@ func TestALineThatRepeatsAnImportedValueUnsetsIt(t *testing.T) {
 	imported := do(stopped, applied("startup.order", 3, "memory.mib", 4096), reimported, omit("template"), applied("tags", list{"web"}))
 	story(t, vm, imported, omit("startup"), planSays(resets), ends, stores("startup", ""), reverts(set("startup.order", 5), announces()))
 	story(t, vm, imported, applied("memory.mib", 8192), omit("memory"), announces(), ends, stores("memory", "4096"))
-	story(t, vm, stopped, apply, reimported, omit("template"), applied("tags", list{"web"}), reverts(set("network.net0.vlan", 20)))
+	story(t, vm, stopped, apply, reimported, omit("template"), applied("tags", list{"web"}), reverts(set("network.net0.mtu", 1400)))
 }
 
 func TestDeletingIgnoreChangesChangesNothing(t *testing.T) {
@@ -202,13 +202,24 @@ func TestARevertLeavesTheDisplayItsPort(t *testing.T) {
 	}
 }
 
-func TestThePlanNamesTheNetworkThatAStayingDeviceJoins(t *testing.T) {
+func TestADeletedDeviceJoinsNoOtherNetwork(t *testing.T) {
 	t.Parallel()
+	const refusal = "A deleted network device would stay"
 	entry := set("network.net0", object{"bridge": "vmbr1", "vlan": 66, "firewall": true, "link_down": true})
-	situation := do(vlanAware, entry, apply, later, omit("network"), planSays("joins vmbr0 without a VLAN tag: net0 of", "leaves vmbr1", "VLAN tag 66", "firewall no longer", "link comes up"))
-	ways := either(entry, do(set("drop_inherited", list{"net0"}), apply, stores("net0", "")))
-	follow(t, vm, []remedy{{"A network device stays", situation, ways}})
-	follow(t, container, []remedy{{"A network device stays", do(clonedContainer, set("reboot", "never"), situation), ways}})
+	situation := do(vlanAware, entry, apply, later, omit("network"), plans(protocol.Refused),
+		planSays("join vmbr0 without a VLAN tag: net0 of", "leaves vmbr1", "VLAN tag 66", "firewall no longer", "link comes up"))
+	ways := either(
+		entry,
+		do(set("drop_inherited", list{"net0"}), apply, stores("net0", "")),
+		do(set("network.net0", object{}), apply, stores("net0", `(name=eth0,|virtio=[\w:]+,)bridge=vmbr0(,(hwaddr|ip6?|type)=[\w:]+)*`)),
+	)
+	follow(t, vm, []remedy{{refusal, situation, ways}})
+	follow(t, container, []remedy{{refusal, do(clonedContainer, set("reboot", "never"), situation), ways}})
+	story(t, vm, situation, inDestroy, destroy)
+	for option, value := range (object{"bridge": "vmbr1", "vlan": 66, "trunks": list{"10"}, "firewall": true, "link_down": true}) {
+		story(t, vm, vlanAware, applied("network.net0."+option, value), set("network.net0", nil), plans(protocol.Refused), planSays(refusal))
+	}
+	story(t, vm, stopped, reverts(set("network.net0.bridge", "vmbr0"), announces()))
 	story(t, vm, stopped, reverts(set("network.net0.rate_mbps", 10), announces()))
 }
 
@@ -253,7 +264,7 @@ func TestADefaultIsWrittenBesideAPrimaryGPU(t *testing.T) {
 func TestAnUnfinishedGuestHasNoImportedValues(t *testing.T) {
 	t.Parallel()
 	story(t, vm, set("network.net0.vlan", 20), endsBeforeStart, reimported, apply, later,
-		omit("network"), ends, stores("net0", "virtio=[^,]+,bridge=vmbr0"))
+		omit("network"), planSays("It loses the VLAN tag 20"), set("network.net0", object{}), ends, stores("net0", "virtio=[^,]+,bridge=vmbr0"))
 }
 
 func TestARestoredContainerGivesUpItsProtectionFirst(t *testing.T) {

@@ -106,7 +106,7 @@ func TestADeletedLineIsUndoneAfterARecovery(t *testing.T) {
 	isKept := do(deleted, announces(keepsValues), apply, stores("memory", "8192"), stores("tags", "quarantine"), stores("net0", ".*tag=66.*"))
 	withAndWithoutRecord(t, vm, map[string][2]action{
 		"backup kept":         {recovered, do(deleted, planSays(looksUp+"template 9010"), apply, isUndone, reverts(set("memory.mib", 1024), announces()), reverts(lines))},
-		"backup pruned":       {do(recovered, prunedBackup, omit("restore_from")), do(deleted, omit("network"), apply, isUndone)},
+		"backup pruned":       {do(recovered, prunedBackup, omit("restore_from")), do(deleted, apply, isUndone, omit("network"), apply, isUndone)},
 		"unknown template":    {recovered, do(deleted, unknownInPlan("template"), isUndone)},
 		"template gone":       {do(bothTemplates, toUEFI, lines, recoveredFromBackup, deletedTemplate(9011)), do(tidied, isKept, hasUEFI)},
 		"template unreadable": {do(recovered, unreadableTemplate(9010)), isKept},

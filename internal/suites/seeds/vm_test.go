@@ -54,7 +54,7 @@ type vm struct {
 func newVM(t *testing.T) *vm {
 	t.Helper()
 	lab := protocol.NewLabOf(t, pvelab.Options{Speed: 1000}, provider.New("test")(), "full", o{
-		"defaults": o{"node": "pve1"}, "vmid_range": o{"first": vmid, "last": vmid + 9},
+		"defaults": o{"node": "pve1", "on_ssh_key_removal": "warn"}, "vmid_range": o{"first": vmid, "last": vmid + 9},
 	})
 	v := &vm{Resource: lab.Manage(t, "proxmox_vm"), lab: lab, config: o{
 		"name": "web", "vmid": vmid, "template": 9000, "power": "stopped",

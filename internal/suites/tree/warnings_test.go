@@ -20,7 +20,7 @@ var fixedWords = regexp.MustCompile(`^(k|kind|policy\.Group|limit|noun|verb|oper
 
 // aboutData matches the summaries of the warnings that a plan deletes data, takes guests down or resets settings.
 // Those of engine/consequences are judged by the histories.
-var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending|does not bring back|holds volumes of|An earlier run left|Removed settings (get|change)|inherited device|network device stays`)
+var aboutData = regexp.MustCompile(`deletes volumes|destroys its data|has data disks|has snapshots|Old copies|removal is still pending|does not bring back|holds volumes of|An earlier run left|Removed settings (get|change)|inherited device`)
 
 // TestOnlyWarningsAboutDataNameTheirObject checks that the CLI can fold a warning that a thousand guests have,
 // which it does if their summaries are the same, and that it cannot hide a deletion in that way.

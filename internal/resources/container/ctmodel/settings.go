@@ -66,7 +66,8 @@ var Table = &settings.Group{
 			Name: "ssh_keys", Source: settings.Local, Absent: types.ListNull(types.StringType),
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey()}},
 			Doc: "Public SSH keys for root inside the container. An entry may contain several keys, one per line, with blank lines and comments. " +
-				"They are set only when the container is created or reinstalled, and cannot be read back. A clone cannot set them, and a container that is created from a backup needs Proxmox VE 9.3.",
+				"They are set only when the container is created or reinstalled, and cannot be read back, so removing a key fails the plan: see `on_ssh_key_removal`. " +
+				"A clone cannot set them, and a container that is created from a backup needs Proxmox VE 9.3.",
 		},
 		{
 			Name: "password_wo", Source: settings.Secret,
@@ -76,6 +77,7 @@ var Table = &settings.Group{
 		},
 		guestschema.WaitFor("container", "the addresses are then in the state after the first apply.", nil),
 		guestschema.OnWaitTimeout("container"),
+		guestschema.OnKeyRemoval("container", "`ssh_keys`"),
 		guestschema.DropInherited("container", "slots such as `net1` or `mp0`; or `network` or `passthrough`, for all of their slots that are not configured."),
 		guestschema.CopyLimit,
 		guestschema.Reboot("container"),

@@ -161,17 +161,6 @@ func checkWaitHasAddress(_ context.Context, c *guestplan.Change, f *guestplan.Fi
 			`Set network = { net0 = { ipv4 = { method = "dhcp" } } }, or leave wait_for out.`)
 }
 
-// checkCreateOnly warns about changes to settings that only apply at creation.
-func checkCreateOnly(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	isFirstRecorded := settings.IsNull(c.State.Values["ssh_keys"]) && (c.Imported || c.Adopting != "") // Proxmox VE does not report the keys.
-	writesKeys := c.Creates() || reinstalls(c)
-	if writesKeys || isFirstRecorded || !c.Differs("ssh_keys") {
-		return
-	}
-	f.AddAttributeWarning(settings.At("ssh_keys"), "Changing ssh_keys does not update the keys inside the container",
-		"Edit /root/.ssh/authorized_keys inside the container. Proxmox VE writes the keys only when it creates or reinstalls a container, which erases its root volume.")
-}
-
 // checkTemplate checks that the OS template exists.
 func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	here := settings.At("template")

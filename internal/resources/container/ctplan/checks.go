@@ -36,7 +36,7 @@ var checks = guestplan.Checks{
 		checkAddresses,
 		rejectCutOff,
 		checkDescription,
-		checkCreateOnly,
+		checkSSHKeys,
 		checkSetup,
 		checkScript,
 		checkPrivateScript,

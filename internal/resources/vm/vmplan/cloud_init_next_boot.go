@@ -16,10 +16,11 @@ import (
 	"terraform-provider-proxmox/internal/seed"
 )
 
-// warnNextBoot warns of what cloud-init does with the update at the next boot of the VM's present system.
+// warnNextBoot reports what cloud-init does with the update at the next boot of the VM's present system.
 func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
+	v.rejectKeyRemoval(ctx, c, f)
 	updatesPresentSystem := c.Changes() && c.State.Provisioned() && !c.RunsReinstall
-	if !updatesPresentSystem || v.undoesCloudInitChanges(c, c.Before()) {
+	if !updatesPresentSystem || f.HasError() || v.undoesCloudInitChanges(c, c.Before()) {
 		return
 	}
 	warnSharedSeedMACs(ctx, c, f)
@@ -27,7 +28,7 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 	switch {
 	case settings.IsUnknown(c.Plan.Values["seed"]):
 		boot.Instance = seedconfig.MaybeNewInstance
-	case vmmodel.HasSeedImage(c.Plan) && vmmodel.HasSeedImage(c.State) && !vmmodel.HasDriveAgain(c.State):
+	case staysOnOwnSeed(c):
 		change := v.seedChange(ctx, c, f)
 		change.Warn(ctx, &f.Diagnostics)
 		change.WarnFormerMACs(formerMACs(c), &f.Diagnostics)
@@ -42,6 +43,11 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 		warnOfRemovedSeed(ctx, c, f)
 	}
 	boot.Warn(&f.Diagnostics)
+}
+
+// staysOnOwnSeed reports whether the VM reads a seed of its own both before and after the update.
+func staysOnOwnSeed(c *guestplan.Change) bool {
+	return vmmodel.HasSeedImage(c.Plan) && vmmodel.HasSeedImage(c.State) && !vmmodel.HasDriveAgain(c.State)
 }
 
 // losesSeed reports whether the update removes the VM's own seed or a shared one, and inserts no other.

@@ -113,7 +113,7 @@ var CloudInitGroup = &settings.Group{
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey()}},
 			Live: settings.AtCloudInit,
 			Doc: "The user's public SSH keys. An element may contain several, one per line, with blank lines and comments between them. " +
-				"A key that you remove stays valid in the guest until you [revoke it](../guides/seeds.md#revoke-a-key).",
+				"A key that you remove stays valid in a VM until you [revoke it](../guides/seeds.md#revoke-a-key), so that edit fails the VM's plan by default.",
 		},
 		{
 			Name: "upgrade", Key: "ciupgrade", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(true),

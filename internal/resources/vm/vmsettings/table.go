@@ -134,6 +134,7 @@ var Table = &settings.Group{
 			"With `cloud-init`, an error of cloud-init fails the apply, `status` is `installing` during the wait, and the token needs `VM.GuestAgent.FileRead` (PVE 8: `VM.Monitor`). "+
 			"A VM that has no cloud-init drive, seed or other image in a CD-ROM drive waits only for its agent.", waitUses, WaitAgent, WaitCloudInit),
 		guestschema.OnWaitTimeout("VM"),
+		guestschema.OnKeyRemoval("VM", "`cloud_init.ssh_keys` or a seed's data"),
 		guestschema.DropInherited("VM", "slots such as `net1` or `scsi1`; `cloud_init` for the cloud-init drive; or the name of a map of devices other than `disks`, "+
 			"such as `network` or `cdrom`, for all of its slots that are not configured."),
 		guestschema.CopyLimit,
