@@ -93,7 +93,7 @@ func TestCreateCloneIgnoresUnrelatedGuests(t *testing.T) {
 		},
 		"one of this name that is stopped for a change": {
 			pvetest.Steps(idleCluster(pvetest.VMResource(10005, "pve1", "web")),
-				pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true, Progress: records.Reopened(nil)})), ends), 0,
+				pvetest.On(read5).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10005, Creating: true, Progress: records.Reopened})), ends), 0,
 			`VM 10005 "web" on pve1 (uid ` + pvetest.UIDB + ")",
 		},
 		"an unmanaged guest of this name": {

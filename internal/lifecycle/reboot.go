@@ -93,7 +93,9 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 			return proxmox.ConfigUpdate{}, nil
 		}
 		reopened = true // A retry finds the marker that it has written.
-		return Reopen(guest, config, nil)
+		marker.Creating, marker.Progress = true, records.Reopened
+		description, err := records.ReplaceMarker(config.Description(), marker)
+		return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 	})
 	if err != nil {
 		return err
@@ -104,14 +106,6 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 		_, err = c.Complete(ctx, guest, completion)
 	}
 	return errors.Join(stopErr, err)
-}
-
-// Reopen returns the update that changes a finished guest's ownership marker to show the guest as unfinished again. The
-// marker gets the progress [records.Reopened] with the values in earlier, which distinguishes the guest from a new one.
-func Reopen(guest proxmox.Guest, config *guestconfig.Config, earlier map[string]string) (proxmox.ConfigUpdate, error) {
-	marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Creating: true, Progress: records.Reopened(earlier)}
-	description, err := records.ReplaceMarker(config.Description(), marker)
-	return proxmox.ConfigUpdate{Set: map[string]string{"description": description}}, err
 }
 
 // reboot sends one reboot request and waits for its task. The argument asked is set if a reboot was requested before,

@@ -60,10 +60,15 @@ func isLeftDown(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) boo
 // WasStoppedOnPurpose reports whether somebody has asked for the stop of a guest that is down, since its last start. It
 // is false if the token cannot see that request.
 func WasStoppedOnPurpose(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) bool {
+	return WasStoppedSince(ctx, c, guest, time.Time{})
+}
+
+// WasStoppedSince is like [WasStoppedOnPurpose], but ignores the requests up to a time of the node's clock.
+func WasStoppedSince(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, since time.Time) bool {
 	if status, err := c.Status(ctx, guest.GuestKind(), guest.Node, guest.VMID); err == nil && status.HA.Managed {
 		return status.HA.State == proxmox.HAStopped || status.HA.State == proxmox.HADisabled
 	}
 	tasks, _ := c.Tasks.List(ctx, guest.Node, proxmox.TaskFilter{VMID: guest.VMID})
 	last := slices.IndexFunc(tasks, func(task proxmox.Task) bool { return slices.Contains(haAgentTasks, task.UPID.Type) })
-	return last >= 0 && slices.Contains([]string{"qmstop", "qmshutdown", "vzstop", "vzshutdown"}, tasks[last].UPID.Type)
+	return last >= 0 && tasks[last].UPID.Start.After(since) && slices.Contains([]string{"qmstop", "qmshutdown", "vzstop", "vzshutdown"}, tasks[last].UPID.Type)
 }

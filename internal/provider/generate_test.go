@@ -81,6 +81,7 @@ func TestDefaultsOfImportedGuestAreNotSent(t *testing.T) {
 	}
 	after, err := lab.Hand.Config(t.Context(), 20001)
 	check(t, err)
+	after["description"] = byhand.WithoutRecord(after["description"])
 	before["tags"], before["digest"] = "two", after["digest"]
 	if !maps.Equal(before, after) {
 		t.Errorf("the configuration is %v, want %v", after, before)

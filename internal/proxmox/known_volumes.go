@@ -36,6 +36,13 @@ func (k KnownVolumes) WithSlots(slots ...string) KnownVolumes {
 	return k
 }
 
+// WithFingerprint returns the known volumes with another fingerprint for a volume.
+func (k KnownVolumes) WithFingerprint(volid, value string) KnownVolumes {
+	others := slices.DeleteFunc(slices.Clone(k.Fingerprints), func(f VolumeFingerprint) bool { return f.IsOf(volid) })
+	k.Fingerprints = append(others, VolumeFingerprint{IDDigest: records.Fingerprint(volid), Value: value})
+	return k
+}
+
 // WithoutLeftovers returns the known volumes without the given leftovers and their fingerprints.
 func (k KnownVolumes) WithoutLeftovers(volids ...string) KnownVolumes {
 	k.Leftovers = slices.DeleteFunc(slices.Clone(k.Leftovers), func(volid string) bool { return slices.Contains(volids, volid) })

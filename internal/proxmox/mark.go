@@ -101,7 +101,7 @@ func (o *Owned) Completion() *Completion {
 // Complete finishes a create and must be its last call. Until then, a killed run leaves a guest
 // that is marked as unfinished. It gets a new permission from the gate if completion is nil or the
 // configuration has changed since. It returns the configuration that the gate read before the
-// write.
+// write. It also closes the record of an update that owes a start or a wait.
 func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completion) (*guestconfig.Config, error) {
 	var own *Owned
 	if completion != nil {
@@ -109,10 +109,10 @@ func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completi
 	}
 	used, err := c.Gate.Perform(Recovering(ctx), guest, own, func(own *Owned) error {
 		config := own.Config()
-		if marker, _ := config.Marker(); !marker.Creating {
+		if marker, _ := config.Marker(); !marker.Creating && !config.Update().IsOpen() {
 			return nil // The response to an earlier attempt was lost.
 		}
-		description, err := records.ReplaceMarker(config.Description(), records.Marker{UID: guest.UID, VMID: guest.VMID})
+		description, err := records.Finished(config.Description(), guest.UID, guest.VMID)
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/internal/provider"
@@ -197,5 +198,6 @@ func (f *fleet) config(t *testing.T, i int) map[string]string {
 	config, err := f.lab.Hand.Config(t.Context(), firstVMID+i)
 	protocol.Must(t, err)
 	delete(config, "digest")
+	config["description"] = byhand.WithoutRecord(config["description"])
 	return config
 }

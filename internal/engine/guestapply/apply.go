@@ -29,6 +29,7 @@ type Apply struct {
 	Permission  *Permission
 	Inheritance *Inheritance
 	Power       *Power
+	Notes       *Notes
 	NextBoot    *NextBoot
 	Location    *Location
 	Services    *Services
@@ -50,19 +51,20 @@ func New(s *Shared) *Apply {
 	a.Permission = &Permission{Shared: s}
 	a.Inheritance = &Inheritance{Shared: s}
 	a.Power = &Power{Shared: s, Permission: a.Permission}
+	a.Notes = &Notes{Shared: s, Power: a.Power}
 	a.NextBoot = &NextBoot{Shared: s, Power: a.Power}
 	a.Location = &Location{Shared: s, Permission: a.Permission, Power: a.Power}
 	a.Services = &Services{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power}
-	a.Config = &Config{Shared: s, Permission: a.Permission, NextBoot: a.NextBoot}
+	a.Config = &Config{Shared: s, Permission: a.Permission, Notes: a.Notes, NextBoot: a.NextBoot}
 	a.Volumes = &Volumes{Shared: s, Permission: a.Permission, Config: a.Config, Deletes: s.Decided.Deletes}
 	a.Creation = &Creation{Shared: s, Permission: a.Permission, Inheritance: a.Inheritance, Volumes: a.Volumes}
 	a.drift = &drift{Shared: s, Permission: a.Permission, Config: a.Config, Volumes: a.Volumes}
 	a.Turn = &Turn{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Config: a.Config, drift: a.drift}
-	a.Readiness = &Readiness{Shared: s, Permission: a.Permission, Power: a.Power, Turn: a.Turn}
+	a.Readiness = &Readiness{Shared: s, Permission: a.Permission, Notes: a.Notes, Power: a.Power, Turn: a.Turn}
 	a.DiskSwap = &DiskSwap{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Services: a.Services, Volumes: a.Volumes, Turn: a.Turn}
 	a.Undo = &Undo{
 		Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, NextBoot: a.NextBoot, Location: a.Location,
-		Config: a.Config, Volumes: a.Volumes, Turn: a.Turn, Readiness: a.Readiness,
+		Notes: a.Notes, Config: a.Config, Volumes: a.Volumes, Turn: a.Turn, Readiness: a.Readiness,
 	}
 	a.response = &response{Job: s.Job}
 	return a
@@ -102,6 +104,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	a := New(&Shared{Job: job, Guest: r.Kind.GuestOf(ctx, job.State, req.Private, diags), Unprovisioned: !job.State.Provisioned()})
 	a.response.writeTo(&resp.State, resp.Identity)
 	a.Config.findUnchanged()
+	a.Notes.load(prior)
 	a.NextBoot.load(ctx, req.Private)
 	a.Inheritance.load(ctx, req.Private)
 	a.Inheritance.forgetIgnored(func() settings.Applied { return r.Kind.WrittenPaths(ctx, req.Config, a.Plan, a.State, diags) })
@@ -171,6 +174,7 @@ func (a *Apply) perform(ctx context.Context, work func(context.Context) error) (
 	if err := a.Volumes.loadDetached(ctx); err != nil {
 		return err
 	}
+	a.Notes.findNewServices(ctx)
 	if err = a.Volumes.freeLeftoversFirst(ctx); err == nil {
 		if err = work(ctx); err == nil {
 			err = a.Turn.AwaitReady(ctx)

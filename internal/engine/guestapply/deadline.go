@@ -77,6 +77,9 @@ func (d *Deadline) recordFailure(err error) {
 	d.stoppedWaiting = errors.As(err, new(*apierrors.InterruptedError))
 }
 
+// HasLeftTask reports whether a task of the failed apply may still change the guest.
+func (d *Deadline) HasLeftTask() bool { return d.stoppedWaiting }
+
 // RollbackTimeout returns how long a VM may take to become ready after its reinstall was rolled back.
 func (d *Deadline) RollbackTimeout() time.Duration {
 	policy := guests.PolicyOf(d.Plan)

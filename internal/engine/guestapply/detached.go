@@ -154,3 +154,31 @@ func (v *Volumes) withCurrentID(device string) string {
 	volid := codec.VolumeIn(device)
 	return strings.Replace(device, volid, v.CurrentID(cmp.Or(v.reinstalled[volid], volid)), 1)
 }
+
+// isOlder reports whether a volume was unused before the update, and blocked a destroy.
+func (v *Volumes) isOlder(volid string) bool {
+	before := &guestconfig.Config{Kind: v.Kind.Kind, Current: guests.DevicesIn(v.State)}
+	return len(lifecycle.UnusedSlotsOf(volid)(before)) > 0 && !v.Known.HasFingerprint(volid)
+}
+
+// proveUndone returns the fingerprints of the new volumes that an undo is about to detach from the stopped guest, by slot.
+func (v *Volumes) proveUndone(ctx context.Context, config *guestconfig.Config, wanted map[string]string) map[string]string {
+	fingerprints := map[string]string{}
+	for slot, value := range wanted {
+		device := config.Wanted(slot)
+		hasVolume := v.Kind.IsOwnVolume(config.VMID, slot, device) && !codec.RequestsVolume(device)
+		if value == "" && hasVolume && !v.isOlder(codec.VolumeIn(device)) {
+			fingerprints[slot], _ = lifecycle.Fingerprint(ctx, v.Client, config, codec.VolumeIn(device)) // Without one, it blocks a destroy.
+		}
+	}
+	return fingerprints
+}
+
+// saveUndone lets a destroy delete the new volumes that an undo has detached, for as long as they are the same.
+func (v *Volumes) saveUndone(state settings.Document) {
+	for slot, device := range v.undone {
+		if volid := codec.VolumeIn(device); !v.isOlder(volid) {
+			guests.DestroyWithGuest(state, volid, v.detached[slot].Fingerprint)
+		}
+	}
+}

@@ -124,12 +124,13 @@ func (d *drift) checkPower(ctx context.Context) error {
 // neededPower returns the power state that the plan relies on, or "" if it relies on none. A container that the plan
 // found stopped has to stay so: a running container would be restarted for a migration, and can neither move nor remove
 // a volume. A guest that is stopped for the move of a volume has to be running, because it is started afterwards.
+// So has one whose last update is open, because the plan shows no start.
 func (d *drift) neededPower() string {
 	movesOrDeletes := d.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
 	switch {
 	case guests.Stops(d.Plan, d.State), d.Decided.Resumes, d.Unprovisioned && !d.Decided.UndoesReinstall:
 		return ""
-	case d.Decided.StopsToMove:
+	case d.Decided.StopsToMove, settings.BookkeepingIn(d.State).IsOpen && !d.Decided.RunsReinstall:
 		return guests.PowerRunning
 	case d.Kind.Kind == guestconfig.KindContainer && d.State.Status() == guests.PowerStopped && movesOrDeletes:
 		return guests.PowerStopped

@@ -75,6 +75,8 @@ func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
 		pending := slices.Compact(slices.Sorted(slices.Values(append(state.RebootRequired(), a.NextBoot.cloudInit.SortedKeys()...))))
 		state.Values["reboot_required"] = types.SetValueMust(types.StringType, settings.Texts(pending))
 	}
+	a.Volumes.saveUndone(state)
+	a.Undo.saveRecordTo(state)
 	a.response.saveState(ctx, state)
 	a.SavePrivate(ctx, state)
 }
@@ -88,7 +90,7 @@ func (f *failedState) saveWrites(ctx context.Context, more []WriteSaver) {
 	f.ignoreHalfDeletions()
 	f.saveSettings(guests.EffectiveValues(f.before), guests.EffectiveValues(f.after))
 	if !f.IsAsCopied() {
-		f.leaveUnmanaged()
+		f.recordBorrowed()
 	}
 	f.saveVolumes()
 	if !isFinal {
@@ -187,26 +189,14 @@ func (f *failedState) ignoreHalfDeletions() {
 	}
 }
 
-// leaveUnmanaged keeps a device unmanaged if the guest already had it, and the failed update was the first to have it
-// in the Terraform configuration. Reverting the Terraform configuration would otherwise remove the device from the
-// guest. The device's options that the update has written still count as applied.
-func (f *failedState) leaveUnmanaged() {
-	for _, slot := range f.Decided.Touches {
-		was, is := f.before.Get(slot), f.after.Get(slot)
-		i := slices.IndexFunc(f.Kind.Table.Groups, func(g *settings.Group) bool {
-			isRemovable := g.Has(slot) && !g.NeverRemoved
-			return isRemovable && f.Decided.Applied.Has(g.PathOf(slot)) && !f.Applied.Has(g.PathOf(slot))
-		})
-		isOrWasEmpty := was == "" || is == ""
-		if isOrWasEmpty || was == is || i < 0 {
-			continue
+// recordBorrowed finds the devices that the guest already had, and that the failed update was the first to have in the
+// Terraform configuration: see [settings.Bookkeeping.Borrowed].
+func (f *failedState) recordBorrowed() {
+	for _, device := range f.Kind.Table.Lines(f.record.Applied, f.saved).Devices {
+		if was, is := f.before.Get(device.Key), f.after.Get(device.Key); was != "" && is != "" && !f.Applied.Has(device.At) {
+			f.record.Borrowed = append(f.record.Borrowed, device.Key)
+			f.before.Current[device.Key] = is // Its volume is not the provider's either.
 		}
-		f.record.Applied.Take(f.Applied, f.Kind.Table.Groups[i].PathOf(slot).String())
-		f.before.Current[slot] = is
-		f.Diags.AddWarning("A changed device stays unmanaged",
-			fmt.Sprintf("The failed update of %s has changed %s from %s to %s. The earlier configuration does not list that device, so a revert leaves it as it is now. "+
-				"To get its former options back, configure them. "+
-				"If the next update lists the device without an option that this one has set, that option returns to its inherited value or default.", f.Kind.Describe(f.State), slot, was, is))
 	}
 }
 

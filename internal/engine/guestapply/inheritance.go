@@ -105,24 +105,16 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 // already has, because a killed update may have written it, unless the template, container or backup that the guest was
 // copied from has that value too.
 func (h *Inheritance) startRecordLate(ctx context.Context, edit settings.Edit, before *guestconfig.Config) settings.Inheritance {
-	start := settings.AtUpdate
-	if h.isImported && !h.IsAsCopied() {
-		start = settings.AtImport
-	}
-	record, earlier := h.Kind.Table.NewInheritance(start, edit.Guest, settings.Omissions{}), h.Kind.Table.Lines(edit.Applied, edit.State)
-	unrecorded := slices.Concat(earlier.Devices, earlier.Settings)
+	unrecorded := h.Kind.Table.Lines(edit.Applied, edit.State)
 	if doubtful := slices.DeleteFunc(edit.AddedLines(), func(line settings.Omission) bool { return !edit.MayBeOwnWrite(line) }); len(doubtful) > 0 {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 		defer cancel()
 		name, guest := h.Kind.SourceName(h.Managed, h.State), h.Kind.ValuesSharedWithSource(before, h.Plan, h.Decided.Applied)
 		// If the template, container or backup cannot be read, no inherited value is recorded for these settings.
 		source, _ := h.Kind.ReadSource(ctx, h.Client, h.State, name, h.Guest.Node, guest)
-		unrecorded = append(unrecorded, slices.DeleteFunc(doubtful, func(line settings.Omission) bool { return edit.IsInherited(line, source.Values) })...)
+		unrecorded.Settings = append(unrecorded.Settings, slices.DeleteFunc(doubtful, func(line settings.Omission) bool { return edit.IsInherited(line, source.Values) })...)
 	}
-	for _, line := range unrecorded {
-		record.Unrecorded[line.Unit()] = true
-	}
-	return record
+	return h.Kind.Table.LateInheritance(h.isImported && !h.IsAsCopied(), edit.Guest, unrecorded)
 }
 
 // forgetIgnored keeps an attribute from counting as applied if it is not in the Terraform configuration, and has a

@@ -230,6 +230,9 @@ func (p *Power) RecordStarted() { p.Started = true }
 // recordMarker takes from a guest's ownership marker whether the guest stays stopped.
 func (p *Power) recordMarker(marker records.Marker) { p.staysStopped = marker.Stopped }
 
+// keepStopped makes [Power.start] leave the guest stopped, unless the plan changes its power.
+func (p *Power) keepStopped() { p.staysStopped = true }
+
 // Record records that the guest is running or stopped, if that differs from its last known state.
 func (p *Power) Record(power lifecycle.PowerState) {
 	if power != "" && (power == lifecycle.PowerStopped) != (p.Status() == guests.PowerStopped) {

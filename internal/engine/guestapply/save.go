@@ -77,6 +77,7 @@ func (a *Apply) Save(ctx context.Context, state settings.Document) {
 	SetIfUnknown(state, "status", a.Power.Status())
 	if state.Values[settings.AppliedName].IsUnknown() {
 		a.saveApplied(state)
+		a.Notes.saveTo(state, false)
 	}
 	state.SetUnknownsNull()
 	a.response.saveState(ctx, state)
@@ -133,6 +134,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	a.Creation.savePrivate(ctx, state)
 	a.Volumes.savePrivate(ctx, state)
 	a.Inheritance.save(ctx)
+	a.Notes.savePrivate(ctx)
 	a.NextBoot.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)
 }

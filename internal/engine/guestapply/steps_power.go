@@ -47,16 +47,27 @@ func (a *Apply) startNew(ctx context.Context) error {
 }
 
 func (a *Apply) startWithServices(ctx context.Context) error {
+	a.Undo.honorStop(ctx)
 	if err := a.Undo.clearHAError(ctx); err != nil {
 		return err
 	}
 	if err := a.Power.start(ctx); err != nil {
 		return err
 	}
-	if err := a.Services.apply(ctx); err != nil {
+	if err := a.applyServices(ctx); err != nil {
 		return err
 	}
 	return a.Location.returnToNode(ctx)
+}
+
+// applyServices configures HA and replication, once the update's record has what that creates.
+func (a *Apply) applyServices(ctx context.Context) error {
+	if a.Notes.lacksServices() {
+		if err := a.Config.writeRecord(ctx); err != nil {
+			return err
+		}
+	}
+	return a.Services.apply(ctx)
 }
 
 // BringUp applies the planned power state to an updated guest, unless that state is stopped, and then configures HA and
@@ -71,7 +82,7 @@ func (a *Apply) BringUp(ctx context.Context) (restarted bool, err error) {
 			return false, err
 		}
 	}
-	if err := a.Services.apply(ctx); err != nil {
+	if err := a.applyServices(ctx); err != nil {
 		return false, err
 	}
 	if err := a.Location.returnToNode(ctx); err != nil {
@@ -160,9 +171,7 @@ func (a *Apply) whileStopped(ctx context.Context, change, start func(context.Con
 	}
 	if err = a.Power.Set(ctx, lifecycle.PowerStopped); err == nil {
 		a.NextBoot.forget()
-		if err = change(ctx); err == nil {
-			err = a.Undo.begin(ctx)
-		}
+		err = change(ctx)
 	} else if ctx.Err() != nil {
 		return err // The shutdown may still succeed, so the guest has to stay marked as unfinished.
 	}

@@ -21,13 +21,14 @@ import (
 )
 
 // Undo is the part of an update that answers for a running guest which the update takes down. Until the guest is back,
-// its marker is reopened, and has the values that it ran with. So a later apply starts the guest, and can still undo
-// the update, if this one is killed or leaves it stopped.
+// the update's record owes it a start or a wait, and has the values that it ran with. So a later apply starts the guest
+// or waits for it, and can still undo the update, if this one is killed or fails.
 type Undo struct {
 	*Shared
 	Deadline   *Deadline
 	Permission *Permission
 	Power      *Power
+	Notes      *Notes
 	NextBoot   *NextBoot
 	Location   *Location
 	Config     *Config
@@ -41,6 +42,8 @@ type Undo struct {
 	isMarked bool
 	// hasEnded is set once the marker is closed again.
 	hasEnded bool
+	// isLeftOpen is set if the guest runs, and the record still owes it a wait, or a start in case it powers off.
+	isLeftOpen bool
 	// undone is what the undo has changed.
 	undone putBackResult
 }
@@ -48,7 +51,7 @@ type Undo struct {
 // findOutTimeout limits the reads that tell whether a failed update has left its guest down.
 const findOutTimeout = 30 * time.Second
 
-// begin is called before a running guest goes down, and again if its settings are written while it is down.
+// begin is called before a running guest goes down.
 func (u *Undo) begin(ctx context.Context) error {
 	isWritten := false
 	err := u.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
@@ -58,11 +61,7 @@ func (u *Undo) begin(ctx context.Context) error {
 			return proxmox.ConfigUpdate{}, nil
 		}
 		isWritten = true
-		update, err := lifecycle.Reopen(u.Guest, config, u.withoutSecrets(u.earlierValues(config)))
-		if err != nil { // The notes have no room for the values.
-			return lifecycle.Reopen(u.Guest, config, nil)
-		}
-		return update, nil
+		return u.Notes.owing(config, func(record *records.Update) { record.OwesStart, record.ShutdownAt = true, 0 })
 	})
 	if apierrors.IsPermission(err) { // A token may reboot a guest whose notes it may not edit.
 		err = u.Permission.readLatest(ctx)
@@ -74,8 +73,18 @@ func (u *Undo) begin(ctx context.Context) error {
 
 // resume takes over the restart that an earlier apply has begun, if the marker shows one.
 func (u *Undo) resume(marker records.Marker) {
-	if u.Unprovisioned && marker.IsReopened() && !u.Decided.RunsReinstall {
+	if isShown := u.Unprovisioned || u.Notes.prior.IsOpen; isShown && marker.IsReopened() && !u.Decided.RunsReinstall {
 		u.owesStart, u.isMarked = true, true
+	}
+}
+
+// honorStop cancels the start that is owed since a shutdown has timed out, if somebody has stopped the guest since.
+func (u *Undo) honorStop(ctx context.Context) {
+	since := u.Notes.inherited(u.lastRead()).ShutdownAt
+	isStillDown := u.Unprovisioned || u.State.Status() == guests.PowerStopped
+	if since != 0 && isStillDown && lifecycle.WasStoppedSince(ctx, u.Client, u.Guest, time.Unix(since, 0)) {
+		u.owesStart = false
+		u.Power.keepStopped()
 	}
 }
 
@@ -90,15 +99,16 @@ func (u *Undo) clearHAError(ctx context.Context) error {
 // settle ends the restart. It gets the update's error, which may be nil, and undoes an update that has broken the guest.
 func (u *Undo) settle(update context.Context, cause error) error {
 	switch {
-	case !u.owesStart:
-		return cause
 	case cause == nil:
 		return u.end(update)
-	case u.Deadline.isInterrupted():
+	case u.Deadline.isInterrupted(), !u.owesStart && !u.hasFailedWait():
 		return cause
 	}
 	ctx, cancel := u.Deadline.Afterwards(update)
 	defer cancel()
+	if !u.owesStart {
+		return u.settleWait(update, ctx, cause)
+	}
 	isUp, err := u.isUp(ctx)
 	mayStillStop := update.Err() != nil && !u.Power.Started
 	switch {
@@ -107,6 +117,11 @@ func (u *Undo) settle(update context.Context, cause error) error {
 	case errors.Is(cause, lifecycle.ErrStopped) && lifecycle.WasStoppedOnPurpose(ctx, u.Client, u.Guest):
 	case !isUp, u.rollsBack(cause):
 		return u.undo(update, cause, isUp)
+	case apierrors.IsStillRunning(cause):
+		u.keepStartOwed(ctx, cause)
+		return cause
+	case u.keepsWaitOwed(ctx, cause):
+		return cause
 	}
 	return cmp.Or(u.end(ctx), cause)
 }
@@ -152,9 +167,10 @@ func (u *Undo) rollsBack(cause error) bool {
 	return isNotReady && u.Plan.Text(guestschema.OnWaitTimeoutName) == guestschema.OnTimeoutRollback
 }
 
-// end closes the marker of a guest that is back, or that somebody has stopped.
+// end closes the record of a guest that is back, or that somebody has stopped.
 func (u *Undo) end(ctx context.Context) error {
-	if !u.isMarked {
+	isReopened, wasLeftOpen := u.owesStart && u.isMarked, u.Notes.prior.IsOpen && u.Notes.isOrdinaryUpdate()
+	if !isReopened && !wasLeftOpen {
 		return nil
 	}
 	before, err := u.Client.Complete(ctx, u.Guest, nil)
@@ -239,4 +255,12 @@ func (u *Undo) saveTo(state settings.Document) {
 	if u.hasEnded {
 		state.Values["provisioned"] = types.BoolValue(true)
 	}
+}
+
+// saveRecordTo completes the state of a failed update with what its record has.
+func (u *Undo) saveRecordTo(state settings.Document) {
+	if u.Latest != nil {
+		u.Kind.ManageAgain(state, u.Notes.withdrawn, u.Latest)
+	}
+	u.Notes.saveTo(state, u.isLeftOpen || (u.Notes.prior.IsOpen && !u.hasEnded))
 }

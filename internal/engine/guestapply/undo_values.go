@@ -17,79 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
-const (
-	notesKey    = "description"
-	passwordKey = "cipassword"
-)
-
-// earlierValues returns the values that the guest ran with, for each key that the apply has written or found pending.
-// They come from the journal, and from the marker in config, the guest's configuration as it is now.
-func (u *Undo) earlierValues(config *guestconfig.Config) map[string]string {
-	earlier, staying := map[string]string{}, map[string]bool{}
-	if marker, _ := config.Marker(); !u.State.Provisioned() { // An earlier apply has taken the guest down.
-		earlier = marker.EarlierValues()
-		maps.DeleteFunc(earlier, func(key, value string) bool { return !u.trustsMarker(config, key, value) })
-	}
-	note := func(from *guestconfig.Config, keys ...string) {
-		for _, key := range slices.Concat(keys, from.PendingKeys()) {
-			if _, isNoted := earlier[key]; !isNoted && !staying[key] {
-				earlier[key] = from.Get(key)
-			}
-		}
-	}
-	for _, w := range u.writes() {
-		switch w.Op {
-		case proxmox.OpConfigure:
-			note(w.Before, slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set))...)
-			if w.Before.Get(guests.BootKey) != "" { // PVE changes the boot order with the devices.
-				note(w.Before, guests.BootKey)
-			}
-		case proxmox.OpMove: // The earlier value names a volume that is gone.
-			delete(earlier, w.Slot)
-		case proxmox.OpRename: // What was removed for a migration exists only on the old node.
-			for key := range earlier {
-				staying[key] = u.Kind.IsDevice(key) && !slices.Contains(w.Before.PendingKeys(), key)
-			}
-			maps.DeleteFunc(earlier, func(key, _ string) bool { return staying[key] || guestconfig.IsDrive(key) })
-		default:
-			note(w.Before)
-		}
-	}
-	note(config)
-	maps.DeleteFunc(earlier, func(key, value string) bool {
-		isMasked := key == passwordKey && value != ""
-		return isMasked || guests.IsDetached(key)
-	})
-	return earlier
-}
-
-// trustsMarker reports whether a value from the marker may be written. Whoever may edit the notes can put one there, so
-// it must not give the guest a program or device of the node, or another guest's volume.
-func (u *Undo) trustsMarker(config *guestconfig.Config, key, value string) bool {
-	switch volid := codec.VolumeIn(value); {
-	case value == "", guestconfig.NetworkSlots.Has(key):
-		return true
-	case u.Kind.IsDevice(key):
-		seed, isSeed := records.ParseSeed(volid)
-		return volid != "" && (config.RefersTo(volid) || isCloudInitDrive(value) || (isSeed && seed.UID == u.Guest.UID))
-	}
-	return key != "hookscript" && !u.isConfidential(key)
-}
-
-func (u *Undo) isConfidential(key string) bool {
-	return slices.ContainsFunc(u.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.IsConfidential() })
-}
-
-func isCloudInitDrive(device string) bool {
-	return codec.Disk{Volume: codec.VolumeIn(device)}.IsCloudInit()
-}
-
-// withoutSecrets returns the values that the marker may have. It cannot have the notes, of which it is a part.
-func (u *Undo) withoutSecrets(values map[string]string) map[string]string {
-	maps.DeleteFunc(values, func(key, value string) bool { return key == notesKey || (value != "" && u.isConfidential(key)) })
-	return values
-}
-
 // putBackResult is what an undo has changed.
 type putBackResult struct {
 	// keys are the sorted keys that have their earlier values again. withdrawn are those of them that were pending
@@ -106,8 +33,9 @@ func (u *Undo) putBack(ctx context.Context) (result putBackResult, _ error) {
 	if err != nil {
 		return result, err
 	}
-	earlier := u.earlierValues(before)
+	earlier := u.Notes.earlierValues(before)
 	wanted := u.valuesToPutBack(before, earlier)
+	u.Notes.recordRollback(u.Volumes.proveUndone(ctx, before, wanted))
 	if before.Get(guests.ProtectionName) == "1" && slices.ContainsFunc(differingKeys(before, wanted), guestconfig.IsDrive) {
 		if _, isNoted := wanted[guests.ProtectionName]; !isNoted {
 			wanted[guests.ProtectionName] = "1"

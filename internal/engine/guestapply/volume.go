@@ -50,8 +50,6 @@ type Volumes struct {
 	postpones bool
 	// undone has the new devices that an undo has detached, by slot.
 	undone map[string]string
-	// adoptedUID is kept for the attribute "applied": see [settings.Bookkeeping].
-	adoptedUID string
 }
 
 // beginCreation records that the guest is new, and has no volumes yet.
@@ -59,7 +57,7 @@ func (v *Volumes) beginCreation() { v.sourceSlots = guests.CreationSlots{} }
 
 // load reads what earlier applies have recorded about the guest's volumes, at the start of an update.
 func (v *Volumes) load(ctx context.Context, private guests.PrivateState, prior settings.Bookkeeping) {
-	v.Known, v.adoptedUID = prior.Known, prior.AdoptedUID
+	v.Known = prior.Known
 	if v.Unprovisioned {
 		v.areKnown = guests.KnowsVolumes(ctx, v.State, private, v.Diags)
 		v.sourceSlots = guests.PrivateCreationSlots.Get(ctx, private, v.Diags).OrKnown(prior)
@@ -68,7 +66,9 @@ func (v *Volumes) load(ctx context.Context, private guests.PrivateState, prior s
 
 // priorApplied returns the prior state's attribute "applied", with the volumes that are known now.
 func (v *Volumes) priorApplied() attr.Value {
-	return settings.Bookkeeping{Applied: v.Applied, Known: v.Known, AdoptedUID: v.adoptedUID, WasConfigured: v.WasConfigured}.Value()
+	prior := settings.BookkeepingIn(v.State)
+	prior.Known = v.Known
+	return prior.Value()
 }
 
 // AddKnown records that the volumes in some slots are the provider's own.

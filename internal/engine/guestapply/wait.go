@@ -21,11 +21,14 @@ import (
 type Readiness struct {
 	*Shared
 	Permission *Permission
+	Notes      *Notes
 	Power      *Power
 	Turn       *Turn
 
 	// found caches the guest's addresses if they were read before the apply ended.
 	found *guestnet.FoundAddresses
+	// hasFailed is set if the last wait has failed.
+	hasFailed bool
 }
 
 // findAddresses queries a running guest for its addresses. It skips the query if the guest was just started without
@@ -53,9 +56,10 @@ func (r *Readiness) addresses(ctx context.Context) guestnet.FoundAddresses {
 // awaited names what each value of wait_for waits for.
 var awaited = map[string]string{"agent": "the guest agent", "cloud-init": "cloud-init in the guest"}
 
-// Wait waits for the condition in wait_for, if the apply has started the guest.
+// Wait waits for the condition in wait_for, if the apply has started the guest, or an earlier apply's wait has failed.
 func (r *Readiness) Wait(ctx context.Context) error {
-	if !guests.Waits(r.expected()) || !r.Power.Started || r.Power.Status() != guests.PowerRunning {
+	isDue := r.Power.Started || r.Notes.owesWait()
+	if !guests.Waits(r.expected()) || !isDue || r.Power.Status() != guests.PowerRunning {
 		return nil
 	}
 	if r.Latest == nil { // HA has started the guest.
@@ -65,7 +69,9 @@ func (r *Readiness) Wait(ctx context.Context) error {
 	}
 	ctx, done := r.Turn.limitWait(ctx)
 	defer done()
-	return r.Permission.Wait(func() error { return r.poll(ctx) })
+	err := r.Permission.Wait(func() error { return r.poll(ctx) })
+	r.hasFailed = err != nil
+	return err
 }
 
 // ask checks once whether the guest meets the condition in wait_for, on the node that it is on now.
@@ -170,7 +176,9 @@ func (e *WaitError) report(end ending) bool {
 			"With on_wait_timeout = %q this would be an error, and the %s would be replaced.\n\n%s", guestschema.OnTimeoutFail, end.Kind, e.cause()))
 	default:
 		end.fail(e.outcome(), fmt.Sprintf("The cause: %s.\n\nThe %s was started with its new settings. Check its console, and revert the configuration if they keep it from booting. "+
-			"If it only needs more time, raise timeouts.update. With on_wait_timeout = %q, the apply undoes a restart that ends like this.", e.cause(), end.Kind, guestschema.OnTimeoutRollback))
+			"If it only needs more time, raise timeouts.update. Each apply waits again while it runs and is not ready. "+
+			"With on_wait_timeout = %q, the apply undoes a restart that ends like this, and with %q it succeeds.",
+			e.cause(), end.Kind, guestschema.OnTimeoutRollback, guestschema.OnTimeoutWarn))
 	}
 	return false
 }

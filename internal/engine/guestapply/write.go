@@ -22,6 +22,7 @@ import (
 type Config struct {
 	*Shared
 	Permission *Permission
+	Notes      *Notes
 	NextBoot   *NextBoot
 
 	// unchanged is the set of attribute paths that the Terraform configuration sets and the plan does not change.
@@ -35,21 +36,49 @@ func (c *Config) findUnchanged() {
 	c.unchanged = c.Kind.Unchanged(c.Managed, c.Plan, c.State, c.Decided)
 }
 
-// Write writes the update that the function build returns to the guest's PVE configuration. The caller interprets
-// the error if PVE rejects a value, or if the node does not know a key. If the plan allows a restart, a change that
-// cannot be hotplugged stays pending until that restart.
+// Write writes the update that the function build returns to the guest's PVE configuration, together with the
+// update's record. The caller interprets the error if PVE rejects a value, or if the node does not know a key. If the
+// plan allows a restart, a change that cannot be hotplugged stays pending until that restart.
 func (c *Config) Write(ctx context.Context, build func(*guestconfig.Config) (proxmox.ConfigUpdate, error)) error {
 	own, configure := c.Permission.Take(), lifecycle.Configure
 	if c.Decided.Restarts {
 		configure = lifecycle.ConfigureForRestart
 	}
-	before, err := configure(ctx, c.Client, c.Guest, own, build)
+	withRecord := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		update, err := build(config)
+		if err != nil {
+			return update, err
+		}
+		return c.Notes.addTo(config, update), nil
+	}
+	before, err := configure(ctx, c.Client, c.Guest, own, withRecord)
+	if c.Notes.giveUp(err) {
+		before, err = configure(ctx, c.Client, c.Guest, nil, build)
+	}
 	c.Permission.recordWrite(own)
 	if before != nil {
 		c.recordIdentity(before)
 		c.recoverNICs(ctx, before, err)
 	}
 	return err
+}
+
+// writeRecord writes the update's record ahead of a change that is not one of the guest's configuration.
+func (c *Config) writeRecord(ctx context.Context) error {
+	return c.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		if c.Notes.isDenied {
+			return proxmox.ConfigUpdate{}, nil
+		}
+		return proxmox.ConfigUpdate{Set: map[string]string{notesKey: config.Description()}}, nil
+	})
+}
+
+// RecordSeed is called before a seed is uploaded to a storage, so that a later run finds the seed after a kill.
+func (c *Config) RecordSeed(ctx context.Context, storage string) error {
+	if !c.Notes.expectSeed(storage) {
+		return nil
+	}
+	return c.writeRecord(ctx)
 }
 
 // Leaves reports whether the apply skips writing a configured attribute because the plan does not change it. The

@@ -37,7 +37,7 @@ func (d *Draft) planAddresses() {
 	for _, slot := range d.Removed("network") {
 		delete(devices, slot)
 	}
-	starts := d.MayChangePower() || d.reinstallChangesPower()
+	starts := d.MayChangePower() || d.reinstallChangesPower() || d.IsOpen // An open update may still be waiting for the addresses.
 	listed := d.Kind.ConfiguredPaths(d.Plan)
 	maps.Copy(listed, d.Applied)
 	a := addressPlan{d.Change, d.Kind.Table.WithoutUnlisted(listed, d.State)}

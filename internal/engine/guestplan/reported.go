@@ -51,6 +51,12 @@ func (d *Draft) PlanReported(ctx context.Context) {
 		d.PlanUnfinished()
 		return
 	}
+	if d.IsOpen {
+		d.Plan.Values["provisioned"] = types.BoolValue(true)
+	}
+	if d.IsOpen || len(d.Borrowed) > 0 {
+		d.Plan.SetUnknown(settings.AppliedName)
+	}
 	rebootsForEarlierChanges := d.mayReboot() && slices.ContainsFunc(d.Kind.RebootsFor(d.Plan, d.State.RebootRequired()), func(key string) bool {
 		return key != guests.BootKey || !settings.IsNull(d.Config.Values["boot_order"])
 	})

@@ -106,8 +106,8 @@ func (d *Draft) PlanReverts(ctx context.Context, isReinstalled predict.Fact) {
 	d.Plan.Values[guestschema.RevertedName] = p.reverted()
 }
 
-// isOfUnmanagedDevice reports whether a failed update has set an option of a device that the guest already had, and
-// that the configuration no longer lists. The apply leaves such a device as it is.
+// isOfUnmanagedDevice reports whether a state of an earlier release has an option as applied, but not its device, which
+// the configuration no longer lists. The apply leaves such a device as it is.
 func (p reverter) isOfUnmanagedDevice(o settings.Omission) bool {
 	return slices.ContainsFunc(p.Kind.Table.Groups, func(g *settings.Group) bool {
 		if g.Slots == nil || !g.Has(o.Key) {

@@ -19,7 +19,7 @@ import (
 
 // planOmittedDevices decides which devices stay in the guest although they were removed from the Terraform
 // configuration: the boot disk, the serial port that the display uses, an inherited network device that is the guest's
-// only one, and a device that a new guest gets by itself.
+// only one, a device that a new guest gets by itself, and one that only a failed update has configured.
 func (p reverter) planOmittedDevices(ctx context.Context) {
 	nics := p.remainingNICs(ctx)
 	for _, device := range p.omitted.Devices {
@@ -31,7 +31,7 @@ func (p reverter) planOmittedDevices(ctx context.Context) {
 		origin := p.origins.of(ctx, device)
 		isInherited, isNIC := origin.has(device), p.Kind.Network.Has(device.Key)
 		isLastNIC := isNIC && len(nics)+len(p.Config.Network()) == 0
-		if p.isCreatedByItself(device, origin) {
+		if slices.Contains(p.Borrowed, device.Key) || p.isCreatedByItself(device, origin) {
 			p.Decided.Baseline.Staying = append(p.Decided.Baseline.Staying, device.Key)
 			continue
 		}
@@ -93,7 +93,7 @@ func (p reverter) remainingNICs(ctx context.Context) []string {
 			return true
 		}
 		i := slices.IndexFunc(p.omitted.Devices, func(device settings.Omission) bool { return device.Key == slot })
-		return i >= 0 && !p.origins.of(ctx, p.omitted.Devices[i]).has(p.omitted.Devices[i])
+		return i >= 0 && !slices.Contains(p.Borrowed, slot) && !p.origins.of(ctx, p.omitted.Devices[i]).has(p.omitted.Devices[i])
 	})
 }
 

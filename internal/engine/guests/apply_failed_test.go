@@ -164,7 +164,7 @@ func TestRevertAfterAFailedLastStep(t *testing.T) {
 		vm.Run(t, protocol.Step{Config: withAll(first, object{
 			"power": "stopped", "ha": object{}, "cloud_init": object{"password_wo": "two", "password_wo_version": 2},
 			"disks": object{"scsi1": object{"discard": true}}, "network": object{"net0": object{"vlan": 5}},
-		})}).Applying.WantContains(t, "disk full", "has changed scsi1 from", "has changed net0 from")
+		})}).Applying.WantContains(t, "disk full")
 		wantStatus(t, lab, 20000, "stopped")
 
 		if version := vm.State.Get(t, "cloud_init.password_wo_version"); version != -1.0 {
@@ -172,8 +172,8 @@ func TestRevertAfterAFailedLastStep(t *testing.T) {
 		}
 		converge(t, vm, first)
 		wantStatus(t, lab, 20000, "running")
-		if now := configOf(t, lab, 20000); now["scsi1"] == "" || now["net0"] == "" {
-			t.Errorf("the revert has removed a device that the VM had: %v", now)
+		if now := configOf(t, lab, 20000); now["scsi1"] == "" || now["net0"] == "" || strings.Contains(string(now["net0"]), "tag=") || strings.Contains(string(now["scsi1"]), "discard") {
+			t.Errorf("the revert has removed a device that the VM had, or left its new option: %v", now)
 		}
 	})
 }

@@ -178,6 +178,7 @@ func (f *Refresh) isBeingCreated() bool {
 
 // Read returns the refreshed state for the attributes that VMs and containers share.
 func (f *Refresh) Read(ctx context.Context) settings.Document {
+	f.takeOverUpdate(ctx)
 	state, config := f.State.Clone(), f.Inspection.Config
 	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing, Storages: PrivateDiskStorages.Get(ctx, f.Private, f.Diags)}
 	r.IsOnARMNode = f.Client.View.IsARMNode(ctx, f.Inspection.Node)
@@ -265,12 +266,7 @@ func (f *Refresh) Save(ctx context.Context, state settings.Document) {
 func (f *Refresh) readMarker(ctx context.Context, state settings.Document) {
 	marked := f.Inspection.Ownership != proxmox.Damaged
 	state.Values["marked"] = types.BoolValue(marked)
-	marker, _ := f.Inspection.Config.Marker()
-	wasClosed := f.Inspection.Ownership == proxmox.Ours && PrivateReopened.Get(ctx, f.Private, f.Diags)
-	if marker.IsReopened() || wasClosed {
-		state.Values["provisioned"] = types.BoolValue(wasClosed)
-	}
-	PrivateReopened.SetOrDrop(ctx, f.Private, marker.IsReopened(), f.Diags)
+	f.readOwed(ctx, state)
 	if marked && settings.IsNull(state.Values["uid"]) {
 		// The apply that adopted the guest was killed right after it wrote the ownership marker.
 		state.Values["uid"] = types.StringValue(f.Guest.UID)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -20,6 +21,11 @@ const AppliedName = "applied"
 // The attribute "applied" is a list of words. A word that starts with none of these prefixes is an attribute path.
 const (
 	adoptsMark = "adopts:"
+	// updateMark starts the word with [Bookkeeping.Update], and openWord stands for [Bookkeeping.IsOpen].
+	updateMark = "update:"
+	openWord   = updateMark + "open"
+	// borrowedMark starts a word with one of [Bookkeeping.Borrowed].
+	borrowedMark = "borrowed:"
 	// volumeMark starts a word that records one of the guest's volumes. It is followed by the volume's slot, or by the
 	// ID of a leftover volume that an apply could not delete.
 	volumeMark = "volume:"
@@ -44,6 +50,14 @@ type Bookkeeping struct {
 	AdoptedUID string
 	// WasConfigured is false only for a new guest whose settings no apply has completely written yet.
 	WasConfigured bool
+	// Borrowed are the slots of the devices that the guest already had when an update, which then failed or was killed,
+	// first configured them. A revert takes back their options, and does not remove them.
+	Borrowed []string
+	// Update is the serial number of the last record of an update that the state has taken over from the guest's notes.
+	Update int
+	// IsOpen is set while the guest runs, and its last update has a wait or a restart to finish. The attribute
+	// provisioned is then false, so that the plan shows this, but the guest is planned like any finished one.
+	IsOpen bool
 }
 
 // IsAsCopied reports whether a guest is new and not configured yet. Such a guest may still have all devices of the
@@ -58,6 +72,12 @@ func BookkeepingIn(state Document) Bookkeeping {
 		switch digests, isFingerprint := strings.CutPrefix(word, fingerprintMark); {
 		case strings.HasPrefix(word, adoptsMark):
 			b.AdoptedUID = word[len(adoptsMark):]
+		case strings.HasPrefix(word, borrowedMark):
+			b.Borrowed = append(b.Borrowed, word[len(borrowedMark):])
+		case word == openWord:
+			b.IsOpen = true
+		case strings.HasPrefix(word, updateMark):
+			b.Update, _ = strconv.Atoi(word[len(updateMark):])
 		case !isVolume:
 			b.Applied[word] = true
 		// Only a volume ID contains a colon. This case comes first, because a storage's name may start with "copy-",
@@ -88,6 +108,15 @@ func (b Bookkeeping) Value() attr.Value {
 	}
 	if b.AdoptedUID != "" {
 		words = append(words, adoptsMark+b.AdoptedUID)
+	}
+	for _, slot := range b.Borrowed {
+		words = append(words, borrowedMark+slot)
+	}
+	if b.Update > 0 {
+		words = append(words, updateMark+strconv.Itoa(b.Update))
+	}
+	if b.IsOpen {
+		words = append(words, openWord)
 	}
 	var volumes []string
 	for _, each := range slices.Concat(b.Known.Slots, b.Known.Leftovers) {

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -40,8 +41,10 @@ func (d Document) Status() string { return d.Text("status") }
 // SetStatus records the guest's status in PVE, such as "running".
 func (d Document) SetStatus(status string) { d.Values["status"] = types.StringValue(status) }
 
-// Provisioned reports whether the guest is fully provisioned.
-func (d Document) Provisioned() bool { return IsTrue(d.Values["provisioned"]) }
+// Provisioned reports whether the guest is fully provisioned. That includes one with [Bookkeeping.IsOpen].
+func (d Document) Provisioned() bool {
+	return IsTrue(d.Values["provisioned"]) || strings.Contains(d.Text(AppliedName), " "+openWord)
+}
 
 // WaitFor returns what an apply waits for after it has started the guest.
 func (d Document) WaitFor() string { return d.Text("wait_for") }

@@ -145,6 +145,20 @@ func (g *Group) NewInheritance(start Start, values map[string]string, lines Omis
 	return r
 }
 
+// LateInheritance starts the [Inheritance] of a guest that already has the configured settings and devices in
+// unrecorded, whose earlier values are unknown.
+func (g *Group) LateInheritance(isImported bool, values map[string]string, unrecorded Omissions) Inheritance {
+	start := AtUpdate
+	if isImported {
+		start = AtImport
+	}
+	record := g.NewInheritance(start, values, Omissions{})
+	for _, line := range slices.Concat(unrecorded.Devices, unrecorded.Settings) {
+		record.Unrecorded[line.Unit()] = true
+	}
+	return record
+}
+
 // isInheritedFrom reports whether an [Inheritance] has to record this value of the setting's PVE key, so that the
 // setting can be reverted to it.
 func (s *Setting) isInheritedFrom(value string) bool {

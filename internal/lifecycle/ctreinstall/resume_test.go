@@ -218,7 +218,7 @@ func TestNewContainerGetsTheLatestCompleteFirewall(t *testing.T) {
 	}{
 		"the rule is removed": {func(l *reinstallLab) { l.do("DELETE", databasePath+"/firewall/rules/0") }, 0},
 		"a reopened container gets another": {func(l *reinstallLab) {
-			l.mark(records.Marker{Creating: true, Progress: records.Reopened(nil)})
+			l.mark(records.Marker{Creating: true, Progress: records.Reopened})
 			addRule(l)
 		}, 2},
 		"the copy is incomplete, and the container is destroyed": {func(l *reinstallLab) {

@@ -152,6 +152,9 @@ func (c *Config) Marker() (records.Marker, bool) {
 	return records.ParseMarker(c.Description(), c.VMID)
 }
 
+// Update returns the record of the guest's last update.
+func (c *Config) Update() records.Update { return records.UpdateIn(c.Description(), c.VMID) }
+
 // Name returns a VM's name or a container's hostname.
 func (c *Config) Name() string {
 	if c.Kind == KindContainer {

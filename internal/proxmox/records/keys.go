@@ -9,6 +9,8 @@ const (
 	// reinstallsKey has the number of reinstalls, by which lifecycle/agent knows that a guest command must run
 	// again.
 	reinstallsKey = "terraform-proxmox-reinstalls="
+	// updateKey has what the guest's last update has changed and still owes, for engine/guestapply and engine/guests.
+	updateKey = "terraform-proxmox-update="
 	// keepsKey has the container that a holder serves during a reinstall by lifecycle/ctreinstall.
 	keepsKey = "terraform-proxmox-keeps="
 	// oldConfigKey has that container's old configuration.
@@ -35,7 +37,7 @@ const (
 	markerCreating = " creating"
 	// markerStopped marks an unfinished guest that is not to be started.
 	markerStopped = " stopped"
-	// reopenedWord starts the progress of a finished guest that package lifecycle restarts for a change.
+	// reopenedWord is the progress of a finished guest that package lifecycle restarts for a change.
 	reopenedWord = "changing"
 	// swapPrefix starts the progress of a VM's reinstall by lifecycle/vmreinstall.
 	swapPrefix = "reinstall:"

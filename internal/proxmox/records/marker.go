@@ -44,6 +44,9 @@ type Marker struct {
 	// Reinstalls counts a VM's finished reinstalls. [JoinDescription] writes it on a line of its own,
 	// and [ReinstallsIn] reads it.
 	Reinstalls int
+
+	// update is the line of the guest's [Update], or "".
+	update string
 }
 
 // ReinstallsIn returns the number of finished reinstalls that a description records.
@@ -69,6 +72,13 @@ func parseReinstalls(line string) int {
 // Succeeding returns the marker with what it takes over from the description that it is written to.
 func (m Marker) Succeeding(description string) Marker {
 	m.Reinstalls = max(m.Reinstalls, ReinstallsIn(description))
+	if former, _ := ParseMarker(description, m.VMID); former.UID == m.UID {
+		update := UpdateIn(description, m.VMID)
+		if update.OwesStart = m.IsReopened(); m.Creating && !m.IsReopened() { // A reinstall has a wait of its own.
+			update = update.Closed()
+		}
+		m.update = update.line()
+	}
 	return m
 }
 
@@ -108,6 +118,9 @@ func parseMarkerLine(line string) (Marker, bool) {
 	}
 	rest, progress, creating := cutCreating(rest)
 	progress, stopped := cutStopped(progress)
+	if strings.HasPrefix(progress, reopenedWord+":") { // See [valuesInReleasedMarker].
+		progress = Reopened
+	}
 	uid, id, ok := strings.Cut(rest, "/")
 	if !ok || !uidPattern.MatchString(uid) {
 		return Marker{}, false
@@ -169,8 +182,11 @@ func isMarkerLine(line string) bool {
 	return ok
 }
 
+// isRecordLine reports whether a line is one of those that the provider writes above the marker.
+func isRecordLine(line string) bool { return parseReinstalls(line) > 0 || isUpdateLine(line) }
+
 // JoinDescription appends the marker to the user's text. It fails if the text contains a marker
-// line, or if the result is longer than [MaxDescription].
+// line, or if the result is longer than [MaxDescription]. The record of an update is left out if it has no room.
 func JoinDescription(user string, m Marker) (string, error) {
 	if !uidPattern.MatchString(m.UID) {
 		return "", ErrInvalidUID
@@ -178,17 +194,22 @@ func JoinDescription(user string, m Marker) (string, error) {
 	if HasMarker(user) {
 		return "", fmt.Errorf("a description must not contain an ownership marker line (%s…), which the provider writes itself: remove it", markerKey)
 	}
-	if ReinstallsIn(user) > 0 {
-		return "", fmt.Errorf("a description must not contain a line %s…, which the provider writes itself: remove it", reinstallsKey)
+	for line := range descriptionLines(user) {
+		if key, _, _ := strings.Cut(line, "="); isRecordLine(line) {
+			return "", fmt.Errorf("a description must not contain a line %s=…, which the provider writes itself: remove it", key)
+		}
 	}
 	whole := m.String()
 	if m.Reinstalls > 0 {
 		whole = reinstallsKey + strconv.Itoa(m.Reinstalls) + "\n" + whole
 	}
-	user = strings.TrimRight(user, whitespace)
-	if user != "" {
-		whole = user + "\n\n" + whole
+	if user = strings.TrimRight(user, whitespace); user != "" {
+		user += "\n\n"
 	}
+	if withUpdate := user + m.update + "\n" + whole; m.update != "" && utf8.RuneCountInString(withUpdate) <= MaxDescription {
+		return withUpdate, nil
+	}
+	whole = user + whole
 	if n := utf8.RuneCountInString(whole); n > MaxDescription {
 		return "", fmt.Errorf("the description has %d characters with its ownership marker, %d more than Proxmox VE accepts", n, n-MaxDescription)
 	}
@@ -205,7 +226,7 @@ func ReplaceMarker(description string, m Marker) (string, error) {
 func SplitDescription(description string) string {
 	var kept []string
 	for line := range strings.SplitSeq(description, "\n") {
-		if !isMarkerLine(line) && parseReinstalls(line) == 0 {
+		if !isMarkerLine(line) && !isRecordLine(line) {
 			kept = append(kept, line)
 		}
 	}

@@ -78,7 +78,7 @@ func TestReleasedMarkers(t *testing.T) {
 		marked:                           {"", Marker{UID: uid, VMID: 20001}},
 		"web\n\n" + marked + " creating": {"web", creating("", false)},
 		marked + " creating 0123456789abcdef stopped":      {"", creating(source, true)},
-		marked + " creating changing":                      {"", creating(Reopened(nil), false)},
+		marked + " creating changing":                      {"", creating(Reopened, false)},
 		marked + " creating leftovers:" + uid:              {"", creating(Leftovers(uid), false)},
 		"web\n\nterraform-proxmox-reinstalls=2\n" + marked: {"web", Marker{UID: uid, VMID: 20001, Reinstalls: 2}},
 
@@ -90,9 +90,42 @@ func TestReopenedMarkerHasTheEarlierValues(t *testing.T) {
 	t.Parallel()
 	const progress = "changing:args=&mp0=%2Fsrv%2Fa+b%2Cmp%3D%2Fdata"
 	earlier := map[string]string{"args": "", "mp0": "/srv/a b,mp=/data"}
-	marker, _ := ParseMarker(marked+" creating "+progress, 20001)
-	if !marker.IsReopened() || !maps.Equal(marker.EarlierValues(), earlier) || Reopened(earlier) != progress {
-		t.Errorf("read %v, and wrote %s", marker.EarlierValues(), Reopened(earlier))
+	notes := marked + " creating " + progress
+	marker, _ := ParseMarker(notes, 20001)
+	rewritten, _ := ReplaceMarker(notes, marker)
+	for _, notes := range []string{notes, rewritten} {
+		if update := UpdateIn(notes, 20001); !marker.IsReopened() || !update.OwesStart || !maps.Equal(update.Earlier, earlier) {
+			t.Errorf("read %+v in %s", update, notes)
+		}
+	}
+}
+
+func TestReleasedUpdate(t *testing.T) {
+	t.Parallel()
+	const changes = "added=2:b,net1=pq detached.scsi1=zfs:vm-1-disk-1,size=1G"
+	const notes = "web\n\nterraform-proxmox-update=3 " + changes + " ran.args= ran.mp0=/srv/a%20100%25 removed.cpu=2:c seed=iso shutdown=7 since=5 undone.scsi1=0b unread.ciuser=0a waits was.cores=* withdrawn=2:d%20x\n" +
+		marked + " creating changing"
+	want := Update{
+		Serial: 3, Added: "2:b,net1=pq", Replaced: map[string]string{"cores": Withheld}, Removed: map[string]string{"cpu": "2:c"}, Withdrawn: "2:d x",
+		Detached: map[string]string{"scsi1": "zfs:vm-1-disk-1,size=1G"}, Undone: map[string]string{"scsi1": "0b"},
+		Unread: map[string]string{"ciuser": "0a"}, UnreadSince: 5, SeedStorage: "iso",
+		OwesStart: true, ShutdownAt: 7, OwesWait: true, Earlier: map[string]string{"args": "", "mp0": "/srv/a 100%"},
+	}
+	if got := UpdateIn(notes, 20001); !reflect.DeepEqual(got, want) || SplitDescription(notes) != "web" {
+		t.Errorf("read %+v, and the text %q", got, SplitDescription(notes))
+	}
+	if got, _ := WithUpdate("web", Marker{UID: uid, VMID: 20001}, want); got != notes {
+		t.Errorf("wrote %s", got)
+	}
+	if got, _ := Finished(notes, uid, 20001); got != "web\n\nterraform-proxmox-update=3 "+changes+" removed.cpu=2:c seed=iso undone.scsi1=0b was.cores=* withdrawn=2:d%20x\n"+marked {
+		t.Errorf("closed it to %s", got)
+	}
+	if got, _ := ReplaceMarker(notes, Marker{UID: uid, VMID: 20002}); strings.Contains(got, "update") || !UpdateIn(notes, 20002).IsEmpty() {
+		t.Errorf("a copy has the record: %s", got)
+	}
+	full := strings.Repeat("x", MaxDescription-len(marked)-60)
+	if got, err := WithUpdate(full, Marker{UID: uid, VMID: 20001}, Update{Changes: want.Changes, OwesWait: true, Earlier: want.Earlier}); err != nil || !UpdateIn(got, 20001).OwesWait {
+		t.Errorf("notes that are nearly full lose what is owed: %v", err)
 	}
 }
 
@@ -318,7 +351,7 @@ func TestReleasedSetups(t *testing.T) {
 		"setup:failed:keeps:0a1b2c3d4e5f6a7b": {HasFailed: true, KeepsVolumes: true, Source: "0a1b2c3d4e5f6a7b"},
 	})
 	for progress, want := range map[string]string{
-		"0a": "0a", "setup:due:new:0a": "0a", "setup:failed:new:0a": "setup:failed:new:0a", Reopened(nil): Reopened(nil), "": "",
+		"0a": "0a", "setup:due:new:0a": "0a", "setup:failed:new:0a": "setup:failed:new:0a", Reopened: Reopened, "": "",
 	} {
 		if got := SourceIn(progress); got != want {
 			t.Errorf("the source in %q is %q, want %q", progress, got, want)

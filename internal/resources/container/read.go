@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
-	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/resources/container/ctplan"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -45,8 +44,8 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if !isOmittedDefault {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
-	if awaitsVolumes(ctx, f) || f.Inspection.Ownership == proxmox.Unfinished {
-		state.Values["provisioned"] = types.BoolValue(false)
+	if marker, _ := f.Inspection.Config.Marker(); awaitsVolumes(ctx, f) || (marker.Creating && !marker.IsReopened()) {
+		guests.SetUnprovisioned(state)
 	}
 	ctmodel.PrivateSetup.SetOrDrop(ctx, f.Private, ctmodel.SetupStageOf(f.Inspection.Config), f.Diags)
 	f.RecordSnapshotted(ctx, state)
@@ -91,7 +90,7 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 			ctmodel.Kind.Describe(f.State)+being+", and does not exist at the moment. An earlier run did not finish the "+operation+". "+
 				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the "+operation+".")
 		ctplan.WarnOfHeld(f.Client, f.State, holders, f.Diags)
-		f.State.Values["provisioned"] = types.BoolValue(false)
+		guests.SetUnprovisioned(f.State)
 		f.State.Values["status"] = types.StringNull() // The status "gone" would force a replacement, which deletes the kept volumes.
 		f.State.Save(ctx, &resp.State.Raw, f.Diags)
 		return

@@ -26,7 +26,7 @@ func (d *device) wantChanged(t *testing.T, before map[string]string, keys ...str
 	after, all := d.real(t), maps.Clone(before)
 	maps.Copy(all, after)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if key != "digest" && (after[key] != before[key]) != slices.Contains(keys, key) {
+		if key != "digest" && (byhand.WithoutRecord(after[key]) != byhand.WithoutRecord(before[key])) != slices.Contains(keys, key) {
 			t.Errorf("%s was %q and is %q, want exactly %v to change", key, before[key], after[key], keys)
 		}
 	}

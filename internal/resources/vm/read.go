@@ -35,6 +35,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	readInherited(ctx, f, state)
 	readCloudInitDrive(state, f.Inspection.Config)
 	readSeed(ctx, f, state)
+	findStraySeeds(ctx, f, state)
 	readDeferredSeeds(ctx, f)
 	findReplacedCloudInitDrive(ctx, f, state)
 	checkDrives(ctx, f, state)

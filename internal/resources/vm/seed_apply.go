@@ -182,6 +182,9 @@ func (s *seedWork) dropOutdated(ctx context.Context) {
 			s.saved.Deferred = append(s.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each})
 			seedconfig.WarnDeferred(s.Diags, each.Node, each.VolID)
 		default:
+			if err != nil && !apierrors.IsPermission(err) { // The next plan tries again.
+				s.saved.Deferred = append(s.saved.Deferred, vmmodel.DeferredSeed{SeedImage: each})
+			}
 			explain.AddWarningAs(s.Diags, "Cannot delete the outdated seed", "delete the outdated seed "+each.VolID, err)
 		}
 		return err == nil && len(users) == 0

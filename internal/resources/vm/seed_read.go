@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -86,6 +87,33 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		prior.InstanceID = restoredInstanceID(prior, state, values)
 	}
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, prior, f.Diags)
+}
+
+// findStraySeeds makes the next apply delete the images that a killed update has uploaded, and that the VM does not have.
+// They are on the storage of the state's seed, which the refresh has just listed, or on the one in the update's record.
+func findStraySeeds(ctx context.Context, f *guests.Refresh, state settings.Document) {
+	config := f.Inspection.Config
+	storages := []string{config.Update().SeedStorage}
+	if settings.TextOf(f.State.Seed()["volume_id"]) != "" {
+		storages = append(storages, settings.TextOf(f.State.Seed()["storage"]))
+	}
+	if f.Inspection.Ownership != proxmox.Ours && !config.Update().OwesStart {
+		return
+	}
+	for _, storage := range slices.Compact(storages) {
+		if storage == "" || f.Importing || guests.PrivateImported.Get(ctx, f.Private, f.Diags) {
+			continue
+		}
+		images, _ := f.Client.View.Files(ctx, config.Node, storage, "iso") // The next refresh searches again.
+		for _, image := range seedsAmong(images, config.Node, f.Guest.UID) {
+			saved := vmmodel.PrivateSeed.Get(ctx, f.Private, f.Diags)
+			isListed := slices.ContainsFunc(saved.Outdated, func(each vmmodel.SeedImage) bool { return each.VolID == image.VolID })
+			if !isListed && config.SlotOf(image.VolID) == "" && image.VolID != settings.TextOf(state.Seed()["volume_id"]) {
+				saved.Defer(image)
+				vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
+			}
+		}
+	}
 }
 
 // restoredInstanceID returns the instance ID of a VM that a restore has taken back to an earlier uid, from which the

@@ -82,7 +82,30 @@ func (s *seedWork) deleteAhead(ctx context.Context) {
 	}
 }
 
+// deleteRejected deletes the image that a failed update has uploaded, unless the VM has it. If that fails too, the next
+// plan shows its deletion.
+func (s *seedWork) deleteRejected(ctx context.Context) {
+	image := s.uploaded.SeedImage
+	if image.Node == "" || image == s.ahead || image.VolID == settings.TextOf(s.State.Seed()["volume_id"]) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), restoreTimeout)
+	defer cancel()
+	s.Permission.Forget()
+	if config, err := s.Permission.Obtain(ctx); err != nil || config.SlotOf(image.VolID) != "" {
+		return
+	}
+	if users, err := deleteIfUnused(ctx, s.Client, image); err == nil && len(users) == 0 {
+		s.saved.Forget(image)
+	} else {
+		s.saved.Defer(image)
+	}
+}
+
 func (s *seedWork) put(ctx context.Context, node string, name records.Seed, made seedconfig.Image) error {
+	if err := s.Config.RecordSeed(ctx, name.Storage); err != nil {
+		return err
+	}
 	stored, err := seedconfig.Put(ctx, s.Client, node, name, made)
 	if err != nil {
 		return fmt.Errorf("cannot upload the seed to %s: %w", node, err)

@@ -36,6 +36,8 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		cleanUp, cancel := a.Deadline.Afterwards(ctx)
 		defer cancel()
 		a.seed.dropOutdated(cleanUp)
+	} else if !a.Unprovisioned && !a.Decided.RunsReinstall && !a.Deadline.HasLeftTask() {
+		a.seed.deleteRejected(ctx)
 	}
 	a.saveUpdate(ctx, finished)
 }

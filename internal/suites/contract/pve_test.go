@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
@@ -62,7 +63,7 @@ func (f facts) readGuests(t testing.TB, lab *protocol.Lab) {
 				config, _ := get(t, lab, path+"/config").(map[string]any)
 				for key, value := range config {
 					if key != "digest" {
-						f[at+"/config/"+key] = plain(value)
+						f[at+"/config/"+key] = byhand.WithoutRecord(plain(value))
 					}
 				}
 				number, _ := strconv.Atoi(vmid)

@@ -39,7 +39,6 @@ func (w *world) end() {
 	for _, v := range w.now.volumes {
 		switch uid := uidPattern.FindString(v.ID); {
 		case v.Content != "iso", uid == "", w.forgotten[uid]:
-		case w.excusable[placeOf(v)] == abandonedSeed && w.accepts(abandonedSeed):
 		default:
 			w.fail("the destroy leaves a seed", "%s %s", v.Node, v.ID)
 		}

@@ -56,20 +56,6 @@ var excuses = map[excuse]limit{
 		},
 		{Replace: "proxmox_vm.a", Want: succeeded},
 	}}},
-	abandonedSeed: {atMost: 1, failure: "the destroy leaves a seed", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-			{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
-		}, Want: succeeded},
-		{Want: succeeded},
-		{
-			Edits:    []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v2\n"}`}},
-			Between:  []act{{Do: "back up", On: "proxmox_vm.a"}},
-			Troubles: []trouble{{Is: "killed before a call", After: 1}},
-			Want:     killed,
-		},
-		{Edits: []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20001-2000_01_01-00_02_14.vma"`}}, Replace: "proxmox_vm.a", Want: succeeded},
-	}}},
 	abandonedJob: {failure: "the destroy fails: refused: Cannot destroy container: it is under HA or replicated", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
@@ -130,48 +116,18 @@ var excuses = map[excuse]limit{
 		{Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}, Want: succeeded},
 		{RollBack: "proxmox_vm.a", Want: succeeded},
 	}}},
-	killedAddition: {atMost: 59, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+	killedRebuild: {atMost: 3, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
+			{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"first"`},
 		}, Want: succeeded},
 		{
-			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"}},
-			Troubles: []trouble{{Is: "killed after a call"}},
+			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"}, {Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}},
+			Troubles: []trouble{{Is: "killed after a call", After: 3}},
 			Want:     killed,
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu"}}, Want: succeeded},
-	}}},
-	unrecordedMTU: {atMost: 3, failure: "a pending change of a proxmox_container happens unannounced", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
-			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
-		}, Want: succeeded},
-		{
-			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1400"}},
-			Troubles: []trouble{{Is: "killed after a call"}},
-			Want:     killed,
-		},
-		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr1"`}}, Want: succeeded},
-	}}},
-	leftOption: {atMost: 13, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "9.2", Storage: "ceph", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`}}, Want: succeeded},
-		{
-			Before: []act{{Do: "add a NIC", On: "proxmox_container.c", Slot: "net1"}},
-			Edits: []edit{
-				{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"path":"/mp0","size_gib":1}`},
-				{Of: "proxmox_container.c", Path: "network.net1", Value: `{"bridge":"vmbr0"}`},
-				{Of: "proxmox_container.c", Path: "power", Value: `"running"`},
-			},
-			Troubles: []trouble{{Is: "a write fails after it has taken effect", After: 2}},
-			Want:     failed + "Cannot update container",
-		},
-		{
-			Edits:    []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu", Value: "1300"}},
-			Troubles: []trouble{{Is: "all calls fail after one", After: 1}},
-			Want:     failed + "Cannot update container: timed out",
-		},
-		{Edits: []edit{{Of: "proxmox_container.c", Path: "network"}}, Want: succeeded},
 	}}},
 	leftPower: {atMost: 11, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":1},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},

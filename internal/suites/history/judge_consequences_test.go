@@ -64,9 +64,6 @@ func (r *run) checkConsequences(s said, before, after *guest) {
 	}
 	effects := r.effectsOn(s, before, after)
 	for _, c := range allConsequences {
-		if c == pendingChange && r.awaitsOnlyUnrecorded(after) {
-			continue
-		}
 		switch e := effects[c.name]; {
 		case s.warns(c.will):
 			if r.counts[c.counter("will")]++; !e.happened {

@@ -93,40 +93,17 @@ func (r *run) checkEffects(s said, g *guest) {
 
 // noteAdditions notes the settings that an update has added, also if it then failed.
 func (r *run) noteAdditions(s said, before, after *guest) {
-	if r.network.isKilled() && r.accepts(killedAddition) {
+	if r.network.isKilled() && (s.touchesReinstall() || s.restores()) && r.accepts(killedRebuild) {
 		r.additions[after.uid()] = slices.DeleteFunc(r.additions[after.uid()], func(path string) bool { // It was removed, and is added again.
 			return s.settings()[path].in(before) == "" && s.settings()[path].in(after) != ""
 		})
 		return
 	}
-	if s.Verb == protocol.Update && !r.plan.failed[s.address] {
-		delete(r.leftOptions, after.uid())
-	}
 	for path, at := range s.settings() {
-		staysUnmanaged := at.option != "" && s.Applying.Contains("has changed "+at.key+" from") && r.isUnlisted(s, at.key, after)
-		switch {
-		case get(s.block, path) == nil, at.in(before) == at.in(after):
-		case staysUnmanaged && r.accepts(leftOption):
-			r.leftOptions[after.uid()] = append(r.leftOptions[after.uid()], path)
-		case at.in(before) == "":
+		if get(s.block, path) != nil && at.in(before) == "" && at.in(after) != "" {
 			r.additions[after.uid()] = append(r.additions[after.uid()], path)
 		}
 	}
-}
-
-// isUnlisted reports whether the earlier configuration does not manage the device in a slot. The state still has
-// one that a failed update has changed, but not added.
-func (r *run) isUnlisted(s said, slot string, g *guest) bool {
-	path := s.attributeOf(slot)
-	isOnlyInFailed := len(s.inForce) > 1 && get(s.inForce[0], path) == nil
-	return get(s.Before, path) == nil || !s.had(path, nil) || isOnlyInFailed && !slices.Contains(r.additions[g.uid()], path)
-}
-
-// resetsLeftOption reports whether an update does what a failed one has warned of: it lists the device
-// without the option at a path, and its plan shows that the option is removed.
-func (r *run) resetsLeftOption(s said, path string, after *guest) bool {
-	at := s.settings()[path]
-	return slices.Contains(r.leftOptions[after.uid()], path) && get(s.block, s.attributeOf(at.key)) != nil && s.changes(path) && at.in(after) == at.in(r.sourceOf(s, after))
 }
 
 // isRecovered reports whether a guest was restored from a backup of itself.

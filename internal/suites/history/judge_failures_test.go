@@ -138,13 +138,10 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 		return strings.Contains(before.config[slot], "cloudinit") && strings.Contains(after.config[slot], ":iso/"+after.uid())
 	})
 	for _, name := range changed {
-		slot, option, _ := strings.Cut(name, ".")
 		o.written[name] = append(o.written[name], after.facts[name])
 		o.swapped[name] = o.swapped[name] || after.facts[name] == ""
-		staysUnmanaged := option != "" && s.Applying.Contains("has changed "+slot+" from") && get(o.block, s.attributeOf(slot)) == nil
 		switch {
-		case staysUnmanaged && r.accepts(leftOption),
-			name == "power" && (mayStayDown || o.block["power"] == nil) && r.accepts(leftPower),
+		case name == "power" && (mayStayDown || o.block["power"] == nil) && r.accepts(leftPower),
 			s.losesPendingOption(name, before, after) && r.accepts(lostPendingOption),
 			addsCloudInitDrive(name, before, after) && r.accepts(addedDrive):
 			o.excused[name] = append(o.excused[name], after.facts[name])

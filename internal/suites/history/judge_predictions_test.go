@@ -15,7 +15,6 @@ var predictedParts = &predictions.Tally{}
 // checkPredictions compares what the plans have predicted and announced with the lab, unless something has interfered with the apply.
 // A wrong prediction is harmless by itself: other checks judge the result, and each loss or outage that the plan did not announce.
 func (r *run) checkPredictions(start *predictions.Start) {
-	r.noteUnrecorded()
 	if r.drifted || len(r.step.Troubles) > 0 || r.step.SilentAgent {
 		return
 	}
@@ -42,9 +41,6 @@ func (r *run) checkPredictions(start *predictions.Start) {
 			}
 		}
 		for _, fault := range r.plan.predicted[address].Judge(outcome, predictedParts) {
-			if r.dependsOnUnrecorded(fault.Part, g) {
-				continue
-			}
 			r.failHarmlessly(digits.ReplaceAllString(fault.Part, "N"), "%s: %s", address, fault)
 		}
 	}

@@ -47,7 +47,6 @@ func (r *run) judge() {
 	r.checkReadyURL()
 	r.checkGuests()
 	r.checkSeeds()
-	r.findAbandonedSeeds()
 	r.checkCommands()
 	r.checkSetups()
 	r.checkLeftovers()
@@ -269,7 +268,7 @@ func (r *run) checkSettings(s said, before, after *guest) {
 	}
 	for path, at := range s.settings() {
 		isSameDevice := at.option != "" && r.before.in(before, at.key).Contents == r.now.in(after, at.key).Contents && after.config[at.key] != ""
-		if isSameDevice && at.in(before) != at.in(after) && get(s.block, path) == nil && !s.had(path, nil) && !r.resetsLeftOption(s, path, after) {
+		if isSameDevice && at.in(before) != at.in(after) && get(s.block, path) == nil && !s.had(path, nil) {
 			r.fail("an option of a device is changed that was never configured", "%s %s: from %q to %q", s.address, path, at.in(before), at.in(after))
 		}
 	}

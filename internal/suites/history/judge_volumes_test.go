@@ -127,24 +127,6 @@ func (r *run) excuseRestoredTwins() {
 	}
 }
 
-// findAbandonedSeeds notes the seeds that a killed apply has uploaded and not inserted. Only a
-// configuration that still has the seed on that storage leads the provider to them.
-func (r *run) findAbandonedSeeds() {
-	for _, v := range r.now.volumes {
-		isNew := !slices.ContainsFunc(r.before.volumes, func(old pvelab.Volume) bool { return placeOf(old) == placeOf(v) })
-		if v.Content == "iso" && isNew && r.network.isKilled() {
-			r.uploaded[placeOf(v)] = true
-		}
-		for address, change := range r.plan.changes {
-			isOwner := typeOf(address) == vmType && text(change.Before, "uid") == uidPattern.FindString(v.ID)
-			isWanted := text(r.config[address], "seed.storage") == storageOf(v) && !r.plan.destroys(address)
-			if r.uploaded[placeOf(v)] && isOwner && !isWanted && !r.before.isAttached(v) {
-				r.excusable[placeOf(v)] = abandonedSeed
-			}
-		}
-	}
-}
-
 // checkLeftovers checks that a successful apply leaves no volume that no guest refers to, and none
 // that it was to delete, unless a warning names it.
 func (r *run) checkLeftovers() {

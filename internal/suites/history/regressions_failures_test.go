@@ -127,7 +127,7 @@ func TestUnknownMountPointOfAContainerInTheErrorStateOfHA(t *testing.T) {
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }
 
-func TestReinstallThatTimesOutNamesTheUnmanagedDeviceThatItChanges(t *testing.T) {
+func TestRevertKeepsTheUnmanagedDeviceThatAReinstallHasChanged(t *testing.T) {
 	const ct = "proxmox_container.c"
 	replay(t, history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reinstall.trigger", "first"), set(ct, "power", "stopped")}, Want: succeeded},
@@ -138,7 +138,7 @@ func TestReinstallThatTimesOutNamesTheUnmanagedDeviceThatItChanges(t *testing.T)
 			Want:     failed + "Cannot update container: timed out",
 		},
 		{Edits: []edit{{Of: ct, Path: "network.net1"}, set(ct, "reinstall.trigger", "first")}, Want: succeeded},
-	}}).mustTell(t, "A changed device stays unmanaged")
+	}})
 }
 
 func TestRevertDoesNotRestoreAPasswordThatIsNoLongerConfigured(t *testing.T) {

@@ -95,13 +95,8 @@ type memory struct {
 	wayBack map[string]int
 	// additions has, by uid, the paths of the settings that updates have added since an operator's last act.
 	additions map[string][]string
-	// leftOptions has, by uid, the paths of the options that failed updates have given to unmanaged devices,
-	// until an update succeeds.
-	leftOptions map[string][]string
 	// replaced has, by uid and path, the guest from before an update added the line for that path.
 	replaced map[[2]string]*guest
-	// unrecorded has the containers whose MTU a killed apply has changed while they ran.
-	unrecorded []unrecordedChange
 	// origins has, by uid, what the revert of a failed update has to bring back.
 	origins map[string]*origin
 	// claimsOf has the [circumstances.claims] by uid.
@@ -112,8 +107,6 @@ type memory struct {
 	accounted map[place]bool
 	// excusable has the documented limit under which a volume was left, should it stay.
 	excusable map[place]excuse
-	// uploaded has the seeds that killed applies have uploaded.
-	uploaded map[place]bool
 	// restored has the volumes that operators have restored from backups, or added as twins.
 	restored map[place]bool
 	// freed has the last deleted volume of each VMID.
@@ -200,12 +193,12 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		t: &reporter{TB: t, ctx: t.Context(), findings: &findings{onlyGuarded: h.IgnoreChecks}}, history: h, lab: lab, transport: lab.StartInProcess(),
 		directory: directory, counts: counted, config: configuration{}, state: state{},
 		unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
-		accounted: map[place]bool{}, excusable: map[place]excuse{}, uploaded: map[place]bool{}, restored: map[place]bool{},
+		accounted: map[place]bool{}, excusable: map[place]excuse{}, restored: map[place]bool{},
 		inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
 		additions: map[string][]string{}, abandoned: map[string]bool{},
 		outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
 		freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
-		snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, leftOptions: map[string][]string{}, replaced: map[[2]string]*guest{},
+		snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, replaced: map[[2]string]*guest{},
 	}
 	if h.Log {
 		w.t.ctx = tflogtest.RootLogger(w.t.ctx, &w.log)

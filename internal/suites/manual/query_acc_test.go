@@ -233,6 +233,7 @@ func retag(t *testing.T, target *acctest.Target, workspace *cli.Workspace, ident
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 1 changed, 0 destroyed")
 	after, err := target.Hand.Config(t.Context(), vmid)
 	acctest.Must(t, err)
+	after["description"] = byhand.WithoutRecord(after["description"])
 	before["tags"], before["digest"] = "front;web", after["digest"]
 	if !maps.Equal(after, before) {
 		t.Errorf("the configuration is %v\nwant %v", after, before)

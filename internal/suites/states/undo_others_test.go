@@ -76,8 +76,8 @@ func TestMarkerGivesNoAccessToTheNode(t *testing.T) {
 	inWorld(t, vm, o{"power": nil}, func(w *world) {
 		w.LoginAsRoot(w.t)
 		w.leaveStopped()
-		forged := "changing:args=-S&hookscript=local%3Asnippets%2Fx&scsi5=%2Fdev%2Fsda&scsi6=shared-nfs%3A9000%2Fbase-9000-disk-0.qcow2&"
-		w.do("PUT", w.path("config"), params{"description": strings.Replace(w.current("description"), "changing:", forged, 1)})
+		forged := " ran.args=-S ran.hookscript=local:snippets/x ran.scsi5=/dev/sda ran.scsi6=shared-nfs:9000/base-9000-disk-0.qcow2 ran."
+		w.do("PUT", w.path("config"), params{"description": strings.Replace(w.current("description"), " ran.", forged, 1)})
 		w.failStarts(1)
 		if said := w.try(); !said.Contains("was rolled back") || said.Contains("A part of the rollback failed") {
 			w.t.Error(said)
@@ -108,19 +108,4 @@ func TestSeedIsUndone(t *testing.T) {
 			w.guest.WantSettled(w.t, protocol.Step{Config: earlier})
 		})
 	}
-}
-
-func TestChangeOfAStoppedContainerIsRecordedForAKill(t *testing.T) {
-	t.Parallel()
-	inWorld(t, container, nil, func(w *world) {
-		_, added := w.volumes(o{"size_gib": 1, "on_removal": "destroy"})
-		w.set(added)
-		w.apply()
-		_, removed := w.volumes(nil)
-		w.set(removed)
-		w.set(needsRestart(w))
-		if w.leaveStopped(); !strings.Contains(w.current("description"), "features=nesting") {
-			w.t.Errorf("the marker lacks the earlier values: %s", w.current("description"))
-		}
-	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -19,7 +20,7 @@ func (w *world) lines() []string {
 	entries, _ := w.do("GET", w.path("pending"), nil).([]any)
 	for _, entry := range entries {
 		if line, _ := entry.(map[string]any); line["key"] != "digest" {
-			lines = append(lines, fmt.Sprint(line))
+			lines = append(lines, byhand.WithoutRecord(fmt.Sprint(line)))
 		}
 	}
 	return slices.Sorted(slices.Values(lines))
@@ -277,7 +278,12 @@ func TestUpdateIsUndoneAfterAKill(t *testing.T) {
 		cause := w.failStarts(1)
 		w.try().Single(w.t, "was rolled back", cause)
 		w.wantRunningWith(lines)
-		w.wantEditAgain(earlier)
+		changes := len(w.powerChanges())
+		w.config = earlier
+		if w.apply(); len(w.powerChanges()) != changes {
+			w.t.Error("the revert has restarted the guest")
+		}
+		w.wantRunningWith(lines)
 	})
 }
 
@@ -321,6 +327,9 @@ func TestUpdateWhoseGuestIsNotReady(t *testing.T) {
 				w.wantRunningWith(lines)
 				w.wantEditAgain(earlier)
 				return
+			}
+			if w.Faults().MuteAgent(vmid, false); want != "" {
+				w.apply()
 			}
 			w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
 		})

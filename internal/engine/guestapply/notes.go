@@ -1,0 +1,153 @@
+package guestapply
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// Notes is the part of an update that keeps its record in the guest's notes: see [records.Update]. The record follows
+// from the plan and the journal, and goes into the same request as each change of the guest's configuration.
+type Notes struct {
+	*Shared
+	Power *Power
+
+	// prior is the prior state's record of earlier updates.
+	prior settings.Bookkeeping
+	// serial is the number of the last record that the apply has sent with its own changes, or 0.
+	serial int
+	// isRollingBack is set once the writes put the earlier values back.
+	isRollingBack bool
+	// undone is the value for [records.Changes.Undone].
+	undone map[string]string
+	// withdrawn are the paths whose removal the rollback withdraws.
+	withdrawn settings.Applied
+	// services are the paths of the HA resource and the replication jobs that the update creates.
+	services settings.Applied
+	// seedStorage is the value for [records.Update.SeedStorage].
+	seedStorage string
+	// unreadSince is when the apply has first written a change that waits for a boot, or 0.
+	unreadSince int64
+	// isDenied is set once PVE has denied the token a write of the notes.
+	isDenied bool
+}
+
+func (n *Notes) load(prior settings.Bookkeeping) { n.prior = prior }
+
+// found returns the record that the guest had before the apply.
+func (n *Notes) found(config *guestconfig.Config) records.Update {
+	if writes := n.writes(); len(writes) > 0 {
+		return writes[0].Before.Update()
+	}
+	if config == nil {
+		return records.Update{}
+	}
+	return config.Update()
+}
+
+// inherited returns the record of an earlier update that has left the guest something to do, if the plan shows that.
+func (n *Notes) inherited(config *guestconfig.Config) records.Update {
+	if found := n.found(config); n.prior.IsOpen || (found.OwesStart && !n.State.Provisioned()) {
+		return found
+	}
+	return records.Update{}
+}
+
+// isOrdinaryUpdate reports whether the apply changes a finished guest, and keeps its system. A creation, a reinstall
+// and a restore have records of their own.
+func (n *Notes) isOrdinaryUpdate() bool {
+	getsNewSystem := n.Decided.RunsReinstall || n.Decided.Restores || n.Decided.UndoesReinstall
+	return n.State.Exists() && n.WasConfigured && !getsNewSystem && !n.Kind.OnlyTemplates
+}
+
+// recordRollback makes the following writes count as those of a rollback.
+func (n *Notes) recordRollback(undone map[string]string) { n.isRollingBack, n.undone = true, undone }
+
+// addTo returns an update of the guest's configuration that also brings the record up to date, if that changes.
+func (n *Notes) addTo(config *guestconfig.Config, update proxmox.ConfigUpdate) proxmox.ConfigUpdate {
+	description, writesNotes := update.Set[notesKey]
+	if !writesNotes {
+		description = config.Description()
+	}
+	marker, isMarked := records.ParseMarker(description, config.VMID)
+	hasOtherProgress := marker.Creating && !marker.IsReopened()
+	if !n.isOrdinaryUpdate() || n.isDenied || !isMarked || hasOtherProgress || len(update.Set)+len(update.Delete) == 0 {
+		return update
+	}
+	record, next := records.UpdateIn(description, config.VMID), proxmox.Write{Op: proxmox.OpConfigure, Update: update, Before: config}
+	writes := append(n.writes(), next)
+	record.Changes, record.SeedStorage = n.changes(writes), n.seedStorage
+	if record.Unread = n.unread(writes); len(record.Unread) > 0 {
+		n.unreadSince = cmp.Or(n.unreadSince, n.Client.Clock.Now().Unix())
+	}
+	record.UnreadSince = n.unreadSince
+	if n.found(config).OwesWait && !n.prior.IsOpen && !n.Power.Started {
+		record.OwesWait = false // The guest was stopped when the plan read it.
+	}
+	if record.OwesStart {
+		record.Earlier = n.withoutSecrets(n.earlierValues(config, next))
+	}
+	description, err := records.WithUpdate(description, marker, record)
+	if err != nil || (!writesNotes && description == strings.TrimRight(config.Description(), "\n")) {
+		return update
+	}
+	update.Set = maps.Collect(maps.All(update.Set))
+	update.Set[notesKey] = description
+	return update
+}
+
+// giveUp reports whether a write has failed only because the token may not edit the notes. Later writes then leave
+// them alone.
+func (n *Notes) giveUp(err error) bool {
+	if n.isDenied || !n.isOrdinaryUpdate() || !apierrors.IsPermission(err) || !strings.Contains(err.Error(), "VM.Config.Options") {
+		return false
+	}
+	n.isDenied = true
+	return true
+}
+
+func (n *Notes) isConfidential(key string) bool {
+	return key == passwordKey || slices.ContainsFunc(n.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.IsConfidential() })
+}
+
+// owing returns the update that changes what the record owes. The function edit gets the record with the guest's
+// earlier values.
+func (n *Notes) owing(config *guestconfig.Config, edit func(*records.Update)) (proxmox.ConfigUpdate, error) {
+	record := config.Update()
+	record.Earlier = n.withoutSecrets(n.earlierValues(config))
+	edit(&record)
+	description, err := records.WithUpdate(config.Description(), records.Marker{UID: n.Guest.UID, VMID: n.Guest.VMID}, record)
+	return proxmox.ConfigUpdate{Set: map[string]string{notesKey: description}}, err
+}
+
+// savePrivate records that the private state has the changes that wait for a boot. After a failure it may lack some.
+func (n *Notes) savePrivate(ctx context.Context) {
+	if n.unreadSince != 0 && !n.Diags.HasError() {
+		guests.PrivateUnreadSince.Set(ctx, n.Private, n.unreadSince, n.Diags)
+	}
+}
+
+// saveTo records in the new state which record it has taken over, and whether that is open.
+func (n *Notes) saveTo(state settings.Document, isOpen bool) {
+	b := settings.BookkeepingIn(state)
+	serial := max(n.serial, n.prior.Update)
+	if b.Update == serial && b.IsOpen == isOpen {
+		return
+	}
+	if isOpen || b.IsOpen {
+		state.Values["provisioned"] = types.BoolValue(!isOpen)
+	}
+	b.Update, b.IsOpen = serial, isOpen
+	state.Values[settings.AppliedName] = b.Value()
+}

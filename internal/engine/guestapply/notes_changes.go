@@ -1,0 +1,196 @@
+package guestapply
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// This file derives from an update's writes what a state lacks if the apply is killed.
+
+// longestValue is the length above which a replaced value is left out, so that the notes stay short.
+const longestValue = 255
+
+// keyChange is what some writes do to one key. last is the value before the last of them.
+type keyChange struct{ before, last, after string }
+
+// changesByKey returns the keys that some writes set or delete. The notes count without the provider's lines.
+func changesByKey(writes proxmox.Writes) map[string]keyChange {
+	changes := map[string]keyChange{}
+	for _, w := range writes {
+		values := guests.EffectiveValues(w.Before)
+		for _, key := range slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set)) {
+			change, isKnown := changes[key]
+			if change.last, change.after = values[key], w.Update.Set[key]; !isKnown {
+				change.before = change.last
+			}
+			if key == notesKey {
+				change.after = records.SplitDescription(change.after)
+			}
+			changes[key] = change
+		}
+	}
+	return changes
+}
+
+// changes returns the record's changes after some writes, with those of earlier updates that are still needed.
+func (n *Notes) changes(writes proxmox.Writes) records.Changes {
+	found, own := writes[0].Before.Update(), n.ownChanges(writes)
+	carried := map[string]settings.Applied{}
+	for key, text := range found.Removed {
+		paths := settings.ExpandPaths(text)
+		maps.DeleteFunc(paths, func(at string, _ bool) bool { return n.Decided.Applied[at] })
+		if mayBeWithdrawn := found.IsOpen() || slices.Contains(writes[0].Before.PendingKeys(), key); mayBeWithdrawn && len(paths) > 0 {
+			carried[key] = paths
+		}
+	}
+	if n.isRollingBack {
+		n.withdrawn = settings.Applied{}
+		for _, paths := range carried {
+			maps.Copy(n.withdrawn, paths)
+		}
+		own.Withdrawn, carried = n.withdrawn.Abbreviated(), nil
+	}
+	if own.Serial = max(found.Serial, n.prior.Update); !own.IsEmpty() {
+		own.Serial++
+	}
+	for key, paths := range carried {
+		maps.Copy(paths, settings.ExpandPaths(own.Removed[key]))
+		own.Removed[key] = paths.Abbreviated()
+	}
+	if found.Serial <= n.prior.Update || found.IsEmpty() {
+		n.serial = own.Serial
+		return own
+	}
+	// The plan had no refresh, so the state has yet to take over the found record.
+	own.Added, own.Withdrawn = settings.ExpandPaths(own.Added, found.Added).Abbreviated(), settings.ExpandPaths(own.Withdrawn, found.Withdrawn).Abbreviated()
+	maps.Copy(own.Replaced, found.Replaced)
+	maps.Copy(found.Detached, own.Detached)
+	maps.Copy(found.Undone, own.Undone)
+	own.Detached, own.Undone = found.Detached, found.Undone
+	return own
+}
+
+// ownChanges returns what the writes of this apply have added, removed and detached.
+func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
+	adds, removes := n.Kind.Table.PathsByKey(n.newPaths(), n.Plan), n.Kind.Table.PathsByKey(n.Decided.Removed, n.State)
+	mayRestart := n.State.Status() != guests.PowerStopped || !n.State.Provisioned()
+	changes := records.NoChanges()
+	added := settings.Applied(maps.Collect(maps.All(n.services)))
+	for key, change := range changesByKey(writes) {
+		if n.detaches(key, change) {
+			if changes.Detached[key] = change.last; n.undone[key] != "" {
+				changes.Undone[key] = n.undone[key]
+			}
+		}
+		if change.before == change.after {
+			continue
+		}
+		if len(adds[key]) > 0 && n.canTellAdditions(key, change.before) {
+			maps.Copy(added, adds[key])
+			if change.before != "" {
+				changes.Replaced[key] = n.recordable(key, change.before)
+			}
+		}
+		if len(removes[key]) > 0 && mayRestart {
+			changes.Removed[key] = removes[key].Abbreviated()
+		}
+	}
+	changes.Added = added.Abbreviated()
+	return changes
+}
+
+// newPaths returns the attribute paths that no earlier apply has written.
+func (n *Notes) newPaths() settings.Applied {
+	paths := maps.Clone(n.Decided.Applied)
+	maps.DeleteFunc(paths, func(at string, _ bool) bool { return n.Applied[at] })
+	return paths
+}
+
+// detaches reports whether a change takes a volume out of a slot, and the slot's entry is to get it back.
+func (n *Notes) detaches(slot string, change keyChange) bool {
+	hasVolume := n.Kind.IsOwnVolume(n.Guest.VMID, slot, change.last) && !codec.RequestsVolume(change.last)
+	return hasVolume && change.after == "" && (n.givesUp(slot) || n.isRollingBack)
+}
+
+// canTellAdditions is false for a confidential list of NAME=value items that has some, because the record could not
+// distinguish them from the added ones.
+func (n *Notes) canTellAdditions(key, before string) bool {
+	return before == "" || !slices.ContainsFunc(n.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.ByName })
+}
+
+// recordable returns a value as the record may have it.
+func (n *Notes) recordable(key, value string) string {
+	if key == notesKey || n.isConfidential(key) || len(value) > longestValue {
+		return records.Withheld
+	}
+	return value
+}
+
+// unread returns the value for [records.Update.Unread]. It is empty once the apply has stopped or restarted the guest.
+func (n *Notes) unread(writes proxmox.Writes) map[string]string {
+	if n.Power.Status() == guests.PowerStopped || n.Power.Started || n.isRollingBack {
+		return nil
+	}
+	before, after := writes[0].Before.Current, maps.Clone(writes[0].Before.Current)
+	for key, change := range changesByKey(writes) {
+		if after[key] = change.after; change.after == "" {
+			delete(after, key)
+		}
+	}
+	if n.Kind.Kind == guestconfig.KindContainer {
+		return predict.Stale{}.After(before, after, n.Decided.StandardBridges)
+	}
+	return guests.UnreadInputs(before, after, n.Guest.UID)
+}
+
+// findNewServices finds the HA resource and the replication jobs that the update creates. One that exists already, or
+// may exist, is not the provider's to remove after a kill.
+func (n *Notes) findNewServices(ctx context.Context) {
+	isNew := func(at string) bool { return n.Decided.Applied[at] && !n.Applied[at] }
+	if !n.isOrdinaryUpdate() || !guests.HasServices(n.Plan) {
+		return
+	}
+	created := map[string]bool{}
+	if !settings.IsNull(n.Plan.Values[guestschema.HA.Name]) && settings.IsNull(n.State.Values[guestschema.HA.Name]) {
+		listed, _, err := n.Client.View.Guest(ctx, n.Guest.VMID)
+		created[guestschema.HA.Name] = err == nil && listed.HAState == ""
+	}
+	for _, target := range guests.ReplicaTargets(n.Plan) {
+		if at := guestschema.Replication.PathOf(target).String(); isNew(at) {
+			jobs, err := n.Client.View.ReplicationJobs(ctx)
+			created[at] = err == nil && len(proxmox.ReplicationsTo(jobs, n.Guest, []string{target})) == 0
+		}
+	}
+	n.services = settings.Applied{}
+	for at := range n.Decided.Applied {
+		for service, isCreated := range created {
+			if isCreated && (at == service || strings.HasPrefix(at, service+".")) {
+				n.services[at] = true
+			}
+		}
+	}
+}
+
+// lacksServices reports whether the update creates services, and has not written the record since.
+func (n *Notes) lacksServices() bool { return len(n.services) > 0 && !n.writes().Sets(notesKey) }
+
+// expectSeed makes the record name the storage of a new seed, and reports whether it has to. A refresh searches the
+// storage of the state's seed by itself.
+func (n *Notes) expectSeed(storage string) bool {
+	if !n.isOrdinaryUpdate() || storage == n.seedStorage || storage == settings.TextOf(n.State.Seed()["storage"]) {
+		return false
+	}
+	n.seedStorage = storage
+	return true
+}

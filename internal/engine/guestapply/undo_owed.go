@@ -1,0 +1,71 @@
+package guestapply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+)
+
+// This file has the endings of a failed update whose guest runs, and after which the record stays open.
+
+// hasFailedWait reports whether the wait of an ordinary update has failed.
+func (u *Undo) hasFailedWait() bool {
+	return u.Readiness.hasFailed && u.Notes.isOrdinaryUpdate() && !u.isCreation()
+}
+
+// settleWait is [Undo.settle] for a failed wait of an apply that has not taken the guest down.
+func (u *Undo) settleWait(update, ctx context.Context, cause error) error {
+	canRollBack := len(u.Notes.inherited(u.lastRead()).Earlier) > 0 && !errors.Is(cause, lifecycle.ErrStopped)
+	switch {
+	case canRollBack && u.rollsBack(cause):
+		if err := u.begin(ctx); err != nil {
+			return errors.Join(cause, err)
+		}
+		return u.undo(update, cause, true)
+	case u.keepsWaitOwed(ctx, cause):
+		return cause
+	}
+	return cmp.Or(u.end(ctx), cause)
+}
+
+// keepsWaitOwed records that the next apply has to wait again, and reports whether it has. A member of a rolling update
+// group has a tag for that, which the other members can see.
+func (u *Undo) keepsWaitOwed(ctx context.Context, cause error) bool {
+	_, isWait := errors.AsType[*WaitError](cause)
+	isTolerated := isWait && u.Deadline.onlyWarns()
+	isOver := errors.Is(cause, lifecycle.ErrStopped) || u.Notes.isReverted()
+	if !u.hasFailedWait() || isTolerated || isOver || u.Turn.IsNotReady() {
+		return false
+	}
+	u.leaveOpen(ctx, func(config *guestconfig.Config, record *records.Update) {
+		changed := differingKeys(config, record.Earlier)
+		maps.DeleteFunc(record.Earlier, func(key, _ string) bool { return !slices.Contains(changed, key) })
+		if !u.owesStart && !record.OwesWait { // The apply has started a stopped guest, which ran with nothing.
+			record.Earlier = nil
+		}
+		record.OwesStart, record.OwesWait = false, true
+	})
+	return u.isLeftOpen
+}
+
+// keepStartOwed records that a shutdown has timed out. The guest may still power off, and the next apply then starts it.
+func (u *Undo) keepStartOwed(ctx context.Context, cause error) {
+	if task, isKnown := errors.AsType[*apierrors.TaskError](cause); isKnown && u.isMarked {
+		u.leaveOpen(ctx, func(_ *guestconfig.Config, record *records.Update) { record.ShutdownAt = task.UPID.Start.Unix() })
+	}
+}
+
+// leaveOpen edits the record. The update has failed already, so an error adds nothing that the user could act on.
+func (u *Undo) leaveOpen(ctx context.Context, edit func(*guestconfig.Config, *records.Update)) {
+	u.isLeftOpen = u.Config.Write(ctx, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
+		return u.Notes.owing(config, func(record *records.Update) { edit(config, record) })
+	}) == nil
+}

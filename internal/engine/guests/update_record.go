@@ -1,0 +1,238 @@
+package guests
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
+)
+
+// A refresh reads only the settings and slots that the state has, and a killed update saves no state. So each update
+// records in the guest's notes what it adds, removes and detaches ([records.Update]), and the refresh takes that over
+// if the state lacks the record's serial number. The state is then what a failed update would have saved.
+
+// takeOverUpdate adds to the prior state what it lacks of the guest's last update.
+func (f *Refresh) takeOverUpdate(ctx context.Context) {
+	update := f.Inspection.Config.Update()
+	f.takeOverUnread(ctx, update)
+	changes := update.Changes
+	if changes.IsEmpty() {
+		return
+	}
+	prior := settings.BookkeepingIn(f.State)
+	if changes.Serial <= prior.Update {
+		return
+	}
+	state := f.State.Clone()
+	if !f.Importing {
+		f.takeOverAdditions(ctx, state, changes)
+		f.takeOverServices(ctx, state, settings.ExpandPaths(changes.Added))
+		f.kind.ManageAgain(state, settings.ExpandPaths(changes.Withdrawn), f.Inspection.Config)
+		f.takeOverDetached(ctx, state, changes)
+	}
+	b := settings.BookkeepingIn(state)
+	b.Update = changes.Serial
+	state.Values[settings.AppliedName] = b.Value()
+	f.State = state
+}
+
+// takeOverAdditions makes the state manage the settings and devices that the update has added, and records the values
+// that they return to.
+func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document, changes records.Changes) {
+	table, after := f.kind.Table, EffectiveValues(f.Inspection.Config)
+	before, all := maps.Clone(after), state.Clone()
+	all.Put(f.kind.AllSettings(after))
+	added, inheritance := table.PathsByKey(settings.ExpandPaths(changes.Added), all), PrivateInheritance.Get(ctx, f.Private, f.Diags)
+	if len(added) == 0 {
+		return
+	}
+	withheld := settings.Applied{}
+	for key, paths := range added {
+		switch before[key] = changes.Replaced[key]; {
+		case before[key] != records.Withheld:
+		case inheritance != nil:
+			before[key] = inheritance.Values[key]
+		default:
+			before[key] = ""
+			maps.Copy(withheld, paths)
+		}
+	}
+	maps.DeleteFunc(before, func(_, value string) bool { return value == "" })
+	f.kind.manage(state, settings.ExpandPaths(changes.Added), before, after)
+
+	edit := settings.Edit{Applied: settings.BookkeepingIn(f.State).Applied, State: f.State, Guest: before}
+	edit.Lines = table.Lines(settings.BookkeepingIn(state).Applied, state)
+	if inheritance == nil { // The kill has cost the private state.
+		maps.Copy(withheld, edit.Applied)
+		inheritance = new(table.LateInheritance(f.kind.WasImported(state), before, table.Lines(withheld, state)))
+	}
+	record := inheritance.Clone()
+	record.Add(edit)
+	PrivateInheritance.Set(ctx, f.Private, &record, f.Diags)
+}
+
+// takeOverServices makes the state manage the HA resource and the replication jobs that the update has created.
+func (f *Refresh) takeOverServices(ctx context.Context, state settings.Document, added settings.Applied) {
+	if !added[guestschema.HA.Name] && len(added.Slots(settings.At(guestschema.Replication.Name))) == 0 {
+		return
+	}
+	all, guest := state.Clone(), f.Guest
+	guest.Node = f.Inspection.Node
+	explain.AddError(f.Diags, "read what an interrupted update has added to "+f.kind.Describe(state), ReadServices(ctx, f.Client, all, guest, true))
+	created := guestschema.Services.Only(added, guestschema.Services.Own(all))
+	maps.Copy(state.Values, guestschema.Services.Additions(state.Object(), nil, created))
+	b := settings.BookkeepingIn(state)
+	maps.Copy(b.Applied, guestschema.Services.ChangedPaths(nil, created))
+	state.Values[settings.AppliedName] = b.Value()
+}
+
+// PrivateUnreadSince is the last [records.Update.UnreadSince] whose changes [PrivateCloudInit] has got.
+const PrivateUnreadSince tfbase.PrivateKey[int64] = "unread_since"
+
+// UnreadInputs returns the value for [records.Update.Unread] of a running VM, whose configuration changes. It has the
+// inputs of cloud-init in the form of [PendingCloudInit.Keys], but nothing that is derived from a password.
+func UnreadInputs(before, after map[string]string, uid string) map[string]string {
+	unread, hasDrive := map[string]string{}, false
+	for slot, device := range after {
+		disk := codec.Disk{Volume: codec.VolumeIn(device)}
+		hasDrive = hasDrive || (guestconfig.IsDrive(slot) && disk.IsCloudInit())
+		former := records.SeedDigest(codec.VolumeIn(before[slot]))
+		if seed, isSeed := records.ParseSeed(disk.Volume); isSeed && seed.UID == uid && former != records.SeedDigest(disk.Volume) {
+			unread[SeedKey] = hashOfInput(SeedKey, former)
+		}
+	}
+	for _, key := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
+		if hasDrive && CloudInitKey.MatchString(key) && hashOfInput(key, before[key]) != hashOfInput(key, after[key]) {
+			unread[key] = hashOfInput(key, before[key]) // PVE masks the password.
+		}
+	}
+	return unread
+}
+
+// takeOverUnread adds the changes that wait for a boot to the private state, unless the guest has booted since.
+func (f *Refresh) takeOverUnread(ctx context.Context, update records.Update) {
+	if len(update.Unread) == 0 {
+		PrivateUnreadSince.Drop(ctx, f.Private, f.Diags)
+		return
+	}
+	status := f.Inspection.Status
+	hasBooted := !status.Running() || f.Client.Clock.Now().Unix()-int64(status.Uptime) > update.UnreadSince
+	if hasBooted || f.Importing || PrivateUnreadSince.Get(ctx, f.Private, f.Diags) == update.UnreadSince {
+		return
+	}
+	pending, config := PrivateCloudInit.Get(ctx, f.Private, f.Diags), f.Inspection.Config
+	pending.Observe(f.Inspection.Node, status)
+	unread := maps.Clone(update.Unread)
+	if f.kind.Kind == guestconfig.KindContainer {
+		maps.Copy(unread, pending.Stale)
+		pending.Stale = unread
+	} else {
+		maps.Copy(unread, pending.Keys)
+		maps.DeleteFunc(unread, func(key, booted string) bool {
+			isUnchanged := booted == hashOfInput(key, config.Wanted(key)) && key != SeedKey && key != "cipassword"
+			return isUnchanged || (!f.kind.IsCloudInitKey(key) && pending.Keys[key] == "")
+		})
+		pending.Keys = unread
+	}
+	pending.Save(ctx, f.Private, f.Diags)
+	PrivateUnreadSince.Set(ctx, f.Private, update.UnreadSince, f.Diags)
+}
+
+// ManageAgain puts the settings and devices back into a state whose removal a rollback has withdrawn, so that the next
+// plan removes them again.
+func (k *Kind) ManageAgain(state settings.Document, withdrawn settings.Applied, config *guestconfig.Config) {
+	if len(withdrawn) == 0 {
+		return
+	}
+	only := k.Table.Only(withdrawn, k.AllSettings(EffectiveValues(config)))
+	k.putManaged(state, nil, only, EffectiveValues(config), func(string) bool { return true })
+}
+
+// manage adds those of some paths to a state whose values differ between two configurations in PVE. A device that the
+// guest had before is borrowed.
+func (k *Kind) manage(state settings.Document, paths settings.Applied, before, after map[string]string) {
+	was, is := k.Table.Only(paths, k.AllSettings(before)), k.Table.Only(paths, k.AllSettings(after))
+	k.putManaged(state, was, is, after, func(slot string) bool { return before[slot] == "" })
+}
+
+// putManaged adds the settings and devices that differ between two objects to a state, and records them as applied.
+// values is the guest's configuration in PVE, and isOwn reports whether the provider has added the device in a slot.
+func (k *Kind) putManaged(state settings.Document, was, is attr.Value, values map[string]string, isOwn func(slot string) bool) {
+	maps.Copy(state.Values, k.Table.Additions(state.Object(), was, is))
+	b, changed := settings.BookkeepingIn(state), k.Table.ChangedPaths(was, is)
+	for _, device := range k.Table.Lines(changed, state).Devices {
+		switch {
+		case !isOwn(device.Key):
+			if !b.Applied.Has(device.At) {
+				b.Borrowed = append(b.Borrowed, device.Key)
+			}
+		case k.IsVolume(device.Key, values[device.Key]):
+			b.Known = b.Known.WithSlots(device.Key)
+		}
+	}
+	changed.MarkEmptySlots(nil)
+	maps.Copy(b.Applied, changed)
+	state.Values[settings.AppliedName] = b.Value()
+}
+
+// takeOverDetached records the volumes that the update has detached, so that their entries get them back.
+func (f *Refresh) takeOverDetached(ctx context.Context, state settings.Document, changes records.Changes) {
+	config, devices, detached := f.Inspection.Config, changes.Detached, map[string]Detached{}
+	maps.Copy(detached, PrivateDetached.Get(ctx, f.Private, f.Diags))
+	for _, slot := range slices.Sorted(maps.Keys(devices)) {
+		former := Detached{Device: devices[slot], Image: settings.TextOf(settings.Field(f.kind.DeviceIn(f.State, slot), "import_from"))}
+		if f.kind.VolumeGroupOf(slot) != nil && former.IsIn(config, slot) {
+			former.Fingerprint, _ = lifecycle.Fingerprint(ctx, f.Client, config, former.Volume()) // A plan that needs it reports that it is missing.
+			detached[slot] = former
+			DestroyWithGuest(state, former.Volume(), changes.Undone[slot])
+		}
+	}
+	PrivateDetached.SetOrDrop(ctx, f.Private, detached, f.Diags)
+}
+
+// DestroyWithGuest records in a state that a destroy may delete an unused volume if that has a fingerprint, which may be "".
+func DestroyWithGuest(state settings.Document, volid, fingerprint string) {
+	if b := settings.BookkeepingIn(state); fingerprint != "" {
+		b.Known = b.Known.WithFingerprint(volid, fingerprint)
+		state.Values[settings.AppliedName] = b.Value()
+	}
+}
+
+// SetUnprovisioned records in a state that the guest's creation or reinstall is unfinished.
+func SetUnprovisioned(state settings.Document) {
+	if b := settings.BookkeepingIn(state); b.IsOpen {
+		b.IsOpen = false
+		state.Values[settings.AppliedName] = b.Value()
+	}
+	state.Values["provisioned"] = types.BoolValue(false)
+}
+
+// readOwed shows in the attribute provisioned whether the guest's last update owes it something. A guest that somebody
+// has stopped is owed no wait.
+func (f *Refresh) readOwed(ctx context.Context, state settings.Document) {
+	update := f.Inspection.Config.Update()
+	mayStopLate, onlyWaits := update.ShutdownAt != 0, update.OwesWait && !update.OwesStart
+	isOpen := (mayStopLate || onlyWaits) && state.Status() == PowerRunning
+	wasClosed := f.Inspection.Ownership == proxmox.Ours && PrivateReopened.Get(ctx, f.Private, f.Diags)
+	if update.OwesStart || wasClosed {
+		state.Values["provisioned"] = types.BoolValue(wasClosed)
+	}
+	PrivateReopened.SetOrDrop(ctx, f.Private, update.OwesStart, f.Diags)
+	if b := settings.BookkeepingIn(state); isOpen || b.IsOpen {
+		b.IsOpen = isOpen
+		state.Values[settings.AppliedName] = b.Value()
+		state.Values["provisioned"] = types.BoolValue(!isOpen && !update.OwesStart)
+	}
+}

@@ -1,0 +1,201 @@
+package states
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// The tests of this file have what an update's record owes, and the ways in which a user ends that.
+
+// inLateShutdown fails an update whose guest powers off only after its shutdown has timed out.
+func inLateShutdown(t *testing.T, test func(w *world, powerOff func())) {
+	t.Helper()
+	forBothKinds(t, o{"power": nil}, func(w *world) {
+		const takes = 10 * time.Minute
+		w.Faults().SlowShutdown(vmid, takes)
+		w.set(needsRestart(w))
+		if said := w.try(); len(said.Errors()) == 0 || !w.isUp() {
+			w.t.Fatalf("the shutdown has not timed out: %s", said)
+		}
+		w.Faults().SlowShutdown(vmid, 0)
+		test(w, func() { time.Sleep(takes) })
+	})
+}
+
+func TestGuestThatPowersOffLateIsStarted(t *testing.T) {
+	t.Parallel()
+	inLateShutdown(t, func(w *world, powerOff func()) {
+		w.guest.Refresh(w.t)
+		powerOff()
+		if w.apply(); !w.isUp() {
+			w.t.Error("the guest stays down")
+		}
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestGuestThatSomebodyStopsAfterALateShutdownStaysDown(t *testing.T) {
+	t.Parallel()
+	inLateShutdown(t, func(w *world, powerOff func()) {
+		w.do("POST", w.path("status/stop"), nil)
+		powerOff()
+		if w.apply(); w.isUp() {
+			w.t.Error("the apply has started the guest")
+		}
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestGuestThatIgnoresItsShutdownNeedsNoRestartAfterAll(t *testing.T) {
+	t.Parallel()
+	inLateShutdown(t, func(w *world, _ func()) {
+		changes := len(w.powerChanges())
+		w.set(o{"reboot": "never"})
+		if w.apply(); len(w.powerChanges()) != changes || strings.Contains(w.current("description"), "changing") {
+			w.t.Errorf("the guest was restarted, or is still owed a start: %s", w.current("description"))
+		}
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestFailedWaitFailsAgain(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(w *world, earlier o){
+		"ready":           func(w *world, _ o) { w.Faults().MuteAgent(vmid, false) },
+		"stopped":         func(w *world, _ o) { w.do("POST", w.path("status/stop"), nil); time.Sleep(round) },
+		"power":           func(w *world, _ o) { w.set(o{"power": "stopped"}) },
+		"wait_for":        func(w *world, _ o) { w.set(o{"wait_for": nil}) },
+		"on_wait_timeout": func(w *world, _ o) { w.set(o{"on_wait_timeout": "warn"}) },
+		"reverted":        func(w *world, earlier o) { w.config = earlier; w.set(o{"reboot": "never"}) },
+		"rolled back": func(w *world, earlier o) {
+			w.set(o{"on_wait_timeout": "rollback"})
+			w.muteUntilUndone()
+			w.try().Single(w.t, "rolled back", "cores")
+			w.Faults().MuteAgent(vmid, false)
+			w.config = earlier
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inWorld(t, vm, o{"power": nil, "agent": o{"enabled": true}, "wait_for": "agent", "timeouts": o{"update": "70s"}}, func(w *world) {
+				earlier := w.config
+				w.set(needsRestart(w))
+				w.Faults().MuteAgent(vmid, true)
+				w.try().Single(w.t, "timed out waiting")
+				changes := len(w.powerChanges())
+				if w.try().Single(w.t, "timed out waiting"); len(w.powerChanges()) != changes {
+					w.t.Error("the second apply has restarted the VM")
+				}
+				end(w, earlier)
+				if w.apply(); w.isUp() == (name == "stopped" || name == "power") {
+					w.t.Errorf("the VM runs: %t", w.isUp())
+				}
+				w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+			})
+		})
+	}
+}
+
+func TestFailedWaitAfterAStartFailsAgain(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, o{"power": "stopped", "timeouts": o{"update": "70s"}}, func(w *world) {
+		w.set(w.waitsInVain())
+		w.set(o{"power": "running"})
+		w.try().Single(w.t, "timed out waiting")
+		w.try().Single(w.t, "timed out waiting")
+	})
+}
+
+func TestWithdrawnRemovalOfAVolumeIsPlannedAgain(t *testing.T) {
+	t.Parallel()
+	inWorld(t, container, o{"reboot": "never"}, func(w *world) {
+		slot, added := w.volumes(o{"size_gib": 1})
+		_, removed := w.volumes(nil)
+		for _, edit := range []o{added, removed, {"tags": []any{"later"}}} {
+			w.set(edit)
+			w.apply()
+		}
+		w.set(o{"reboot": "auto"})
+		w.failReboot()
+		w.try().Single(w.t, "was rolled back", slot)
+		if w.apply(); w.current(slot) != "<nil>" {
+			w.t.Errorf("the container still has %s", w.current(slot))
+		}
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+// killer ends an apply once PVE has received a write of the guest's configuration.
+type killer struct {
+	nodes http.RoundTripper
+	kill  context.CancelCauseFunc
+}
+
+// RoundTrip implements [http.RoundTripper].
+func (k *killer) RoundTrip(req *http.Request) (*http.Response, error) {
+	if k.kill != nil && req.Method != http.MethodGet && strings.HasSuffix(req.URL.Path, "/config") {
+		defer k.kill(protocol.ErrKilled)
+	}
+	return k.nodes.RoundTrip(req)
+}
+
+// killAfterWrite applies the configuration up to its first write of the guest's.
+func (w *world) killAfterWrite() {
+	k := &killer{}
+	w.Intercept(func(nodes http.RoundTripper) http.RoundTripper { k.nodes = nodes; return k })
+	w.Restart(w.t)
+	var ctx context.Context
+	ctx, k.kill = context.WithCancelCause(w.t.Context())
+	w.guest.Run(protocol.WithContext(ctx, w.t), protocol.Step{Config: w.config})
+	if k.kill = nil; ctx.Err() == nil {
+		w.t.Fatal("the apply has written nothing")
+	}
+	time.Sleep(round)
+}
+
+func TestRevertAfterAKillRestoresAnOperatorsValue(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, nil, func(w *world) {
+		w.do("PUT", w.path("config"), params{"cpuunits": "70"})
+		earlier, lines := w.config, w.lines()
+		w.set(o{"cpu": o{"units": 50}, "on_boot": true})
+		w.killAfterWrite()
+		w.config = earlier
+		w.apply()
+		w.wantRunningWith(lines)
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestRecordIsTakenOverOnlyOnce(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, nil, func(w *world) {
+		earlier := w.config
+		w.set(o{"cpu": o{"units": 50}})
+		w.apply()
+		notes := w.current("description")
+		w.config = earlier
+		w.apply()
+		w.do("PUT", w.path("config"), params{"cpuunits": "50", "description": notes}) // As the restore of a backup does.
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestNextUpdateDropsTheRecord(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, nil, func(w *world) {
+		notes := w.current("description")
+		for _, units := range []int{50, 60} {
+			w.set(o{"cpu": o{"units": units}})
+			w.apply()
+		}
+		if w.current("description") != notes {
+			w.t.Errorf("the notes are %s", w.current("description"))
+		}
+	})
+}
