@@ -180,7 +180,7 @@ func (m model) sourceAttribute() path.Path {
 
 // checkNewFormat rejects a source that is not what the new file's name says. A missing file is only a
 // warning, and a server that fails is left to the apply, since another resource of the run may
-// provide either.
+// provide either. [draft.rejectMissingURL] protects the old file of a replacement.
 func (d *draft) checkNewFormat(ctx context.Context) {
 	m, found := d.plan, d.format
 	if d.diags.HasError() {
@@ -193,6 +193,7 @@ func (d *draft) checkNewFormat(ctx context.Context) {
 	canReadFormat := m.isReadable() && !m.FileName.IsUnknown()
 	if err == nil && found == "" && canReadFormat {
 		found, err = glance(ctx, m.origin(ctx))
+		d.format = found
 	}
 	isUploadedAsItIs := !m.SourceFile.IsNull() && m.Compression.IsNull()
 	knowsFormat := err == nil && found != ""

@@ -60,6 +60,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if needsCheck && r.Ready() && r.Data.RequireQuorum(ctx, d.diags) {
 		d.through = r.nodeToUse(ctx, d.plan)
 		r.check(ctx, &d)
+		if d.through != "" && !r.Data.Command.Destroys {
+			d.rejectMissingURL(ctx, r.Data.Client)
+		}
 		d.recordFile(ctx, r.Data.Client.Planned())
 	}
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &d.plan)...)

@@ -158,6 +158,7 @@ var watched = map[string][]text{
 		{"textNotFound", `"pool '$pool' does not exist\n"`},
 		{"textNotFound", `"pool '$poolid' does not exist\n"`},
 		{"textNotFound", `"status server entry '$id' does not exist\n"`},
+		{"textURLMissing", `"invalid server response: '"`},
 		{"textNoCPUModel", `"custom CPU model '$name' does not exist\n"`},
 		{"textExists", `"pool '$pool' already exists\n"`},
 		{"textRootOnly", `"Only root may set this option."`},

@@ -65,6 +65,12 @@ type statusError struct {
 
 func (e *statusError) Error() string { return "the server responded with " + e.status }
 
+// IsMissing reports whether the server has responded that it does not have the file.
+func IsMissing(err error) bool {
+	status, responded := errors.AsType[*statusError](err)
+	return responded && (status.code == http.StatusNotFound || status.code == http.StatusGone)
+}
+
 // send makes one request, and returns a response that has the file or the requested range. Reading
 // its body fails when the server stalls.
 func (r Request) send(ctx context.Context, method string, header http.Header) (*http.Response, error) {
