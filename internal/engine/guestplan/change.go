@@ -36,6 +36,8 @@ type Change struct {
 	Data *tfbase.ProviderData
 	// Imported is set from the guest's import until its first update.
 	Imported bool
+	// isBuiltTemplate is set for a template that the provider is known to have created itself.
+	isBuiltTemplate bool
 	// Adopting is the uid for an imported guest that has no ownership marker yet, or "".
 	Adopting string
 	// Jobs are the replication jobs in PVE that this resource manages through its replication attribute.

@@ -23,7 +23,32 @@ func (c *Change) mayBeReplaced() bool {
 // hasNoData reports whether a replacement of the guest provably deletes nothing that its source lacks.
 func (c *Change) hasNoData() bool {
 	hasNeverRun := c.IsAsCopied() && !guests.WasSeenUp(c.State)
-	return hasNeverRun || c.Kind.IsTemplate(c.State) || c.IsGone()
+	return hasNeverRun || c.canBeRebuilt() || c.IsGone()
+}
+
+// canBeRebuilt reports whether the guest is a template that the configuration can build again, and does not protect.
+func (c *Change) canBeRebuilt() bool {
+	isProtected := c.Config.Text(guestschema.ReplaceName) == guestschema.ReplaceNever
+	return c.Kind.IsTemplate(c.State) && !isProtected && c.volumeWithoutSource() == ""
+}
+
+// volumeWithoutSource returns the slot of a template's volume whose contents a new one may lack, or "". A volume that the
+// provider has created beside one with a source is empty, or filled by the build. Without any source, somebody may have
+// installed the system by hand.
+func (c *Change) volumeWithoutSource() string {
+	if !c.Kind.IsTemplate(c.State) {
+		return ""
+	}
+	slots, hasSource := c.Kind.VolumesWithoutSource(c.Config, c.State, c.Actual)
+	if len(slots) == 0 || (hasSource && c.isBuiltTemplate) {
+		return ""
+	}
+	return slices.Min(slots)
+}
+
+// beginsAtCreation reports whether a guest's record, which may be nil, proves that the guest was not imported.
+func beginsAtCreation(record *settings.Inheritance) bool {
+	return record != nil && (record.Start == settings.AtCreation || record.Start == settings.AtCopy)
 }
 
 // followsNewSource reports whether a new template, image or backup replaces the guest.
@@ -51,7 +76,11 @@ func (d *Draft) rejectUnaskedReplacement() bool {
 		names = append(names, at.String())
 	}
 	remedy := "Revert the edit to keep it."
-	if slices.Contains(names, "vmid") || slices.Contains(names, "unprivileged") {
+	if slot := d.volumeWithoutSource(); slot != "" {
+		remedy += " The configuration has no source for the template's volume " + slot + ", so a new template would not have its contents."
+	}
+	changesIdentity := slices.Contains(names, "vmid") || slices.Contains(names, "unprivileged")
+	if changesIdentity && !d.Kind.OnlyTemplates {
 		remedy += " To take its data along, back it up, and set restore_from together with the edit and replace."
 	}
 	d.Diags.AddAttributeError(d.Replaces[0], fmt.Sprintf("Cannot change %s of %s without replacing it", strings.Join(names, ", "), d.Kind.Describe(d.State)),

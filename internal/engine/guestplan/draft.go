@@ -92,6 +92,7 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	d.hotplugInputs = guests.PrivateHotplugInputs.Get(ctx, private, d.Diags)
 	d.mayReturn = guests.PrivateReturns.Get(ctx, private, d.Diags)
 	d.inheritance = func() *settings.Inheritance { return guests.PrivateInheritance.Get(ctx, private, d.Diags) }
+	d.isBuiltTemplate = d.Kind.IsTemplate(d.State) && beginsAtCreation(d.inheritance())
 	d.states = guests.PrivateStates.Get(ctx, private, d.Diags)
 	d.offline = guests.PrivateOfflineNodes.Get(ctx, private, d.Diags)
 	if diags.HasError() {

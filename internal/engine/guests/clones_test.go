@@ -78,7 +78,7 @@ func TestTemplateReplacedUnderItsVMIDWarnsOfItsClones(t *testing.T) {
 	t.Parallel()
 	for kind, ofSize := range map[string]func(size int) protocol.Object{
 		"proxmox_template": func(size int) protocol.Object {
-			return protocol.Object{"name": "base", "vmid": 9160, "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": size}}}
+			return protocol.Object{"name": "base", "vmid": 9160, "replace": "auto", "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": size}}}
 		},
 		"proxmox_container": func(size int) protocol.Object { return containerTemplate("local-lvm", size) },
 	} {

@@ -80,7 +80,7 @@ func TestNewDisksFollowTheVMsStorage(t *testing.T) {
 func TestTemplatesStorageCountsWhereItsVolumesAre(t *testing.T) {
 	t.Parallel()
 	template := cloneLab(t).Manage(t, "proxmox_template")
-	config := protocol.Object{"name": "base", "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1}}}
+	config := protocol.Object{"name": "base", "replace": "auto", "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1}}}
 	settleWith(t, template, config, protocol.Create)
 	settleWith(t, template, config.With(t, "storage", "local-zfs"), protocol.Update).Single(t, "keeps scsi0 on local-lvm", "-replace")
 	wantSilent(t, template, config.With(t, "storage", "local-lvm"), protocol.Update)

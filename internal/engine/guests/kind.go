@@ -38,6 +38,9 @@ type Kind struct {
 	MAC func(value string) (mac string, ok bool)
 	// Clones reports whether a new guest inherits devices from the template or container that it is cloned from.
 	Clones func(config settings.Document) bool
+	// VolumesWithoutSource returns the slots of a template's volumes that its configuration would not fill again, and
+	// whether it has a source for any volume. actual has the settings in PVE, and may be nil.
+	VolumesWithoutSource func(config, state settings.Document, actual attr.Value) (slots []string, hasSource bool)
 	// Content is the content type that a storage must allow for the guest's volumes.
 	Content string
 	// Addresses returns the IP addresses of a guest's network devices. If the argument asks is set, it queries the

@@ -27,7 +27,7 @@ func eachMovable(t *testing.T, storage string, test func(*testing.T, movable)) {
 	t.Helper()
 	for resource, m := range map[string]movable{
 		"proxmox_template": {
-			config:    protocol.Object{"name": "base", "vmid": 9160, "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1, "storage": storage}}},
+			config:    protocol.Object{"name": "base", "vmid": 9160, "replace": "auto", "disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1, "storage": storage}}},
 			clone:     protocol.Object{"name": "app", "template": 9160, "power": "stopped"},
 			cloneType: "proxmox_vm", storageAt: `disks["scsi0"].storage`, route: "/nodes/pve1/qemu/9160/migrate", storageParameter: "targetstorage",
 			source: "template",
@@ -195,7 +195,7 @@ func TestTemplateFollowsItsMigratedCloudInitDrive(t *testing.T) {
 	})
 	on := func(node, storage string) protocol.Object {
 		return protocol.Object{
-			"name": "base", "vmid": 9160, "node": node, "cloud_init": protocol.Object{"drive_storage": storage},
+			"name": "base", "vmid": 9160, "replace": "auto", "node": node, "cloud_init": protocol.Object{"drive_storage": storage},
 			"disks": protocol.Object{"scsi0": protocol.Object{"size_gib": 1, "storage": storage}},
 		}
 	}

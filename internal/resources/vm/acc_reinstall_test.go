@@ -103,6 +103,7 @@ resource "proxmox_template" "base" {
   node    = "pve1"
   storage = "shared-nfs"
   disks   = { scsi0 = { size_gib = %d } }
+  replace = "auto"
   lifecycle { create_before_destroy = %t }
 }
 resource "proxmox_vm" "linked" {

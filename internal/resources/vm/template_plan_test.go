@@ -8,7 +8,7 @@ import (
 )
 
 func templateOfSize(size int, more block) block {
-	return merged(block{"name": "base", "disks": block{"scsi0": block{"size_gib": size}}}, more)
+	return merged(block{"name": "base", "replace": "auto", "disks": block{"scsi0": block{"size_gib": size}}}, more)
 }
 
 func TestTemplateWithUnmanagedLinkedClone(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework-timeouts/resource/timeouts"
+	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -21,7 +22,7 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	attributes := vmmodel.TemplateTable.Attributes()
 	disks := attributes["disks"].(schema.MapNestedAttribute)
 	disks.MarkdownDescription = "The disks, by slot (`scsi0`, `virtio0`, `sata0`, `ide0` …): imported from images (`import_from`) and grown to `size_gib`, " +
-		"or empty. Options such as `ssd` are updated in place. Changing a disk's image, size, storage or format destroys and recreates the template."
+		"or empty. Options such as `ssd` are updated in place. Changing a disk's image, size, storage or format destroys and recreates the template, if `replace` allows that."
 	attributes["disks"] = disks
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"vmid": schema.Int64Attribute{
@@ -43,6 +44,12 @@ func (r *Template) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			Optional: true, Validators: []validator.String{validators.PoolNameOrNone()},
 			MarkdownDescription: "The template's resource pool, or `\"\"` for none. Defaults to the provider's `defaults.pool` at creation. Changing this moves the template, " +
 				"and requires `Pool.Allocate` on both pools. Removing it leaves the template in its pool, with a warning.",
+		},
+		guestschema.ReplaceName: schema.StringAttribute{
+			Optional: true, Validators: []validator.String{stringvalidator.OneOf(guestschema.ReplaceNever, guestschema.ReplaceAuto)},
+			MarkdownDescription: "Whether an edit may destroy the template and create it again: `auto` or `never`, with which such an edit fails the plan. " +
+				"Defaults to `never` if the new template may lack a disk's contents: no disk has `import_from`, or the template was imported and one disk lacks it. Otherwise it defaults to `auto`. " +
+				"`-replace`, a taint and `replace_triggered_by` work with either value.",
 		},
 		vmmodel.CustomizeName: customizeAttribute(),
 		"id":                  guestschema.ID(),

@@ -75,12 +75,13 @@ func TestTemplateIsReplaced(t *testing.T) {
 	of := func(disk block) block { return block{"name": "debian", "disks": block{"scsi0": disk}} }
 	d.apply(t, of(block{"import_from": image}))
 	for name, disk := range map[string]block{
-		"blank": {"size_gib": 1.0}, "another image": {"import_from": "local:import/other.qcow2"}, "another storage": {"import_from": image, "storage": "local-lvm"},
+		"another image": {"import_from": "local:import/other.qcow2"}, "another storage": {"import_from": image, "storage": "local-lvm"},
 	} {
 		if plan, diagnostics := d.Plan(t, of(disk)); plan == nil || len(plan.Replace) == 0 {
 			t.Errorf("%s: the template is not replaced: %s", name, diagnostics)
 		}
 	}
+	d.wantPlanError(t, of(block{"size_gib": 1.0}), "without replacing it", "no source for the template's volume scsi0")
 }
 
 // TestTemplateDisks checks that a disk is grown before the conversion to a template, and that its

@@ -113,6 +113,7 @@ resource "proxmox_template" "t" {
   name    = "tpl"
   storage = "shared-nfs"
   disks   = { scsi0 = { size_gib = var.size } }
+  replace = "auto"
   lifecycle { create_before_destroy = true }
 }
 resource "proxmox_vm" "v" {

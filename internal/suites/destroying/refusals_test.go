@@ -58,7 +58,7 @@ var (
 		object{"hostname": "web", "template": containerTemplate, "power": "stopped", "network": object{"net0": object{"bridge": "vmbr0"}}},
 		[2]string{"mp5", "local-zfs:1,mp=/data"},
 	}
-	template = subject{"proxmox_template", "qemu", 9100, object{"name": "web", "disks": object{"scsi0": object{"size_gib": 1}}}, vm.volume}
+	template = subject{"proxmox_template", "qemu", 9100, object{"name": "web", "replace": "auto", "disks": object{"scsi0": object{"size_gib": 1}}}, vm.volume}
 
 	containerAsTemplate = subject{container.resource, "lxc", 9100, with(container.config, object{"as_template": true}), container.volume}
 	subjects            = map[string]subject{"VM": vm, "container": container, "template": template, "container template": containerAsTemplate}

@@ -34,8 +34,9 @@ func TestAccANewVersionIsQuiet(t *testing.T) {
 	u, _ := withOwn(t, `
 variable "release" { default = 1 }
 resource "proxmox_template" "base" {
-  name  = "base"
-  disks = { scsi0 = { storage = "local-zfs", size_gib = var.release } }
+  name    = "base"
+  disks   = { scsi0 = { storage = "local-zfs", size_gib = var.release } }
+  replace = "auto"
   lifecycle { create_before_destroy = true }
 }
 resource "proxmox_firewall" "group" {

@@ -43,7 +43,7 @@ var (
 	container = subject{"proxmox_container", "/nodes/pve1/lxc/20000", object{
 		"hostname": "web", "template": osTemplate, "root_volume": object{"storage": "local-zfs"}, "network": object{"net0": object{"bridge": "vmbr0"}},
 	}}
-	template = subject{"proxmox_template", "/nodes/pve1/qemu/9100", object{"name": "web", "disks": object{"scsi0": object{"size_gib": 1, "storage": "local-zfs"}}}}
+	template = subject{"proxmox_template", "/nodes/pve1/qemu/9100", object{"name": "web", "replace": "auto", "disks": object{"scsi0": object{"size_gib": 1, "storage": "local-zfs"}}}}
 	volume   = subject{"proxmox_volume", vm.path, object{"name": "data", "storage": "local-zfs", "size_gib": 2}}
 	image    = subject{"proxmox_image", "", object{"storage": "local", "content": "import"}}
 )

@@ -1,7 +1,10 @@
 package ctmodel
 
 import (
+	"github.com/hashicorp/terraform-plugin-framework/attr"
+
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -21,6 +24,25 @@ var Kind = &guests.Kind{
 	RenewClones:       "replace the containers",
 	Addresses:         findAddresses,
 	Awaited:           missingAddresses, AddressInputs: addressInputs,
+
+	VolumesWithoutSource: volumesWithoutSource,
+}
+
+// volumesWithoutSource is the container's [guests.Kind.VolumesWithoutSource]. A clone or a backup has every volume, and an
+// archive only the root volume.
+func volumesWithoutSource(config, state settings.Document, _ attr.Value) (slots []string, hasSource bool) {
+	switch {
+	case IsClone(config), !settings.IsNull(config.Values[guestschema.RestoreFromName]):
+		return nil, true
+	case settings.IsNull(config.Values["template"]):
+		return []string{"rootfs"}, false
+	}
+	for slot := range state.Devices() {
+		if MountGroup.Has(slot) {
+			slots = append(slots, slot)
+		}
+	}
+	return slots, true
 }
 
 // fallbackIdentity describes what identifies a container that has no marker.

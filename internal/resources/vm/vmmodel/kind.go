@@ -2,7 +2,10 @@ package vmmodel
 
 import (
 	"context"
+	"maps"
 	"slices"
+
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -51,7 +54,24 @@ func configuredOnly(g *settings.Group) *settings.Group {
 // TemplateKind is the VM kind with fewer settings.
 var TemplateKind = &guests.Kind{
 	Kind: guestconfig.KindVM, NameAttribute: "name", FallbackIdentity: vmsettings.FallbackIdentity, Table: TemplateTable, Network: vmsettings.NetworkGroup, MAC: vmsettings.NICMAC{}.Get, Content: "images",
-	OnlyTemplates: true, RenewClones: "change reinstall.trigger of the VMs",
+	OnlyTemplates: true, RenewClones: "change reinstall.trigger of the VMs", VolumesWithoutSource: disksWithoutImage,
+}
+
+// disksWithoutImage is the template's [guests.Kind.VolumesWithoutSource]. The state decides for a disk that the
+// configuration does not list.
+func disksWithoutImage(config, state settings.Document, actual attr.Value) (slots []string, hasSource bool) {
+	configured, prior := config.Disks(), state.Disks()
+	existing := slices.AppendSeq(slices.Collect(maps.Keys(prior)), maps.Keys(settings.Entries(settings.Fields(actual)["disks"])))
+	for _, slot := range existing {
+		disk := configured[slot]
+		if !settings.IsKnown(disk) {
+			disk = prior[slot]
+		}
+		if settings.IsNull(settings.Fields(disk)["import_from"]) {
+			slots = append(slots, slot)
+		}
+	}
+	return slots, len(slots) < len(existing)
 }
 
 // unmetCondition is the VM's [guests.Kind.Awaited].

@@ -31,7 +31,7 @@ func (d *vmDraft) planCustomize(ctx context.Context) {
 	switch {
 	case d.Creates():
 	case d.Unfinished() && d.cannotResume(ctx):
-		d.Replaces.Append(settings.At("provisioned"))
+		d.ReplaceAsAsked(settings.At("provisioned"))
 	case unreadable:
 	case settings.IsNull(config) != settings.IsNull(state):
 		d.Replaces.Append(at)

@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -25,7 +26,7 @@ func (d *vmDraft) fillTemplate(ctx context.Context) {
 		d.Plan.SetUnknown("provisioned")
 	}
 	if d.IsLost() { // The destroy deletes what it left behind.
-		d.Replaces.Append(settings.At("provisioned"))
+		d.ReplaceAsAsked(settings.At("provisioned"))
 	}
 	if d.Changes() {
 		d.Plan.SetUnknown(settings.AppliedName)
@@ -52,6 +53,7 @@ func (d *vmDraft) planTemplatePlace(ctx context.Context) {
 		d.Plan.Values["storage"] = d.Config.Values["storage"]
 	}
 	d.Plan.Values["timeouts"] = d.Config.Values["timeouts"]
+	d.Plan.Values[guestschema.ReplaceName] = d.Config.Values[guestschema.ReplaceName]
 	if d.Adopting != "" {
 		d.Plan.Values["uid"] = types.StringValue(d.Adopting)
 	}
