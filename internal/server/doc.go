@@ -11,6 +11,7 @@
 //     known.
 //   - decoys reports dangerous keys that the CLI would silently drop.
 //   - stored brings an old state and its private state to today's form.
+//   - inplace lets an update replace its object, if a value that was unknown in the plan forces that.
 //   - replan connects a plan with its apply.
 //   - clusters rejects a state that belongs to another cluster.
 //   - claims keeps one resource from destroying what another manages, as after a rename without a moved

@@ -8,6 +8,7 @@ import (
 	"terraform-provider-proxmox/internal/server/claims"
 	"terraform-provider-proxmox/internal/server/clusters"
 	"terraform-provider-proxmox/internal/server/decoys"
+	"terraform-provider-proxmox/internal/server/inplace"
 	"terraform-provider-proxmox/internal/server/messages"
 	"terraform-provider-proxmox/internal/server/moves"
 	"terraform-provider-proxmox/internal/server/nullargs"
@@ -19,7 +20,7 @@ import (
 )
 
 // Serve returns the protocol server of a provider. A request passes repeats, messages, decoys, stored,
-// replan, clusters, claims, moves, nullargs, packed and contexts before it reaches the framework.
+// inplace, replan, clusters, claims, moves, nullargs, packed and contexts before it reaches the framework.
 func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
 	return repeats.Wrap(ctx, messages.Wrap(ctx, decoys.Wrap(ctx, serveResources(ctx, p))))
 }
@@ -30,5 +31,5 @@ func ServeWithoutDecoys(ctx context.Context, p provider.Provider) rawvalue.Serve
 }
 
 func serveResources(ctx context.Context, p provider.Provider) rawvalue.Server {
-	return stored.Wrap(replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p)))))))
+	return stored.Wrap(inplace.Wrap(replan.Wrap(clusters.Wrap(claims.Wrap(ctx, p, moves.Serve(ctx, nullargs.Wrap(packed.Serve(ctx, p))))))))
 }

@@ -48,6 +48,9 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 			principal := UserIDs.Decode(line["principal"])
 			label := fmt.Sprintf("%s has %s on %s", principal, line["role"], line["path"])
 			id := run.ResourceID{Type: "acl", ID: principal + ":" + line["role"] + ":" + line["path"]}
+			if objects.WillBeRestored(ctx, id) {
+				continue
+			}
 			entries = append(entries, objects.User{Resource: id, Name: "the ACL entry by which " + label, Label: label})
 			if line["role"] == "NoAccess" { // Deleting this entry may grant access, so the warning must come before the apply.
 				effect.Afterwards = ""

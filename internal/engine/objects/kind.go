@@ -55,8 +55,9 @@ type Kind struct {
 	// Recreatable is set if it is normal to delete such an object and create it again. One plan may then destroy the
 	// object at one resource address and create it at another. The object's secrets must be top-level settings.
 	Recreatable bool
-	// LosesNothingIfReplaced turns off the warning that an unknown value forces replacement.
-	LosesNothingIfReplaced bool
+	// Owner returns the object whose replacement under the same name makes PVE delete this one, or "". The result is the
+	// name in messages, such as "token ann@pve!ci". The provider restores the object after that replacement. It needs Guests.
+	Owner func(settings.Document) string
 	// Staged is set if changes stay pending until another resource activates them. See [IsOwnChange].
 	Staged bool
 

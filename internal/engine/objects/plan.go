@@ -73,14 +73,13 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	shown.Save(ctx, &resp.Plan.Raw, &resp.Diagnostics)
 	if change.State.Exists() {
 		resp.RequiresReplace = append(resp.RequiresReplace, forcingReplacement(&r.Kind.Settings, path.Empty(), r.Kind.Types, change.Plan.Values, change.State.Values)...)
+		if r.planUndecided(ctx, req, resp, change.State) {
+			return
+		}
 		if change.Deletes = len(resp.RequiresReplace) > 0; !change.Deletes {
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
 		r.warnOfUnsentSecrets(&change)
-		// Skip the warning if one of the object's guests is replaced, because PVE then deletes the object anyway.
-		if !r.Kind.LosesNothingIfReplaced && !r.hasReplacedGuest(change.State) {
-			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, change.Diags)
-		}
 	}
 	decided := decision{Configured: settings.ShapeOf(config), Kept: r.Kind.Settings.KeptPaths(config), OnlyRecords: onlyRecords}
 	tfbase.RecordDecision(ctx, resp.Private, decided, change.Diags)
@@ -92,6 +91,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if r.Kind.Deletion.allows(change.Plan) && !change.State.Exists() {
 		plannedAllowed.Set(ctx, resp.Private, true, &resp.Diagnostics)
 	}
+	r.recordRenewed(&change)
 	r.warnOfSecondResource(&change)
 	r.recordOutlook(ctx, &change)
 	if change.State.Exists() && len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0 {

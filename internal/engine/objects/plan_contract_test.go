@@ -63,11 +63,11 @@ func TestUnknownValueThatForcesReplacementIsNamed(t *testing.T) {
 	storage.Run(t, protocol.Step{Config: config})
 	for _, unknown := range []string{"name", "dir", "dir.path"} {
 		saved := storage.Save(t, protocol.Step{Config: config, Unknown: []string{unknown}})
-		if saved.Planning.WantContains(t, "The value of "+unknown+" is not known"); saved.Verb != protocol.Replace {
+		if saved.Planning.WantContains(t, "If "+unknown+" turns out unchanged"); saved.Verb != protocol.Update {
 			t.Errorf("with an unknown %s, the plan is: %s", unknown, saved.Verb)
 		}
 	}
-	if saved := storage.Save(t, protocol.Step{Config: config.With(t, "name", "other")}); saved.Planning.Contains("unknown value") {
+	if saved := storage.Save(t, protocol.Step{Config: config.With(t, "name", "other")}); saved.Planning.Contains("unknown until apply") {
 		t.Errorf("a known change warns: %s", saved.Planning)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// planReapply plans an update that restores an object whose guest is replaced, by marking [tfbase.Reapply] unknown.
+// planReapply plans an update that restores an object whose guest or [Kind.Owner] is replaced, by marking [tfbase.Reapply] unknown.
 // It reports whether restoring the object is the only change.
 //
 // The CLI plans again during the apply, and both plans must agree. So the attribute is also marked unknown whenever the
@@ -22,7 +22,7 @@ func (r *Resource) planReapply(ctx context.Context, req resource.ModifyPlanReque
 	}
 	r.AddDeferredWarnings(ctx, change.Diags)
 	unchanged := len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0
-	reapplies := unchanged && r.hasReplacedGuest(change.State)
+	reapplies := unchanged && (r.goesAnyway(change.State) || r.mayHaveLostOwner(ctx, change.State))
 	if reapplies || !req.Config.Raw.IsFullyKnown() {
 		change.Plan.SetUnknown(tfbase.Reapply)
 	}

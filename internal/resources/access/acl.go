@@ -22,7 +22,7 @@ var acl = objects.Kind{
 	Doc: "Manages an ACL entry, which grants a role on a path to a user, an API token or a group.\n\nEntries that other resources or people have created are left alone. " +
 		"A token with privilege separation needs its own entries, and never has more privileges than its user.",
 	List: inuse.ACLPath, Item: inuse.ACLPath, Updates: objects.PutOnly,
-	Decode: inuse.NormalizeACLEntry, Encode: encodeACLEntry, Check: checkACL, Guests: guestOfACL, Recreatable: true, LosesNothingIfReplaced: true,
+	Decode: inuse.NormalizeACLEntry, Encode: encodeACLEntry, Check: checkACL, Guests: guestOfACL, Owner: tokenOfACL, Recreatable: true,
 	Settings: settings.Group{Settings: []settings.Setting{
 		{
 			Name: "path", Key: "path", Place: settings.Whole{}, Source: settings.Required, Fixed: true,
@@ -51,13 +51,25 @@ var acl = objects.Kind{
 	}},
 }
 
+func isTokenID(principal string) bool {
+	return strings.LastIndex(principal, "!") > strings.LastIndex(principal, "@")
+}
+
+// tokenOfACL returns the token that an entry grants a role to, or "".
+func tokenOfACL(entry settings.Document) string {
+	if principal := entry.Text("principal"); isTokenID(principal) {
+		return "token " + principal
+	}
+	return ""
+}
+
 // encodeACLEntry turns principal and role into the parameters that PVE expects.
 func encodeACLEntry(_ context.Context, req objects.Request) error {
 	principal := req.Params.Get("principal")
 	switch {
 	case strings.HasPrefix(principal, "@"):
 		req.Params.Set("groups", principal[1:])
-	case strings.LastIndex(principal, "!") > strings.LastIndex(principal, "@"):
+	case isTokenID(principal):
 		req.Params.Set("tokens", principal)
 	default:
 		req.Params.Set("users", principal)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -69,7 +70,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	tfbase.WarnOfUnknownReplacement(req, path.Paths{path.Root("action"), path.Root("node"), path.Root("vmid"), path.Root("uid"), path.Root("nics")}, &resp.Diagnostics)
+	r.planTarget(ctx, plan, state, resp)
+	if tfbase.PlanUndecided(ctx, r, req, resp, false) {
+		return
+	}
 	switch {
 	case repeatsFence(plan, state):
 		r.checkPrivileges(ctx, plan, &resp.Diagnostics)
@@ -80,6 +84,24 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		resp.Diagnostics.Append(resp.Plan.Set(ctx, &plan)...)
 	case !state.is(fencing.Attested, fencing.Unknown):
 		plan.WarnOfNeedlessAttestation(&resp.Diagnostics)
+	}
+}
+
+// planTarget forces the replacement of a fence that gets another target, or another guest under the same VMID.
+func (r *Resource) planTarget(ctx context.Context, plan, state model, resp *resource.ModifyPlanResponse) {
+	replaceIfChanged := func(name string, planned, prior attr.Value) {
+		if !planned.Equal(prior) {
+			resp.RequiresReplace.Append(path.Root(name))
+		}
+	}
+	replaceIfChanged("action", plan.Action, state.Action)
+	replaceIfChanged("node", plan.Node, state.Node)
+	replaceIfChanged("vmid", plan.VMID, state.VMID)
+	replaceIfChanged("uid", plan.UID, state.UID)
+	replaceIfChanged("nics", plan.NICs, state.NICs)
+	// An update that replaces the fence has had no refresh, which records it for [Resource.planResumption].
+	if len(resp.RequiresReplace) > 0 && r.Ready() && plan.target() == state.target() {
+		r.Data.Fences().Record(state.target(), readBefore(ctx, state.Before, &resp.Diagnostics))
 	}
 }
 

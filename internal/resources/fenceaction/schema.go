@@ -6,12 +6,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/int64planmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/listplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/mapplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/objectplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/setplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -97,22 +95,19 @@ func flag(doc string) schema.Attribute {
 
 // addTarget adds the attributes that select the target. Changing the target forces replacement.
 func addTarget(all map[string]schema.Attribute) {
-	replaced := []planmodifier.String{stringplanmodifier.RequiresReplace()}
 	all["action"] = schema.StringAttribute{
-		Required: true, MarkdownDescription: fenceconfig.Docs["action"], Validators: []validator.String{fenceconfig.ActionNames()}, PlanModifiers: replaced,
+		Required: true, MarkdownDescription: fenceconfig.Docs["action"], Validators: []validator.String{fenceconfig.ActionNames()},
 	}
 	all["node"] = schema.StringAttribute{
-		Required: true, MarkdownDescription: fenceconfig.Docs["node"], Validators: []validator.String{validators.NodeName()}, PlanModifiers: replaced,
+		Required: true, MarkdownDescription: fenceconfig.Docs["node"], Validators: []validator.String{validators.NodeName()},
 	}
 	all["vmid"] = schema.Int64Attribute{
 		Optional: true, MarkdownDescription: fenceconfig.Docs["vmid"], Validators: []validator.Int64{validators.VMID()},
-		PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
 	}
-	all["uid"] = schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["uid"], PlanModifiers: replaced}
+	all["uid"] = schema.StringAttribute{Optional: true, MarkdownDescription: fenceconfig.Docs["uid"]}
 	all["nics"] = schema.SetAttribute{
 		Optional: true, ElementType: types.StringType, MarkdownDescription: fenceconfig.Docs["nics"],
-		Validators:    []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues(), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
-		PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplace()},
+		Validators: []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues(), setvalidator.ValueStringsAre(validators.Slot(guestconfig.NetworkSlots))},
 	}
 	all["foreign"] = flag(fenceconfig.Docs["foreign"])
 }

@@ -86,8 +86,8 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.state != nil && len(resp.RequiresReplace) == 0 {
 		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep(ctx, req))
 	}
-	if !guestReplaced {
-		tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, d.diags)
+	if d.state != nil && tfbase.PlanUndecided(ctx, r, req, resp, guestReplaced) {
+		return
 	}
 	if !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {
 		return

@@ -53,8 +53,6 @@ func TestReplacementRestoresImports(t *testing.T) {
 	}
 
 	job, _ := lab.Import(t, "proxmox_replication_job", "20000-0", nil)
-	_, said := job.Plan(t, object{"id": protocol.Unknown, "target": "pve2"})
-	said.Errors().WantContains(t, "use the replication attribute of the guest's resource") // With an automatic VMID, this fails before anything is destroyed.
 
 	lab.NextRun(t)
 	vm.Refresh(t)
@@ -64,6 +62,8 @@ func TestReplacementRestoresImports(t *testing.T) {
 			t.Fatalf("want a plan that changes only reapply for %v: %s", config, said)
 		}
 	}
+	_, said := job.Plan(t, object{"id": protocol.Unknown, "target": "pve2"})
+	said.Errors().WantContains(t, "use the replication attribute of the guest's resource") // With an automatic VMID, this fails before anything is destroyed.
 	lab.NextRun(t)
 	mustApply(t, vm, nil)
 	mustApply(t, vm, fixedVM(nil))

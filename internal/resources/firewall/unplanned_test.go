@@ -141,7 +141,7 @@ func TestUnknownValues(t *testing.T) {
 				step.Unknown = nil
 			}
 			saved := wall.Run(t, step)
-			if len(saved.Diagnostics().Errors()) != 0 || (saved.Verb == protocol.Replace) != saved.Planning.Contains("An unknown value forces replacement") {
+			if len(saved.Diagnostics().Errors()) != 0 || saved.Verb == protocol.Replace {
 				t.Errorf("%s is unknown: %s: %s", path, saved.Verb, saved.Diagnostics())
 			}
 			if outcome != nil {

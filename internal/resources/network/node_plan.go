@@ -44,9 +44,11 @@ func (r *NodeNetwork) ModifyPlan(ctx context.Context, req resource.ModifyPlanReq
 		listedPlan(ctx, plan, config).Save(ctx, &resp.Plan.Raw, diags)
 		if state.Exists() && !settings.IsSame(plan.Values["node"], state.Values["node"]) {
 			resp.RequiresReplace.Append(path.Root("node"))
-			tfbase.WarnOfUnknownReplacement(req, resp.RequiresReplace, diags)
 		} else if state.Exists() {
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
+		}
+		if state.Exists() && tfbase.PlanUndecided(ctx, r, req, resp, false) {
+			return
 		}
 	}
 	if !r.Ready() || diags.HasError() {

@@ -39,7 +39,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		checkDescription(ctx, req.Config, diags)
 	}
 	if !req.State.Raw.IsNull() && !req.Plan.Raw.IsNull() {
-		r.planGuest(ctx, req, resp)
+		isGuestReplaced := r.planExisting(ctx, req, resp)
+		if tfbase.PlanUndecided(ctx, r, req, resp, isGuestReplaced) {
+			return
+		}
 	}
 	if !r.Ready() || !r.MayChange(ctx, req, resp) {
 		return

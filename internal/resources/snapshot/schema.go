@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/identityschema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/boolplanmodifier"
-	"github.com/hashicorp/terraform-plugin-framework/resource/schema/int64planmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/planmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/stringplanmodifier"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -48,7 +47,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"snapshot after that change; the action `proxmox_snapshot` can take one before it.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{
-				Required: true, Validators: []validator.Int64{validators.VMID()}, PlanModifiers: []planmodifier.Int64{int64planmodifier.RequiresReplace()},
+				Required: true, Validators: []validator.Int64{validators.VMID()},
 				MarkdownDescription: "The guest's VMID, inside the provider's `vmid_range`. Changing this forces replacement.",
 			},
 			"uid": schema.StringAttribute{
@@ -57,7 +56,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				MarkdownDescription: "The `uid` attribute of the guest's `proxmox_vm` or `proxmox_container`, a random id that identifies the guest. Set it to make sure that the snapshot is not taken of another guest with the same VMID. Changing this takes the snapshot again.",
 			},
 			"name": schema.StringAttribute{
-				Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()},
+				Required: true,
 				Validators: []validator.String{
 					validators.SnapshotName(validators.MaxSnapshotName), stringvalidator.NoneOf("current", "pending", "vzdump"),
 				},
@@ -67,7 +66,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Optional: true, MarkdownDescription: "The snapshot's description, in any number of lines. Leading and trailing whitespace causes no diff. Proxmox VE cannot store `\"0\"`.",
 			},
 			"include_ram": schema.BoolAttribute{
-				Optional: true, Computed: true, PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown(), boolplanmodifier.RequiresReplaceIfConfigured()},
+				Optional: true, Computed: true, PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown()},
 				MarkdownDescription: "Whether to save the memory of a running VM too, so that it resumes where it was after a rollback. This needs twice the VM's memory on its storage, " +
 					"and has no effect on a stopped VM. Changing this forces replacement.",
 			},

@@ -41,9 +41,10 @@ func TestUnknownESXiServer(t *testing.T) {
 			known := config.With(t, "esxi.server", server)
 			saved := storage.Run(t, protocol.Step{Config: known, Unknown: []string{"esxi.server"}})
 			if version == "9.3" {
-				saved.Planning.Single(t, "An unknown value forces replacement", "esxi.server", "-target")
-			} else if saved.Verb != protocol.Update {
-				t.Errorf("got %s, want an update", saved.Verb)
+				saved.Planning.Single(t, "may force replacement", "esxi.server", "-target")
+			}
+			if saved.Verb != protocol.Update || len(saved.Applying.Errors()) != 0 {
+				t.Errorf("got %s, want an update: %s", saved.Verb, saved.Applying)
 			}
 			storage.WantSettled(t, protocol.Step{Config: known})
 		}

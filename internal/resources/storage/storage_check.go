@@ -158,7 +158,6 @@ func adjustStorage(ctx context.Context, c *objects.Change) {
 }
 
 // replaceForESXiServer replaces an ESXi storage whose server changes, because PVE cannot update that since 9.3.
-// An unknown server counts as changed, because the CLI fails if an update becomes a replacement during the apply.
 func replaceForESXiServer(ctx context.Context, c *objects.Change) {
 	prior, planned := settings.Fields(c.State.Values["esxi"]), settings.Fields(c.Plan.Values["esxi"])
 	if prior == nil || planned == nil || settings.IsSame(prior["server"], planned["server"]) {

@@ -32,6 +32,9 @@ var (
 	// Promised lets an object be deleted first: a plan destroys this guest, or takes it off the objects in its content.
 	// It serves only an apply that plans by itself. Package server/claims writes and reads it.
 	Promised = Kind{Name: "promised", TTL: 12 * time.Hour, OfCommand: true}
+	// Undecided lets an update replace its object: in the plan, only unknown values would have forced that. It serves
+	// only an apply that plans by itself. Package server/inplace writes and reads it.
+	Undecided = Kind{Name: "undecided", TTL: 12 * time.Hour, OfCommand: true}
 	// VMID avoids a collision: a plan creates a guest with this configured VMID, so allocation skips it.
 	// Package provider writes and reads it.
 	VMID = Kind{Name: "vmid", TTL: 14 * day, InDataDir: true}
@@ -48,4 +51,4 @@ var (
 )
 
 // Kinds lists every kind of note.
-var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, Promised, VMID, Command, Group, VLANDevice, Receipt}
+var Kinds = []Kind{Planned, Shown, Unresponsive, Recreated, Promised, Undecided, VMID, Command, Group, VLANDevice, Receipt}

@@ -161,7 +161,8 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	plan.InState = func(thing claim.Thing) bool { return s.entryOf(thing).isInState() }
 	plan.MayDestroy = func(thing claim.Thing) bool { return s.mayDestroy(thing, plan.IsSecond) }
 	resp, err := s.Server.PlanResourceChange(ctx, req)
-	if err != nil {
+	// The old object of a preview has yet to be destroyed, which a recorded create would prevent.
+	if err != nil || handover.UndecidedOf(ctx).IsPreview {
 		return resp, err
 	}
 	s.notes.Load().promise(plan.Promise, resp)

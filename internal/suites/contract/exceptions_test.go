@@ -63,14 +63,6 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"A seed that has left its drive is written again and put back, and the other drive is emptied. The plan shows that in the seed's read-only attributes.",
 	},
 	{
-		`fence_action/nics\[0\]/another is unknown, then null`, `^a refusal has changed PVE`,
-		"The plan showed the replacement and warned. The CLI undoes the old fence before it validates the final value.",
-	},
-	{
-		`acl/(path|role|principal)/unknown, then (equal|different)`, `^an unknown value forces replacement, and no warning names it$`,
-		"The plan shows the replacement, and an ACL entry has nothing that is lost with it. A warning would appear whenever a token is rotated.",
-	},
-	{
 		`seed_iso/.*`, `^the (plan did not show|value is the same, but PVE has changed): \[(\S+ "[^"]+" -> "" ?)+\]$`,
 		"A superseded image is kept until VMs have switched to the new one, so the next update deletes it.",
 	},

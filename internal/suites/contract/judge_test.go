@@ -132,9 +132,10 @@ func (r *round) judge(a *attribute, c change) (faults []string) {
 	case c.how == ignored || c.how == drifted:
 		faults = append(faults, r.judgeIgnored(a)...)
 	case r.Verb == protocol.Replace:
-		if c.how == unknown && !r.warnsOf(a) {
-			faults = append(faults, "an unknown value forces replacement, and no warning names it")
+		if c.how == unknown && c.keepsValue() {
+			faults = append(faults, "an unknown value forces replacement, although it turns out unchanged")
 		}
+	case c.how == unknown && !c.keepsValue() && r.warnsOf(a) && r.mayReplaceItself():
 	case c.keepsValue() || r.Verb == protocol.NoOp:
 		if len(r.changed) != 0 {
 			faults = append(faults, fmt.Sprint("the value is the same, but PVE has changed: ", r.changed))
@@ -150,8 +151,13 @@ func (r *round) mayRefuse(a *attribute, c change) bool {
 	if a.role == element && (c.to == null || c.to == withNull) {
 		return r.Verb == protocol.Refused || c.how == unknown && r.Applying.Errors()[0].Attribute != nil
 	}
-	// The provider does not replace on a guess, and the CLI does not let an update become a replacement.
-	return c.how == unknown && !c.keepsValue() && r.Applying.Contains(protocol.BecameReplacement)
+	// A guest or an image is not replaced on a guess, and the CLI does not let an update become a replacement.
+	return c.how == unknown && !c.keepsValue() && r.Applying.Contains(protocol.BecameReplacement) && !r.mayReplaceItself()
+}
+
+// mayReplaceItself reports whether the plan has warned that its update may destroy the object and create it again.
+func (r *round) mayReplaceItself() bool {
+	return r.Planning.Contains("this update destroys the resource")
 }
 
 func (r *round) warnsOf(a *attribute) bool {

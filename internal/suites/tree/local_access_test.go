@@ -20,7 +20,8 @@ var localAccess = map[string][]string{
 	`"github.com/shirou/gopsutil/`:       {"provider"},
 	`/internal/keycheck(/hclinput)?"`:    {"keycheck", "provider"},
 	`/internal/runfacts/notes"`: {
-		"engine/guestnet", "lifecycle/volumes", "provider", "proxmox", "proxmox/wire", "resources/firewall", "resources/guestcommand", "runfacts", "server/claims", "server/repeats",
+		"engine/guestnet", "lifecycle/volumes", "provider", "proxmox", "proxmox/wire", "resources/firewall", "resources/guestcommand", "runfacts", "server/claims",
+		"server/inplace", "server/repeats",
 	},
 	`\btextfile\.Read\(`: {"provider", "proxmox/wire", "resources/access"},
 	`\b(net\.(Dial|Listen|Lookup)|http\.(Client\{|Transport\{|Default|Get\(|Post\(|Head\())`: {"proxmox", "proxmox/wire", "resources/image/download", "rolling"},
