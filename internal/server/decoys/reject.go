@@ -5,10 +5,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
@@ -30,12 +32,12 @@ func (s *server) ConfigureProvider(ctx context.Context, req *tfprotov6.Configure
 	return s.Server.ConfigureProvider(context.WithValue(ctx, serverKey{}, s), req)
 }
 
-// recordedKey is set in the private state once a state is known to have the decoys of its configuration, so that any
+// privateRecorded is set in the private state once a state is known to have the decoys of its configuration, so that any
 // other decoy is an edit. Without it, a state may lack a decoy that is years old, because a decoy alone causes no diff.
-const recordedKey = "decoys_recorded"
+const privateRecorded tfbase.PrivateKey[bool] = "decoys_recorded"
 
 func withRecorded(private []byte) []byte {
-	return handover.EditPrivate(private, func(keys handover.PrivateKeys) { keys[recordedKey] = []byte("true") })
+	return handover.EditPrivate(private, func(keys handover.PrivateKeys) { keys[string(privateRecorded)] = []byte("true") })
 }
 
 // reject returns an error for each decoy that takes the place of an attribute in an entry that is created or changed.
@@ -46,7 +48,7 @@ func (s *server) reject(ctx context.Context, req *tfprotov6.PlanResourceChangeRe
 		return nil, nil
 	}
 	if !prior.IsNull() {
-		if recorded, _ := handover.Private(req.PriorPrivate).GetKey(ctx, recordedKey); string(recorded) != "true" { // The framework reports an unreadable one.
+		if !privateRecorded.Get(ctx, handover.Private(req.PriorPrivate), &diag.Diagnostics{}) { // The framework reports an unreadable one.
 			planned, prior = o.withNullDecoys(planned), o.withNullDecoys(prior)
 		}
 		change, err := s.decodeChange(req.TypeName, planned, prior)
