@@ -21,6 +21,7 @@
 //	Permission   a missing ownership marker              unused proofs of ownership
 //	Inheritance  nothing                                 the values from before the configured ones
 //	Power        the power state                         the state that was reached, and whether by a start
+//	Notes        the update's record, with each write    what a state would lack after a kill
 //	NextBoot     nothing                                 changes that wait for a boot, such as cloud-init's
 //	Location     the pool; the node after a move by HA   the node that was chosen for a new guest
 //	Services     HA and replication                      that both are removed for a reinstall
@@ -31,7 +32,7 @@
 //	Turn         the group's tags                        the guest's turn and readiness in a rolling update
 //	Readiness    nothing                                 the addresses that the guest has reported
 //	DiskSwap     a VM's disks, and its power meanwhile   the staged disks and their room
-//	Undo         the marker; what an undo puts back      that a start is owed; what it has put back
+//	Undo         what is owed; what an undo puts back    that a start is owed; what it has put back
 //	response     nothing                                 where the new state goes
 //
 // # Errors
@@ -64,15 +65,19 @@
 //     while the two differ.
 //
 // The step need not record its writes. The client's journal records them, and the state of a failed update is built
-// from that journal (failed.go).
+// from that journal (failed.go). So is the record in the guest's notes, for the run after a kill, if the step writes with
+// [Config.Write] (notes.go).
 //
 // # Undo
 //
-// An update that restarts a running guest first reopens its marker, and closes it when the guest is back. If the guest is
-// down at the end of Apply.perform, where it still has its turn, [Undo] puts back what the journal shows as written or
-// pending, and starts it. The marker has these values too, for the apply after a kill. An undo changes no data: a grown
-// or moved volume stays, a new one is detached, and the deletion of a removed one waits for the guest. The pool, the
-// node, HA and replication stay as they are written. A reinstall has a rollback of its own (swap.go).
+// An update that restarts a running guest first records that it owes a start, and closes the record when the guest is
+// back. If the guest is down at the end of Apply.perform, where it still has its turn, [Undo] puts back what the journal
+// shows as written or pending, and starts it. The record has these values too, for the apply after a kill. It stays open
+// after a shutdown that has timed out, and after a failed wait (undo_owed.go).
+//
+// An undo changes no data: a grown or moved volume stays, a new one is detached, and the deletion of a removed one waits
+// for the guest. The pool, the node, HA and replication stay as they are written. A reinstall has a rollback of its own
+// (swap.go).
 //
 // # Protection
 //

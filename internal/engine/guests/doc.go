@@ -7,6 +7,11 @@
 // replacement: the second plan learns nothing else about the old guest. A killed apply loses the private state, and the
 // destroy of a tainted guest gets none: see recognize.go.
 //
+// # Killed updates
+//
+// The refresh takes over from the guest's notes what a killed update has added, removed and detached, and shows what an
+// update still owes the guest: see update_record.go.
+//
 // # Restored guests
 //
 // recovery.go explains how a guest is replaced by a restore of its own backup. earlier_uids.go explains the uids in the

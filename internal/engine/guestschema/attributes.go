@@ -75,7 +75,7 @@ func Attributes(w Texts) map[string]schema.Attribute {
 		EarlierUIDsName: computed.StringSet("The other values of `uid` that the guest has had under this VMID, before it was recovered with `restore_from`. " +
 			"If a backup with one of them is restored under this VMID in Proxmox VE, the guest stays managed, and `uid` changes to that value. Null if there are none."),
 		"provisioned": schema.BoolAttribute{
-			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. While this is `false`, the next apply resumes the work.", w.ProvisioningSteps),
+			Computed: true, MarkdownDescription: fmt.Sprintf("Whether the guest is fully provisioned: %s. It is also `false` while an update still has to start the guest or wait for it. While it is `false`, the next apply resumes the work.", w.ProvisioningSteps),
 		},
 		"marked": computed.Bool("Whether the guest's notes contain its marker, the line that proves that this resource owns the guest. A guest without the marker stays in the Terraform state but is not changed; see `restore_marker`."),
 		settings.AppliedName: computed.String("Internal bookkeeping, abbreviated. Records the settings last applied from the configuration, " +

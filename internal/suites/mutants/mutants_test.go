@@ -131,7 +131,7 @@ var mutants = []mutant{
 		{"proxmox/journal.go", "w.Op != OpConfigure", "(OLD || PLANTED)"},
 	}},
 	{name: "failed-update-claims-a-listed-device", edits: []edit{
-		{"engine/guestapply/failed.go", "was == is || i < 0", "OLD || PLANTED"},
+		{"engine/guestapply/failed.go", "!f.Applied.Has(device.At)", "OLD && !PLANTED"},
 	}},
 	{name: "failed-update-claims-an-emptied-slot", edits: []edit{
 		{"engine/guestapply/failed.go", "return known == slot", "OLD && !PLANTED"},

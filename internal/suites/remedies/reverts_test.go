@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
@@ -20,6 +21,7 @@ func configInPVE(u *user) map[string]string {
 		config[key] = fmt.Sprint(value)
 	}
 	delete(config, "digest")
+	config["description"] = byhand.WithoutRecord(config["description"])
 	return config
 }
 
