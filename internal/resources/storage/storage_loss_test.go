@@ -281,6 +281,37 @@ func TestStorageIsCheckedOnceItsContentIsKnown(t *testing.T) {
 	})
 }
 
+func TestStorageIsCheckedOnceItsPathIsKnown(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"VM", "unmanaged VM"} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			u := storageUsers()[name]
+			lab, storage, _ := u.create(t)
+			wantNoError(t, storage.Run(t, protocol.Step{Config: wideStorage, Unknown: []string{"dir.path"}}).Diagnostics())
+			moves := u.ways(t)["path"]
+			moves.Unknown = []string{"dir.path"}
+			storage.Run(t, moves).Applying.Errors().Single(t, "another location", u.label)
+			objecttest.WantSettled(t, lab, storage, wideStorage)
+		})
+	}
+}
+
+func TestSeedOnAStorageThatAnOperatorHasNarrowedIsNotCalledDeleted(t *testing.T) {
+	t.Parallel()
+	for _, edit := range []byhand.Params{{"content": "backup"}, {"nodes": "pve2"}} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			u := storageUsers()["seed"]
+			lab, _, vm := u.create(t)
+			objecttest.Put(t, lab, "/storage/extra", edit)
+			leaves := protocol.Step{Config: objecttest.With(u.config, u.off)}
+			saved := vm.Run(t, leaves)
+			saved.Planning.Warnings().WantContains(t, "storage extra offers no ISO images on node pve1")
+			wantNoError(t, saved.Diagnostics())
+			vm.WantSettled(t, leaves)
+		})
+	}
+}
+
 func TestStorageIsKeptForAJobWhoseUpdateHasFailed(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {

@@ -51,7 +51,7 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	case size == 0 && saved.Node != "" && saved.Node != f.Inspection.Node:
 		problem = fmt.Sprintf("The VM moved from %s to %s, where its seed is not available", saved.Node, f.Inspection.Node)
 	case size == 0:
-		problem = "The seed " + volid + " was deleted"
+		problem = whyUnlisted(ctx, f, prior.Storage.ValueString(), volid)
 	case size != prior.Size.ValueInt64(), unmoved && ctime != saved.CTime:
 		problem = "The seed " + volid + " was changed outside Terraform"
 	case vmmodel.MediumIn(values[prior.Slot.ValueString()]) != volid:
@@ -87,6 +87,16 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 		prior.InstanceID = restoredInstanceID(prior, state, values)
 	}
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, prior, f.Diags)
+}
+
+// whyUnlisted returns the reason that the VM's node does not list its seed.
+func whyUnlisted(ctx context.Context, f *guests.Refresh, storage, volid string) string {
+	config, isVisible, _ := f.Client.View.StorageConfig(ctx, storage) // The seed is missing either way.
+	isOnNode := len(config.Nodes) == 0 || slices.Contains(config.Nodes, f.Inspection.Node)
+	if isVisible && (!isOnNode || !slices.Contains(config.Content, "iso")) {
+		return fmt.Sprintf("The seed %s is out of reach, because storage %s offers no ISO images on node %s. Undo that, or choose another seed.storage", volid, storage, f.Inspection.Node)
+	}
+	return "The seed " + volid + " was deleted"
 }
 
 // findStraySeeds makes the next apply delete the images that a killed update has uploaded, and that the VM does not have.
