@@ -146,6 +146,9 @@ func rejectOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
 	}
 	lost := map[string][]string{}
 	for _, r := range c.Reverts().Changed() {
+		if slices.Contains(c.Borrowed, r.Key) { // It returns to the network that it was on before a failed update.
+			continue
+		}
 		if r.Group != c.Kind.Network || !c.Stays(r.Key) || r.Result.IsUnknown() || isInEffect(c, r) {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // The tests of this file have what an update's record owes, and the ways in which a user ends that.
@@ -196,6 +197,57 @@ func TestNextUpdateDropsTheRecord(t *testing.T) {
 		}
 		if w.current("description") != notes {
 			w.t.Errorf("the notes are %s", w.current("description"))
+		}
+	})
+}
+
+func TestImportedDiskIsKeptAfterAKill(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, nil, func(w *world) {
+		slot, added := w.volumes(o{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2"})
+		w.set(added)
+		w.killAfterWrite()
+		disk := w.current(slot)
+		if w.apply(); w.current(slot) != disk || disk == "<nil>" {
+			w.t.Errorf("%s was %s, and is %s", slot, disk, w.current(slot))
+		}
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestRevertAfterAKillKeepsInheritedDevices(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, o{"reboot": "never"}, func(w *world) {
+		w.do("PUT", w.path("config"), params{"net1": "virtio,bridge=vmbr0", "scsi3": "shared-nfs:1"})
+		earlier, lines := w.config, w.lines()
+		w.set(o{"network": o{"net0": o{"vlan": 5}, "net1": o{"rate_mbps": 5}}, "disks": o{"scsi3": o{"backup": false}}})
+		w.killAfterWrite()
+		w.config = earlier
+		w.apply()
+		w.wantRunningWith(lines)
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+	})
+}
+
+func TestRecordOfAnAdditionHasNoConfidentialValue(t *testing.T) {
+	t.Parallel()
+	inWorld(t, container, o{"reboot": "never"}, func(w *world) {
+		w.do("PUT", w.path("config"), params{"entrypoint": "/sbin/init first-secret"})
+		w.set(o{"entrypoint": "/sbin/init second-secret", "environment": []any{"TOKEN=third-secret"}})
+		w.apply()
+		if notes := w.current("description"); !strings.Contains(notes, "added=") || strings.Contains(notes, "secret") {
+			w.t.Errorf("the notes lack the record, or have a secret: %s", notes)
+		}
+	})
+}
+
+func TestUpdateNeedsNoPrivilegeForItsRecord(t *testing.T) {
+	t.Parallel()
+	forBothKinds(t, nil, func(w *world) {
+		w.InjectFault(w.t, pvelab.Fault{Method: "PUT", Path: ".*/config", Status: 403, Text: "Permission check failed (/vms/20000, VM.Config.Options)"})
+		w.set(o{"cpu": o{"units": 50}})
+		if w.apply(); w.current("cpuunits") != "50" || strings.Contains(w.current("description"), "added=") {
+			w.t.Errorf("the guest has %s units and the notes %s", w.current("cpuunits"), w.current("description"))
 		}
 	})
 }
