@@ -12,13 +12,45 @@ import (
 )
 
 // Fingerprint returns a value that distinguishes an idle volume of a guest from a later volume with the same name. It
-// returns "" if the volume is missing, or if its storage reports nothing suitable.
+// returns "" if the volume is missing, if its storage reports nothing suitable, or if another of the guest's volumes
+// there has the same value, because the two may have swapped their names.
 //
 // The fingerprint consists of the volume's size and its ctime. LVM sets the ctime when it creates the volume, and a
 // file system sets it with each write. ZFS and RBD report no ctime, so the used space takes its place.
 func Fingerprint(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, volid string) (string, error) {
-	seen, err := NewFingerprinter(ctx, c, config).Read(ctx, volid)
-	return seen.Fingerprint, err
+	f := NewFingerprinter(ctx, c, config)
+	seen, err := f.Read(ctx, volid)
+	if err != nil || seen.Fingerprint == "" {
+		return "", err
+	}
+	if hasTwin, err := f.hasTwin(ctx, volid, seen); hasTwin || err != nil {
+		return "", err
+	}
+	return seen.Fingerprint, nil
+}
+
+// hasTwin reports whether another of the guest's volumes on the same storage has the fingerprint of a volume.
+func (f *Fingerprinter) hasTwin(ctx context.Context, volid string, seen SeenVolume) (bool, error) {
+	list := f.listOf(ctx, volid)
+	for _, other := range list.volumes {
+		mayHaveSize := codec.Size(other.Size) == seen.Size || codec.Disk{Volume: volid}.IsQcow2OnBlockDevice()
+		if keyOf(other.VolID) == keyOf(volid) || !mayHaveSize {
+			continue
+		}
+		if twin, err := f.Read(ctx, other.VolID); err != nil || twin.Fingerprint == seen.Fingerprint {
+			return err == nil, err
+		}
+	}
+	return false, list.err
+}
+
+// listOf returns the list of the guest's volumes on the storage of a volume.
+func (f *Fingerprinter) listOf(ctx context.Context, volid string) *volumeList {
+	storage := keyOf(volid).storage
+	if f.lists[storage] == nil {
+		f.lists[storage] = listVolumes(ctx, f.c, f.guest, storage)
+	}
+	return f.lists[storage]
 }
 
 // SeenVolume is what a storage reports about a volume that no running guest writes to.
@@ -67,10 +99,7 @@ func (f *Fingerprinter) Read(ctx context.Context, volid string) (seen SeenVolume
 		}
 	}
 	disk := codec.Disk{Volume: volid}
-	if f.lists[disk.Storage()] == nil {
-		f.lists[disk.Storage()] = listVolumes(ctx, f.c, f.guest, disk.Storage())
-	}
-	switch seen.Listing, err = f.lists[disk.Storage()].lookUp(volid); {
+	switch seen.Listing, err = f.listOf(ctx, volid).lookUp(volid); {
 	case seen.CTime != 0 && disk.IsQcow2OnBlockDevice():
 		// A block storage lists the size of a qcow2 volume only while the volume is active, so the fingerprint omits
 		// the size.

@@ -160,7 +160,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	}
 	if free {
 		checkRemains(ctx, c, f, id)
-		warnOfEarlierBackups(ctx, c, f, id)
+		checkEarlierBackups(ctx, c, f, id)
 		return
 	}
 	if id != c.Predecessor {

@@ -47,17 +47,27 @@ func checkRemains(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 }
 
-// warnOfEarlierBackups warns if a deleted guest has left backups under the configured VMID, unless the new guest succeeds
-// that guest or is restored from one of them.
-func warnOfEarlierBackups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
-	backup := c.Config.Values[guestschema.RestoreFromName]
+// checkEarlierBackups checks whether a deleted guest has left backups under the configured VMID, which the backups of the
+// new guest would prune. It rejects an empty guest in place of one that has vanished. Any other guest gets a warning,
+// unless it succeeds that guest or is restored from one of the backups.
+func checkEarlierBackups(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, vmid int) {
+	backup, hasVanished := c.Config.Values[guestschema.RestoreFromName], guests.Vanished.Has(c.Client.Facts, vmid)
 	mayBeRecovered := settings.IsUnknown(backup) || proxmox.BackupVMID(settings.TextOf(backup)) == strconv.Itoa(vmid)
-	isSuccessor := c.FollowsDestroy || c.OldVMID() == vmid
+	isSuccessor := !hasVanished && (c.FollowsDestroy || c.OldVMID() == vmid)
 	isOfNoUse := c.Data.Command.Destroys || handover.IsRepeated(ctx)
 	if mayBeRecovered || isSuccessor || isOfNoUse {
 		return
 	}
-	if backups := c.Client.View.BackupsByVMID(ctx)[vmid]; len(backups) > 0 {
+	backups := c.Client.View.BackupsByVMID(ctx)[vmid]
+	mayBeEmpty := c.Config.Text(guestschema.ReplaceName) == guestschema.ReplaceAuto || c.Kind.IsTemplate(c.Config)
+	switch {
+	case len(backups) == 0:
+	case hasVanished && settings.IsNull(backup) && !mayBeEmpty:
+		f.RejectLoss(c, settings.At("vmid"), fmt.Sprintf("Cannot create %s %d without its data: it has vanished, and has backups", c.Kind, vmid),
+			fmt.Sprintf("The guest was deleted outside Terraform. A new one would be empty, and its backups would prune the existing ones. To get its data back, "+
+				"set restore_from to one of them, such as %q. To create an empty guest, set replace = \"auto\".\n\n"+
+				"If this error blocks a destroy, remove the guest with `terraform state rm`.", backups[len(backups)-1]))
+	default:
 		f.AddAttributeWarning(settings.At("vmid"), "A new guest inherits the backups of an earlier guest",
 			fmt.Sprintf("Choose another vmid, or protect the backups that you still need. To get the earlier guest back, set restore_from. "+
 				"Proxmox VE treats all backups with VMID %d as the new guest's, so its backups prune them. There are %d, such as %s.", vmid, len(backups), backups[len(backups)-1]))

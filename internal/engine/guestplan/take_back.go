@@ -5,21 +5,22 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
-	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PlanTakenBack decides which entries that are configured again get their former volumes back. The function fits
-// reports whether an entry can describe a device, as far as that is specific to the kind of guest. It may be nil.
-func (d *Draft) PlanTakenBack(ctx context.Context, fits func(entry attr.Value, device string) bool) {
+// PlanTakenBack decides which entries that are configured again get their former volumes back. [Draft.RejectOtherVolumes]
+// checks the others.
+func (d *Draft) PlanTakenBack(ctx context.Context) {
 	if !d.UpdatesInPlace() || d.Recreates() {
 		return
 	}
@@ -29,38 +30,35 @@ func (d *Draft) PlanTakenBack(ctx context.Context, fits func(entry attr.Value, d
 		if !settings.IsKnown(entry) || d.ReplacesDisk(slot) {
 			continue
 		}
-		describes := func(former guests.Detached) bool {
-			return d.describesVolume(slot, entry, former) && (fits == nil || fits(entry, former.Device))
-		}
 		leaving, isLeaving := d.leavingVolume(slot)
 		former, isUnused := d.unusedVolume(slot)
 		switch {
-		case isLeaving && describes(leaving):
+		case isLeaving && !d.renamesLeavingVolumes() && d.describesVolume(slot, entry, leaving):
 			// With the value that is still in effect, PVE forgets the removal.
 			d.Decided.TakenBack[slot] = leaving.Device
-		case isLeaving, !isUnused, namedVolume(entry) != nil:
-		case describes(former):
+		case !isLeaving && isUnused && namedVolume(entry) == nil && d.describesVolume(slot, entry, former):
 			d.Decided.TakenBack[slot] = d.withoutOptions(slot, former.Device)
 			d.requireProof(ctx, slot, former)
-		default:
-			d.Diags.AddAttributeWarning(d.Kind.VolumeGroupOf(slot).PathOf(slot), "A new volume takes the slot of a detached one",
-				fmt.Sprintf("%s of %s gets a new volume, because its entry does not describe the one that the slot had (%s). "+
-					"That one stays unused. To get it back instead, put the entry back as it was.", slot, d.Kind.Describe(d.State), former.Device))
 		}
+		d.warnOfLargerVolume(slot, settings.Field(entry, "size_gib"))
 	}
 }
 
-// DescribesUnusedVolume reports whether the entry of a slot asks for the unused volume that was detached from it, without
-// naming it. The function fits is as in [Draft.PlanTakenBack], but not nil.
-func (c *Change) DescribesUnusedVolume(slot string, fits func(entry attr.Value, device string) bool) bool {
-	entry := c.Kind.DeviceIn(c.Config, slot)
-	former, isUnused := c.unusedVolume(slot)
-	isUnnamed := settings.IsKnown(entry) && namedVolume(entry) == nil
-	return isUnused && isUnnamed && c.describesVolume(slot, entry, former) && fits(entry, former.Device)
+// warnOfLargerVolume warns if the volume that a slot gets back is larger than configured. The next refresh records it as
+// outgrown.
+func (d *Draft) warnOfLargerVolume(slot string, wanted attr.Value) {
+	size := guestconfig.SizeIn(d.Decided.TakenBack[slot])
+	if settings.IsKnown(wanted) && settings.BytesOf(wanted) < size && !size.Satisfies(settings.BytesOf(wanted)) {
+		tfbase.WarnOutgrown(d.Diags, d.Kind.VolumeGroupOf(slot).PathOf(slot).AtName("size_gib"), "volume that "+d.Kind.Describe(d.State)+" gets back in "+slot,
+			settings.InGiB(settings.BytesOf(wanted)), settings.InGiB(size))
+	}
 }
 
-// leavingVolume returns the volume whose removal from a slot is pending, if the update can cancel that. A reinstall or
-// a migration would rename the volume first.
+// renamesLeavingVolumes reports whether a reinstall or a migration renames a volume before the update could cancel its
+// pending removal.
+func (c *Change) renamesLeavingVolumes() bool { return c.RunsReinstall || c.Moves() }
+
+// leavingVolume returns the volume whose removal from a slot is pending, unless that deletes it, or another has its place.
 func (c *Change) leavingVolume(slot string) (guests.Detached, bool) {
 	leaving := guests.Detached{Device: c.Device(slot + guests.UntilReboot)}
 	isRecorded := c.detached[slot].Volume() == leaving.Volume()
@@ -72,18 +70,22 @@ func (c *Change) leavingVolume(slot string) (guests.Detached, bool) {
 	isOwnRequest := isRecorded && codec.RequestsVolume(c.Device(slot)) && c.Applied.Has(c.Kind.VolumeGroupOf(slot).PathOf(slot))
 	isCorrected := isOwnRequest && !settings.IsSame(c.Kind.DeviceIn(c.Plan, slot), c.Kind.DeviceIn(c.State, slot))
 	isFree := c.Device(slot) == "" || isCorrected
-	canStay := !c.RunsReinstall && !c.Moves() && !slices.Contains(c.pending.Deleted, slot)
-	return leaving, leaving.Device != "" && isFree && canStay
+	return leaving, leaving.Device != "" && isFree && !slices.Contains(c.pending.Deleted, slot)
 }
 
-// unusedVolume returns the volume that an apply has detached from a slot, if the slot is empty and the guest has an
+// unusedVolume returns the volume that was detached from a slot, if the slot is empty and the guest has an
 // unused volume with that ID.
 func (c *Change) unusedVolume(slot string) (guests.Detached, bool) {
 	former, wasDetached := c.detached[slot]
-	if !wasDetached || c.Device(slot) != "" || c.Decided.Deletes.Has(former.Volume()) {
+	if !wasDetached || c.Device(slot) != "" || c.isGivenUp(former.Volume()) {
 		return former, false
 	}
-	return former, former.IsIn(&guestconfig.Config{Kind: c.Kind.Kind, Current: guests.DevicesIn(c.State)}, slot)
+	return former, former.IsIn(c.guestInState(), slot)
+}
+
+// isGivenUp reports whether this update deletes a volume, or an earlier one should have.
+func (c *Change) isGivenUp(volid string) bool {
+	return c.Decided.Deletes.Has(volid) || slices.Contains(guests.DeletableLeftovers(c.Known), volid)
 }
 
 // namedVolume returns the value with which an entry names an existing volume or device, or nil.
@@ -96,26 +98,52 @@ func namedVolume(entry attr.Value) attr.Value {
 	return nil
 }
 
-// describesVolume reports whether an entry asks for nothing that only another volume can have: another ID, storage,
-// format or image, a smaller size, or another value of a setting that is fixed at creation.
+// describesVolume reports whether an entry asks for a volume as it is. Its size does not count, because it may have grown.
 func (c *Change) describesVolume(slot string, entry attr.Value, former guests.Detached) bool {
-	volume := codec.Disk{Volume: former.Volume()}
-	if named := namedVolume(entry); named != nil && settings.TextOf(named) != volume.Volume {
-		return false
+	return !c.isForOtherData(slot, entry, former.Device) && otherOrigin(entry, former) == ""
+}
+
+// isForOtherData reports whether an entry cannot be meant for a device's volume: it names another one, or has another
+// path, or another value of a setting that is fixed at creation. A volume that is not the guest's has to be named.
+func (c *Change) isForOtherData(slot string, entry attr.Value, device string) bool {
+	if named := namedVolume(entry); named != nil && settings.TextOf(named) != codec.VolumeIn(device) {
+		return true
+	} else if named == nil && !c.Kind.IsOwnVolume(c.State.VMID(), slot, device) {
+		return true
 	}
-	for name, has := range map[string]string{"storage": volume.Storage(), "format": volume.VolumeFormat(), "import_from": former.Image} {
-		if wanted := settings.Field(entry, name); settings.IsKnown(wanted) && settings.TextOf(wanted) != has {
-			return false
+	g := c.Kind.VolumeGroupOf(slot)
+	if g.Slots != nil {
+		return c.otherPath(slot, entry, device) != ""
+	}
+	has := settings.Field(c.Kind.AllSettings(map[string]string{slot: device}), g.Name)
+	return slices.ContainsFunc(g.Settings, func(s settings.Setting) bool {
+		return s.Fixed && IsChanged(&s, settings.Field(entry, s.Name), settings.Field(has, s.Name))
+	})
+}
+
+// otherPath returns the path of a mount point, if an entry has another one. Otherwise it returns "".
+func (c *Change) otherPath(slot string, entry attr.Value, device string) string {
+	wanted := settings.Field(entry, "path")
+	if !settings.IsKnown(wanted) {
+		return ""
+	}
+	mounts := settings.Field(c.Kind.AllSettings(map[string]string{slot: device}), c.Kind.VolumeGroupOf(slot).Name)
+	if has := settings.TextOf(settings.Field(settings.Entries(mounts)[slot], "path")); path.Clean(has) != path.Clean(settings.TextOf(wanted)) {
+		return has
+	}
+	return ""
+}
+
+// otherOrigin returns the name of the first attribute with which an entry asks for another storage, format or image than
+// a volume has, or "".
+func otherOrigin(entry attr.Value, former guests.Detached) string {
+	volume := codec.Disk{Volume: former.Volume()}
+	for _, has := range []struct{ name, value string }{{"storage", volume.Storage()}, {"format", volume.VolumeFormat()}, {"import_from", former.Image}} {
+		if wanted := settings.Field(entry, has.name); settings.IsKnown(wanted) && settings.TextOf(wanted) != has.value {
+			return has.name
 		}
 	}
-	if g := c.Kind.VolumeGroupOf(slot); g.Slots == nil {
-		has := settings.Field(c.Kind.AllSettings(map[string]string{slot: former.Device}), g.Name)
-		return !slices.ContainsFunc(g.Settings, func(s settings.Setting) bool {
-			return s.Fixed && IsChanged(&s, settings.Field(entry, s.Name), settings.Field(has, s.Name))
-		})
-	}
-	size, wanted := guestconfig.SizeIn(former.Device), settings.Field(entry, "size_gib")
-	return !settings.IsKnown(wanted) || settings.BytesOf(wanted) >= size || size.Satisfies(settings.BytesOf(wanted))
+	return ""
 }
 
 // withoutOptions returns the value that attaches a device's volume like a new one, with only the configured options.
@@ -128,30 +156,6 @@ func (c *Change) withoutOptions(slot, device string) string {
 		return codec.VolumeIn(device) + ",size=" + size
 	}
 	return codec.VolumeIn(device)
-}
-
-// requireProof rejects the plan unless an unused volume is still the one that was detached from a slot. PVE gives the
-// name of a deleted volume to the guest's next one.
-func (d *Draft) requireProof(ctx context.Context, slot string, former guests.Detached) {
-	if d.Client == nil {
-		return
-	}
-	isProven, err := former.IsProven(ctx, d.Client, &guestconfig.Config{Kind: d.Kind.Kind, VMID: d.State.VMID(), Node: d.State.Node()})
-	if isProven {
-		return
-	}
-	cause := "It has been written to, migrated or replaced since, or its storage reports nothing that identifies it."
-	if err != nil {
-		cause = fmt.Sprintf("Its storage cannot be read: %s.", err)
-	}
-	attach := fmt.Sprintf("run `qm set %d --%s %s` on its node", d.State.VMID(), slot, former.Device)
-	if d.Kind.VolumeGroupOf(slot).Slots != nil {
-		attach = "apply the entry with " + d.AttachInstead(former.Volume())
-	}
-	d.Diags.AddAttributeError(d.Kind.VolumeGroupOf(slot).PathOf(slot), fmt.Sprintf("Cannot put %s back: its former volume cannot be identified", slot),
-		fmt.Sprintf("%s has the unused volume %s, but nothing proves that it is the one that was detached from %s. %s\n\n"+
-			"To attach it anyway, %s. To get a new volume, first delete or reassign the unused one in Proxmox VE.",
-			consequences.Capitalized(d.Kind.Describe(d.State)), former.Volume(), slot, cause, attach))
 }
 
 // AttachInstead returns the edit, for a message, with which an entry attaches one of the guest's unused volumes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -13,11 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// PrivateDetached has the volumes that applies have detached because their entries were removed, by former slot. PVE
-// does not record the slot of an unused volume, so an entry that is put back finds its volume here.
+// PrivateDetached has the volumes that have left their slots, by former slot. PVE does not record the slot of an unused
+// volume, so an entry that is put back finds its volume here. An apply records what it detaches, and a refresh what
+// others have detached, without a fingerprint.
 const PrivateDetached tfbase.PrivateKey[map[string]Detached] = "detached"
 
-// Detached is a volume whose entry was removed from the Terraform configuration.
+// Detached is a volume that has left its slot.
 type Detached struct {
 	// Device is the value that the slot had, with the volume's current ID.
 	Device string `json:"device"`
@@ -43,15 +45,38 @@ func (d Detached) IsProven(ctx context.Context, client *proxmox.Client, guest *g
 // IsIn reports whether a guest has the volume as an unused one, or in its former slot only until the next start.
 func (d Detached) IsIn(config *guestconfig.Config, slot string) bool {
 	isLeaving := IsOutgoing(config, slot) && codec.VolumeIn(config.Get(slot)) == d.Volume()
-	return isLeaving || slices.ContainsFunc(slices.Collect(maps.Values(config.Unused())), func(disk codec.Disk) bool { return disk.Volume == d.Volume() })
+	return isLeaving || d.isUnusedIn(config)
 }
 
-// forgetAttached drops the volumes from [PrivateDetached] that have been attached, deleted or reassigned.
+func (d Detached) isUnusedIn(config *guestconfig.Config) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(config.Unused())), func(disk codec.Disk) bool { return disk.Volume == d.Volume() })
+}
+
+// forgetAttached adds the volumes to [PrivateDetached] that have become unused since the prior state. It drops those
+// that have been attached, deleted or reassigned, and those that share a fingerprint, which may swap their names unseen.
 func (f *Refresh) forgetAttached(ctx context.Context) {
-	if detached := PrivateDetached.Get(ctx, f.Private, f.Diags); len(detached) > 0 {
-		maps.DeleteFunc(detached, func(slot string, d Detached) bool { return !d.IsIn(f.Inspection.Config, slot) })
-		PrivateDetached.SetOrDrop(ctx, f.Private, detached, f.Diags)
+	config, detached := f.Inspection.Config, map[string]Detached{}
+	maps.Copy(detached, PrivateDetached.Get(ctx, f.Private, f.Diags))
+	if len(detached) == 0 && len(config.Unused()) == 0 {
+		return
 	}
+	for key, device := range DevicesIn(f.State) {
+		slot := strings.TrimSuffix(key, UntilReboot)
+		former := Detached{Device: device, Image: settings.TextOf(settings.Field(f.kind.DeviceIn(f.State, slot), "import_from"))}
+		isOwn := f.kind.VolumeGroupOf(slot) != nil && f.kind.IsOwnVolume(config.VMID, slot, device)
+		if isOwn && former.isUnusedIn(config) && detached[slot].Volume() != former.Volume() {
+			detached[slot] = former
+		}
+	}
+	counts := map[string]int{}
+	for _, d := range detached {
+		counts[d.Fingerprint]++
+	}
+	maps.DeleteFunc(detached, func(slot string, d Detached) bool {
+		hasTwin := d.Fingerprint != "" && counts[d.Fingerprint] > 1 && d.isUnusedIn(config)
+		return hasTwin || !d.IsIn(config, slot)
+	})
+	PrivateDetached.SetOrDrop(ctx, f.Private, detached, f.Diags)
 }
 
 // Unchanged returns the configured attribute paths that an update does not write. It writes all settings of a volume

@@ -101,9 +101,10 @@ func (k *Kind) StoragesIn(state settings.Document, defaults tfbase.Defaults) (st
 }
 
 // KeepForLeftovers saves a guest that no longer exists with the status "gone" if its destroy is not
-// finished, and reports whether it did.
+// finished, and reports whether it did. Any other guest has [Vanished].
 func (f *Refresh) KeepForLeftovers(ctx context.Context) bool {
 	if !f.HasLeftovers(ctx) {
+		f.recordVanished()
 		return false
 	}
 	f.State.SetStatus(StatusGone)

@@ -42,6 +42,8 @@ type HeldVolume struct {
 	user string
 	// move is the last move that the holder VM's notes record for the slot.
 	move records.Move
+	// sourceUsers are the VMs that still have the source of the move that has returned this volume.
+	sourceUsers []proxmox.Guest
 	// config is the holder VM's configuration.
 	config *guestconfig.Config
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -18,7 +17,7 @@ import (
 // to it meanwhile. The holder's notes record the move before it begins. Until they say that it is done, the source is
 // the volume, also while PVE has the copy in its slot: no later run could tell whether that copy is whole and current.
 //
-// The VM that uses the volume keeps the source's ID until its own update. It cannot start with that.
+// The VM that uses the volume keeps the source's ID until its own update. It can start with that until the source is deleted.
 
 // MoveUsers returns the VMs that have a volume attached. It fails unless the volume can move: each of them must be a
 // stopped, managed VM, and no snapshot may include the volume.
@@ -63,31 +62,15 @@ func checkHasNoSnapshots(ctx context.Context, c *proxmox.Client, v HeldVolume, u
 	return fmt.Errorf("%w, and snapshots do not move with a volume. Delete them in a separate apply first", &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}})
 }
 
-// lastStarts returns the latest start task of each of the [MoveUsers], by VMID. A token without Sys.Audit sees only its
-// own tasks.
-func lastStarts(ctx context.Context, c *proxmox.Client, v HeldVolume) (map[int]string, error) {
-	users, err := MoveUsers(ctx, c, v)
-	if err != nil {
-		return nil, err
-	}
-	starts := map[int]string{}
-	for _, user := range users {
-		tasks, err := c.Tasks.List(ctx, user.Guest.Node, proxmox.TaskFilter{VMID: user.Guest.VMID, TypeFilter: "qmstart", Limit: 1})
-		if err != nil {
-			return nil, err
-		}
-		if len(tasks) > 0 {
-			starts[user.Guest.VMID] = tasks[0].UPID.String()
-		}
-	}
-	return starts, nil
-}
-
 // MoveVolume copies a volume to a storage, in a format that may be "", and returns it with its new ID. The source is then
 // among its [HeldVolume.OldCopies]: call [DeleteSource] next. After an error, the source is still the volume.
 func MoveVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, format string) (HeldVolume, error) {
 	defer c.View.DropDisks(storage)
-	starts, err := lastStarts(ctx, c, v)
+	users, err := MoveUsers(ctx, c, v)
+	if err != nil {
+		return v, err
+	}
+	starts, err := lastStarts(ctx, c, guestsOf(users))
 	if err != nil {
 		return v, err
 	}
@@ -107,21 +90,30 @@ func MoveVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, f
 		}
 		return v, fmt.Errorf("%w. The volume is still %s", err, v.ID())
 	}
-	return acceptCopy(ctx, c, v, storage, format)
+	if len(users) == 0 {
+		starts = v.move.Starts // A VM may still have the source of an earlier move.
+	}
+	moved, err := acceptCopy(ctx, c, v, storage, format, starts)
+	moved.sourceUsers = guestsOf(users)
+	return moved, err
 }
 
 // checkUnwritten returns an error if a guest may have written to a volume since [lastStarts] returned the argument starts.
-func checkUnwritten(ctx context.Context, c *proxmox.Client, v HeldVolume, starts map[int]string) error {
+func checkUnwritten(ctx context.Context, c *proxmox.Client, v HeldVolume, starts string) error {
 	c.View.Drop(v.Holder.Node)
-	now, err := lastStarts(ctx, c, v)
-	if err == nil && !maps.Equal(now, starts) {
+	users, err := MoveUsers(ctx, c, v)
+	if err != nil {
+		return err
+	}
+	now, err := lastStarts(ctx, c, guestsOf(users))
+	if err == nil && now != starts {
 		return errors.New("the VM that uses it was started during the copy, which may lack what it wrote. Keep the VM stopped, and apply again")
 	}
 	return err
 }
 
 // acceptCopy records that the copy in the slot of a volume is the volume from now on.
-func acceptCopy(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, format string) (HeldVolume, error) {
+func acceptCopy(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, format, starts string) (HeldVolume, error) {
 	_, err := lifecycle.Configure(ctx, c, v.Holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		copied, move := config.Disks()[v.Slot], records.MovesIn(config.Description())[v.Slot]
 		hasFormat := format == "" || copied.VolumeFormat() == format
@@ -131,7 +123,7 @@ func acceptCopy(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, f
 		if err := lifecycle.CheckVolumesExist(ctx, c, config, v.Slot); err != nil {
 			return proxmox.ConfigUpdate{}, err
 		}
-		move.IsDone = true
+		move.IsDone, move.Starts = true, starts
 		// A later volume may get the source's ID, without the snapshots that were left in the source.
 		notes := records.WithSnapshots(config.Description(), records.Snapshots{}, func(volid string) bool { return volid == v.ID() })
 		return moveUpdate(config, notes, move)
@@ -143,10 +135,14 @@ func acceptCopy(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, f
 	return readAgain(ctx, c, v)
 }
 
-// DeleteSource deletes the source of a move that is done. It leaves the holder VM unprotected: call [SecureVolume] next.
+// DeleteSource deletes the source of the volume that [MoveVolume] has returned, unless a VM has started with it meanwhile.
+// It leaves the holder VM unprotected: call [SecureVolume] next.
 func DeleteSource(ctx context.Context, c *proxmox.Client, moved HeldVolume, source string) error {
 	defer c.View.DropDisks(codec.Disk{Volume: source}.Storage())
 	if _, err := setProtection(ctx, c, moved.Holder, false); err != nil {
+		return err
+	}
+	if err := checkNotStarted(ctx, c, moved, moved.sourceUsers); err != nil {
 		return err
 	}
 	return lifecycle.DeleteVolumes(ctx, c, moved.Holder, nil, proxmox.AsUnused(source))

@@ -257,6 +257,7 @@ func TestReleasedVolumeHolders(t *testing.T) {
 	checkBothWays(t, func(text string) Move { return MovesIn(text)["scsi0"] }, Move.String, map[string]Move{
 		"terraform-proxmox-move=scsi0 copying " + fileDisk + ",backup=0": {Slot: "scsi0", Source: fileDisk + ",backup=0"},
 		"terraform-proxmox-move=scsi0 done " + fileDisk:                  {Slot: "scsi0", Source: fileDisk, IsDone: true},
+		"terraform-proxmox-move=scsi0 done:0123456789ab " + fileDisk:     {Slot: "scsi0", Source: fileDisk, IsDone: true, Starts: "0123456789ab"},
 	})
 }
 

@@ -100,11 +100,13 @@ type Move struct {
 	Slot, Source string
 	// IsDone is set once the copy has become the volume. Until then, the source is the volume.
 	IsDone bool
+	// Starts is the [Fingerprint] of the latest starts of the volume's users when the move was done, or "".
+	Starts string
 }
 
 func (m Move) String() string {
 	if m.IsDone {
-		return moveKey + m.Slot + " done " + m.Source
+		return moveKey + m.Slot + " " + strings.TrimSuffix("done:"+m.Starts, ":") + " " + m.Source
 	}
 	return moveKey + m.Slot + " copying " + m.Source
 }
@@ -114,7 +116,8 @@ func MovesIn(description string) map[string]Move {
 	all := map[string]Move{}
 	for value := range valuesOf(description, moveKey) {
 		if fields := strings.SplitN(value, " ", 3); len(fields) == 3 {
-			all[fields[0]] = Move{Slot: fields[0], IsDone: fields[1] == "done", Source: fields[2]}
+			phase, starts, _ := strings.Cut(fields[1], ":")
+			all[fields[0]] = Move{Slot: fields[0], IsDone: phase == "done", Starts: starts, Source: fields[2]}
 		}
 	}
 	return all

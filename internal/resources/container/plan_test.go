@@ -229,7 +229,7 @@ func TestLimitsOfInPlaceUpdate(t *testing.T) {
 	if diagnostics := guest.Refresh(t); len(diagnostics.Errors()) != 0 {
 		t.Fatal(diagnostics)
 	}
-	wantRefused(t, guest, config, "mount_points.mp0", "mp0 was removed from the container outside Terraform")
+	wantRefused(t, guest, config, "mount_points.mp0", "Cannot put mp0 back")
 }
 
 // A container is not migrated to a node that cannot take its volumes.

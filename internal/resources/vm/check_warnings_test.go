@@ -47,26 +47,6 @@ func TestUnknownTemplateWarnsOnlyIfTheLastOneIsGone(t *testing.T) {
 	})
 }
 
-func TestDetachedDiskWarnsOnlyIfItIsCreatedAgain(t *testing.T) {
-	t.Parallel()
-	const warning = "in place of one that may be detached"
-	base := config(block{
-		"disks": block{"scsi1": block{"size_gib": 1}}, "reinstall": block{"trigger": "1"}, "on_destroy": block{"unknown_disks": "destroy"},
-	})
-	d := newCheckedVM(t, base)
-	volume := volumeIn(d.real(t)["scsi1"])
-	d.byHand(t, byhand.Params{"delete": "scsi1"})
-	d.checkEdits(t, base, []checkedEdit{
-		{name: "it is created again", warns: warning},
-		{name: "it is attached again", edit: block{"disks.scsi1": block{"attach": volume}}, omits: warning},
-		{name: "another disk is created", edit: block{"disks": block{"scsi2": block{"size_gib": 1}}}, omits: warning},
-		{name: "a replacement", edit: block{"vmid": 20001, "replace": "auto"}, omits: warning},
-		{name: "a reinstall", edit: block{"reinstall.trigger": "2"}, omits: warning},
-	})
-	d.byHand(t, byhand.Params{"delete": "unused0"})
-	d.checkEdits(t, base, []checkedEdit{{name: "its volume is gone", omits: warning}})
-}
-
 func TestIOThreadWarnsOnlyWhenThePlanChoosesItOrItsController(t *testing.T) {
 	t.Parallel()
 	const warning = "iothread has no effect"

@@ -145,18 +145,20 @@ func TestPlanOfAnAttachedHeldVolume(t *testing.T) {
 
 func TestPlanOfAHeldVolumeThatWasMovedThroughItsHolder(t *testing.T) {
 	t.Parallel()
-	const moved, copied = "A volume was moved while it was attached", "local-zfs:vm-20000-disk-0"
+	const moved, copied = "Save its newer data from inside the VM", "local-zfs:vm-20000-disk-0"
 	d := newDevice(t, "9.2")
 	_, volid := d.createDataVolume(t, "local-lvm")
 	mustRun(t, d.Resource, userOfHeldVolume(volid, block{"power": "running"}))
 	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/move_disk", byhand.Params{"disk": "scsi0", "storage": "local-zfs", "delete": 1}))
 	d.wantOutcomes(t, planOutcomes{
-		"the copy": {config: userOfHeldVolume(copied, nil), verb: protocol.Update, says: moved},
+		"the copy": {config: userOfHeldVolume(copied, nil), verb: protocol.Refused, says: moved},
 		"the deleted source": {
 			config: userOfHeldVolume(volid, nil),
 			verb:   protocol.Refused, says: "The volume in scsi1 no longer exists",
 		},
 	})
+	protocol.Must(t, d.lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/20050/status/stop", nil))
+	d.wantOutcomes(t, planOutcomes{"the copy, after a stop": {config: userOfHeldVolume(copied, nil), verb: protocol.Update, omits: moved}})
 }
 
 func TestPlanOfADeletedHeldVolumeWhoseHolderIsElsewhere(t *testing.T) {

@@ -55,9 +55,13 @@ func TestRevertKeepsTheOldDisksThatItCannotBringBack(t *testing.T) {
 	const system, scratch = "local-zfs:vm-20000-disk-0", "local-zfs:vm-20000-disk-1"
 	disks := withScratchDisk("local-zfs")
 	for loss, lose := range map[string]func(*testing.T, *device){
-		"changed":       func(t *testing.T, d *device) { protocol.Must(t, d.lab.WriteVolume("pve1", scratch)) },
-		"deleted":       func(t *testing.T, d *device) { d.byHand(t, byhand.Params{"delete": d.slotOf(t, scratch)}) },
-		"slot is empty": func(t *testing.T, d *device) { d.byHand(t, byhand.Params{"delete": "scsi2"}) },
+		"changed": func(t *testing.T, d *device) { protocol.Must(t, d.lab.WriteVolume("pve1", scratch)) },
+		"deleted": func(t *testing.T, d *device) { d.byHand(t, byhand.Params{"delete": d.slotOf(t, scratch)}) },
+		"slot is empty": func(t *testing.T, d *device) {
+			volid := volumeIn(d.real(t)["scsi2"])
+			d.byHand(t, byhand.Params{"delete": "scsi2"})
+			d.byHand(t, byhand.Params{"delete": d.slotOf(t, volid)})
+		},
 	} {
 		for when, failures := range map[string][]string{"at once": nil, "after a retry": {"2"}, "after a failed revert": {"1"}, "after another source": {"3"}} {
 			t.Run(loss+"/"+when, func(t *testing.T) {

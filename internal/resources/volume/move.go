@@ -114,11 +114,15 @@ func move(ctx context.Context, client *proxmox.Client, v volumes.HeldVolume, pla
 	if err != nil {
 		return v, fmt.Errorf("move it: %w", err)
 	}
-	if err := volumes.DeleteSource(ctx, client, moved, v.ID()); err != nil {
+	switch err := volumes.DeleteSource(ctx, client, moved, v.ID()); {
+	case errors.Is(err, volumes.ErrStartedWithSource):
+		diags.AddWarning("The source of a moved volume is kept, because its VM was started",
+			fmt.Sprintf("The copy %s lacks what the VM has written to %s since. The VM's plan fails until you choose one of them.", moved.ID(), v.ID()))
+	case err != nil:
 		diags.AddWarning("The source of a moved volume was not deleted",
 			fmt.Sprintf("To free its space, turn off the protection of %s, and remove the unused disk %s there. Otherwise it is deleted with %s. %s",
 				v.Holder, v.ID(), plan, explain.Sentence(err.Error())))
-	} else {
+	default:
 		moved.Former = v.Former
 	}
 	explain.AddWarning(diags, "protect the holder VM of a moved volume", volumes.SecureVolume(ctx, client, moved, plan.Name.ValueString()))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -241,6 +242,71 @@ func TestSourceThatCannotBeDeletedIsAWarning(t *testing.T) {
 	if left := m.held(); len(left) != 0 {
 		t.Errorf("%v remain, want none", left)
 	}
+}
+
+const olderCopy = "the copy may be older"
+
+func (m *moving) inPVE(t *testing.T, method, path string, with byhand.Params) {
+	t.Helper()
+	var upid any
+	protocol.Must(t, m.lab.Hand.Call(t.Context(), method, path, with, &upid))
+	if upid, isTask := upid.(string); isTask {
+		protocol.Must(t, m.lab.Hand.Wait(t.Context(), upid))
+	}
+}
+
+func (m *moving) wantNoSwitch(t *testing.T) {
+	t.Helper()
+	m.lab.NextRun(t)
+	m.vm.Save(t, protocol.Step{Config: vmWith(m.id(), stopped)}).Planning.Errors().Single(t, olderCopy, m.source, "To keep the source", "To keep the copy")
+}
+
+func TestVMIsNotSwitchedToAnOlderCopy(t *testing.T) {
+	t.Parallel()
+	for _, keepsSource := range []bool{true, false} {
+		m, config := newMoving(t, "local-lvm"), volumeOn("local-zfs", nil)
+		remove := m.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: holderPath + "/config", Times: -1, Status: http.StatusBadRequest, Text: "not now"})
+		apply(t, m.lab, m.volume, config)
+		remove()
+		copied := m.data
+		m.inPVE(t, http.MethodPost, userPath+"/status/start", nil)
+		m.write(t)
+		m.wantNoSwitch(t)
+		m.inPVE(t, http.MethodPost, userPath+"/status/stop", nil)
+		m.wantNoSwitch(t)
+
+		m.inPVE(t, http.MethodPut, holderPath+"/config", byhand.Params{"protection": 0})
+		if keepsSource {
+			m.inPVE(t, http.MethodPut, holderPath+"/config", byhand.Params{"delete": "scsi0"})
+			m.inPVE(t, http.MethodPut, holderPath+"/config", byhand.Params{"scsi0": m.source})
+		} else {
+			m.inPVE(t, http.MethodPut, holderPath+"/config", byhand.Params{"delete": "unused0"})
+			m.data = copied
+		}
+		m.settle(t, config)
+	}
+}
+
+func TestSourceIsNotDeletedUnderAVMThatHasJustStarted(t *testing.T) {
+	t.Parallel()
+	m := newMoving(t, "local-lvm")
+	saved := m.volume.Save(t, protocol.Step{Config: volumeOn("local-zfs", nil)})
+	// The first write records the move, and the second that it is done.
+	held, err := m.lab.Faults().Add(pvelab.Fault{Method: http.MethodPut, Path: holderPath + "/config", Skip: 1, Hold: true})
+	protocol.Must(t, err)
+	go func() {
+		defer m.lab.Faults().Remove(held)
+		if m.lab.Faults().Reached(t.Context(), held) == nil {
+			if _, err := m.lab.Do("POST", userPath+"/status/start", nil); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
+	saved.Apply(t).Single(t, "is kept, because its VM was started", m.source)
+	if held := m.held(); len(held) != 2 {
+		t.Errorf("the holder has %v, want the source and the copy", held)
+	}
+	m.wantNoSwitch(t)
 }
 
 // interrupt applies a configuration, and ends the run after the given number of writes, as a kill does. It reports

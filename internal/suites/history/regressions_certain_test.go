@@ -40,10 +40,11 @@ func wantInDiary(t *testing.T, r result, text string, want bool) {
 
 func TestVolumeIsNotAddedWhileAFailingJobKeepsAnOldReplica(t *testing.T) {
 	for _, k := range kindsOfGuest {
-		edits := []edit{set(k.address, k.system+".storage", "local-zfs")}
-		if k.dataSlot == "mp0" { // Only a VM gets a new volume for a detached one by itself.
-			edits = append(edits, edit{Of: k.address, Path: k.data}, edit{Of: k.address, Path: "mount_points.mp1", Value: `{"size_gib":1,"path":"/other"}`})
+		added := edit{Of: k.address, Path: "disks.scsi2", Value: k.volume}
+		if k.dataSlot == "mp0" {
+			added.Path, added.Value = "mount_points.mp1", `{"size_gib":1,"path":"/other"}`
 		}
+		edits := []edit{set(k.address, k.system+".storage", "local-zfs"), {Of: k.address, Path: k.data}, added}
 		replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 			{Edits: []edit{{Of: k.address, Value: k.block}, k.addData(), k.replicate()}, Want: succeeded},
 			{Before: []act{{Do: "move", On: k.address, Slot: k.systemSlot, To: "local-thick"}}, Want: succeeded},

@@ -207,7 +207,7 @@ func TestRestoredFormerMemberIsTakenOutOfItsGroup(t *testing.T) {
 			{Of: "proxmox_vm.a", Path: "rolling_update", Value: `{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m"}`},
 		}, Want: succeeded},
 		{Before: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
-		{Before: []act{{Do: "delete", On: "proxmox_vm.a"}}, Want: succeeded},
+		{Before: []act{{Do: "delete", On: "proxmox_vm.a"}}, Edits: []edit{set("proxmox_vm.a", "replace", "auto")}, Want: succeeded},
 		{Between: []act{{Do: "restore", On: "proxmox_vm.a"}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_vm.a", Path: "vmid"}}, Want: succeeded},
 		{

@@ -79,7 +79,7 @@ func TestRollbackKeepsAPendingVolume(t *testing.T) {
 			RollBack: "proxmox_vm.a",
 			Want:     succeeded,
 		},
-	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+	}, Obstacles: []outcome{refused + "Cannot put tpmstate0 back: its former volume cannot be identified"}})
 }
 
 func TestPendingVolumeIsNotResized(t *testing.T) {
@@ -128,7 +128,7 @@ func TestNewlyConfiguredSlotWithAPendingVolumeIsNotResized(t *testing.T) {
 				{Do: "swap", On: "proxmox_container.c", Slot: "mp1", To: "mp0"},
 			},
 			Edits: []edit{
-				{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp1","size_gib":2}`},
+				{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":2}`},
 				{Of: "proxmox_container.c", Path: "mount_points.mp0"},
 			},
 			Want: refused + "Cannot remove mp0 of container: it has a pending volume change; Cannot resize mp1 of container: its volume is pending until a reboot",
@@ -140,18 +140,18 @@ func TestNewlyConfiguredSlotWithAPendingVolumeIsNotResized(t *testing.T) {
 }
 
 func TestNewVolumeInASlotLeavesTheOutgoingOneAlone(t *testing.T) {
+	replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
+		{Edits: []edit{
+			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
+			{Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{"size_gib":4}`},
+		}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1"}}, Want: succeeded},
+		{
+			Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{"size_gib":8,"storage":"local-zfs"}`}},
+			Want:  refused + "Cannot put sata1 back: its former volume has another storage",
+		},
+	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
 	for _, volume := range []string{`"size_gib":1`, `"size_gib":8,"storage":"local-zfs"`, `"size_gib":4,"storage":"local-lvm"`} {
-		replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
-			{Edits: []edit{
-				{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-				{Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{"size_gib":4}`},
-			}, Want: succeeded},
-			{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1"}}, Want: succeeded},
-			{Edits: []edit{{Of: "proxmox_vm.a", Path: "disks.sata1", Value: `{` + volume + `}`}}, Want: succeeded},
-		}, Obstacles: []outcome{
-			refused + "Cannot destroy VM: it has disks that are not configured",
-			refused + "Cannot destroy VM: it has disks that are not configured",
-		}})
 		replay(t, history{Version: "9.2", Storage: "ceph", Steps: []step{
 			{Edits: []edit{
 				{Of: "proxmox_container.c", Value: container("c")},
@@ -193,7 +193,7 @@ func TestReinstallWithAPendingDetach(t *testing.T) {
 		{
 			Before: []act{{Do: "detach", On: "proxmox_container.c", Slot: "mp0"}},
 			Edits:  []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v1"`}},
-			Want:   refused + "mp0 was removed from the container outside Terraform",
+			Want:   refused + "Cannot put mp0 back together with a reinstall, a restore or a migration",
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded}, // It takes back the removal of mp0.
 	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
@@ -210,7 +210,7 @@ func TestRemovalOfPendingMountPoint(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}}, Want: succeeded},
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Path: "node", Value: `"pve1"`},
-			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/mp1","size_gib":2}`},
+			{Of: "proxmox_container.c", Path: "mount_points.mp1", Value: `{"backup":true,"path":"/other","size_gib":2}`},
 		}, Want: succeeded},
 		{
 			Edits:   []edit{{Of: "proxmox_container.c", Path: "mount_points.mp1"}},

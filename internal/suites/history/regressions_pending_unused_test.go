@@ -3,7 +3,7 @@ package history
 import "testing"
 
 // besidePendingLeftover returns a history in which an operator displaces scsi2 while a leftover is a pending unused
-// disk of the running VM. The displaced disk stays in the configuration, so that the destroy is refused for it.
+// disk of the running VM. The displaced disk has to survive, so the destroy is refused for it.
 func besidePendingLeftover(acts ...act) history {
 	return history{Version: "9.2", Storage: "local-thick", Steps: []step{
 		{Edits: []edit{
@@ -24,7 +24,9 @@ func besidePendingLeftover(acts ...act) history {
 }
 
 func TestPendingLeftoverOverwritesNoDetachedDisk(t *testing.T) {
-	replay(t, besidePendingLeftover(act{Do: "detach", On: "proxmox_vm.a", Slot: "scsi2"}, act{Do: "stop", On: "proxmox_vm.a"}))
+	h := besidePendingLeftover(act{Do: "detach", On: "proxmox_vm.a", Slot: "scsi2"}, act{Do: "stop", On: "proxmox_vm.a"})
+	h.Steps[2].Edits = []edit{{Of: "proxmox_vm.a", Path: "disks.scsi2"}, {Of: "proxmox_vm.a", Path: "disks.scsi3", Value: `{"size_gib":2}`}}
+	replay(t, h)
 }
 
 func TestLeftoverCloudInitVolumeIsAttachedAsADisk(t *testing.T) {

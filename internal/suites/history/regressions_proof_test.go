@@ -52,7 +52,7 @@ func TestRestoredRecordOfAReinstallDeletesNoDataDisk(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: afterUnreadyReinstall(
 		step{Before: []act{{Do: "back up", On: vm}}, Want: succeeded},
 		step{Edits: []edit{{Of: vm, Path: "disks.scsi1", Value: `{"size_gib":3,"backup":false}`}}, Want: succeeded},
-		step{Before: []act{{Do: "restore in place", On: vm}}, Want: succeeded},
+		step{Before: []act{{Do: "restore in place", On: vm}}, Edits: []edit{{Of: vm, Path: "disks.scsi1"}}, Want: succeeded},
 	), Obstacles: []outcome{blockedVM}}).mustTell(t, unprovenOldDisk)
 }
 
@@ -75,7 +75,7 @@ func TestLeftoverIsDeletedOnlyWithItsFingerprint(t *testing.T) {
 					{Edits: []edit{
 						{Of: ct, Value: container("c")},
 						set(ct, "power", "stopped"),
-						{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
+						{Of: ct, Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":2}`},
 					}, Want: succeeded},
 					{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: callFails, After: 1}}, Want: failed + "Cannot update container: volumes are left on the storage"},
 					last,

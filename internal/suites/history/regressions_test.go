@@ -129,7 +129,7 @@ func TestDiskOfAnUnprovisionedVMIsNotCreatedAgain(t *testing.T) {
 			Between: []act{{Do: "detach", On: "proxmox_vm.a", Slot: "scsi2"}},
 			Want:    failed + "Cannot update VM: it has changed since the plan",
 		},
-	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}})
+	}, Obstacles: []outcome{refused + "Cannot put scsi2 back: its former volume cannot be identified"}})
 }
 
 func TestVolumeOfAContainerThatWasStartedByHandIsNotMoved(t *testing.T) {

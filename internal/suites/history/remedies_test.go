@@ -37,13 +37,11 @@ var remedies = []struct {
 		r.postponed = append(r.postponed, set(r.address, path, get(r.block, path)))
 		r.edit(path, nil)
 	}},
-	{regexp.MustCompile(`(?s)has the unused volume (\S+), but nothing proves.* first delete or reassign`), func(r refusal) {
-		for _, slot := range keys(r.guest.config) {
-			if strings.HasPrefix(slot, "unused") && r.guest.config[slot] == r.match[1] {
-				r.inPVE("PUT", "/config", params{"delete": slot})
-			}
-		}
-	}},
+	{regexp.MustCompile(`(?s)has the unused volume (\S+), but nothing proves.* first delete or reassign`), refusal.deleteUnused},
+	{regexp.MustCompile(`has ([^"]*) unused, and nothing shows from which slot.* first delete or reassign`), refusal.deleteUnused},
+	{regexp.MustCompile(`would stay unused in (\S+)\. .* first delete or reassign`), refusal.deleteUnused},
+	{regexp.MustCompile(`To get a new volume, first reboot the guest`), func(r refusal) { r.inPVE("POST", "/status/reboot", nil) }},
+	{regexp.MustCompile(`^Cannot add (\w+): the slot has a volume.* Move the entry to a free slot`), refusal.moveToFreeSlot},
 	{regexp.MustCompile(`To restart it yourself, set reboot = "never"`), func(r refusal) { r.edit("reboot", "never") }},
 	{regexp.MustCompile(`[Cc]hoose another name|with another name`), func(r refusal) { r.edit("name", text(r.block, "name")+"2") }},
 	{regexp.MustCompile(`Remove the replication attribute|another node as the replication target`), func(r refusal) { r.edit("replication", nil) }},
@@ -77,15 +75,7 @@ var remedies = []struct {
 			}
 		}
 	}},
-	{regexp.MustCompile(`(\w+) already has a volume: .* Choose a free slot`), func(r refusal) {
-		for i := 10; r.guest != nil; i++ { // The generator uses lower ones.
-			if free := "scsi" + strconv.Itoa(i); r.guest.config[free] == "" && get(r.config[r.address], "disks."+free) == nil {
-				r.edit("disks."+free, get(r.block, "disks."+r.match[1]))
-				r.edit("disks."+r.match[1], nil)
-				return
-			}
-		}
-	}},
+	{regexp.MustCompile(`(\w+) already has a volume: .* Choose a free slot`), refusal.moveToFreeSlot},
 	{regexp.MustCompile(`Cannot change (\w+) of (\w+) while attaching`), func(r refusal) { r.edit("disks."+r.match[2]+"."+r.match[1], nil) }},
 	{regexp.MustCompile(`migration is not possible.* configure node = "(\w+)"`), func(r refusal) { r.edit("node", r.match[1]) }},
 	{regexp.MustCompile(`Keep the VM on (\w+), without the ha and replication attributes`), func(r refusal) {
@@ -103,7 +93,7 @@ var remedies = []struct {
 		kept := slices.DeleteFunc(dataSlots(r.address), func(slot string) bool { return get(r.block, "mount_points."+slot) == nil })
 		r.edit("reinstall", object{"keep": kept})
 	}},
-	{regexp.MustCompile(`without replacing it|from the backup of another guest|its linked clones stay|together with its source`), func(r refusal) {
+	{regexp.MustCompile(`without replacing it|from the backup of another guest|its linked clones stay|together with its source|To create an empty guest, set`), func(r refusal) {
 		r.edit("replace", "auto")
 	}},
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
@@ -186,6 +176,30 @@ var remedies = []struct {
 		delete(r.unmanaged, vmid)
 		r.inPVE("DELETE", "", nil)
 	}},
+}
+
+// deleteUnused deletes the unused volumes that the first group lists.
+func (r refusal) deleteUnused() {
+	for _, slot := range keys(r.guest.config) {
+		if strings.HasPrefix(slot, "unused") && slices.Contains(strings.Split(r.match[1], ", "), r.guest.config[slot]) {
+			r.inPVE("PUT", "/config", params{"delete": slot})
+		}
+	}
+}
+
+// moveToFreeSlot moves the entry of the slot in the first group.
+func (r refusal) moveToFreeSlot() {
+	from, bus := r.attributeOf(r.match[1]), strings.TrimRight(r.match[1], "0123456789")
+	if bus != "mp" {
+		bus = "scsi"
+	}
+	for i := 10; r.guest != nil; i++ { // The generator uses lower ones.
+		if free := bus + strconv.Itoa(i); r.guest.config[free] == "" && get(r.config[r.address], r.attributeOf(free)) == nil {
+			r.edit(r.attributeOf(free), get(r.block, from))
+			r.edit(from, nil)
+			return
+		}
+	}
 }
 
 func (r refusal) edit(path string, value any) {

@@ -26,7 +26,12 @@ func TestLUNs(t *testing.T) {
 	attached := do(san, stopped, set("disks.scsi1.lun", lun))
 	thick := post("/storage", params{"storage": "thick", "type": "lvm", "vgname": "vg0", "base": lun})
 	follow(t, vm, []remedy{
-		{"Only its iSCSI target can change", do(san, apply, configured(params{"scsi1": lun}), set("disks.scsi1.size_gib", 2)), either(omit("disks.scsi1.size_gib"))},
+		{
+			"Only its iSCSI target can change",
+			do(san, stopped, applied("disks.scsi1.size_gib", 1), configured(params{"scsi1": lun}), set("disks.scsi1.size_gib", 2)),
+			either(omit("disks.scsi1.size_gib")),
+		},
+		{"the entry with only lun", do(san, apply, configured(params{"scsi1": lun}), set("disks.scsi1.size_gib", 2)), either(set("disks.scsi1", object{"lun": lun}))},
 		{"never resizes, moves or overwrites a LUN", do(attached, set("disks.scsi1.size_gib", 2)), either(omit("disks.scsi1.size_gib"))},
 		{
 			"Detach it there first",

@@ -119,7 +119,7 @@ func TestAnUpdateOfAVMShowsNoFalseRemoval(t *testing.T) {
 
 // withDisks creates a running VM that has an unused disk, and disks of each kind to remove.
 var withDisks = do(applied("reinstall.trigger", "1", "on_destroy.unknown_disks", "destroy", "disks", object{
-	"scsi1": object{"size_gib": 1}, "scsi2": object{"size_gib": 1}, "sata2": object{"size_gib": 1}, "sata1": object{"size_gib": 1, "on_removal": "destroy"},
+	"scsi1": object{"size_gib": 1}, "scsi2": object{"size_gib": 2}, "sata2": object{"size_gib": 1}, "sata1": object{"size_gib": 1, "on_removal": "destroy"},
 }), later, omit("disks.scsi2"), apply)
 
 // Reinstalls of that VM which fail before and after the swap of its disks.

@@ -6,25 +6,14 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
-const emptyDiskWarning = "gets a new disk in place of one that may be detached"
-
-func TestADiskWasDetachedOutsideTerraform(t *testing.T) {
-	t.Parallel()
-	const volid = "local-zfs:vm-20000-disk-0"
-	withDisk := set("disks.scsi1", object{"size_gib": 2, "storage": "local-zfs"})
-	story(t, vm, withDisk, apply, configured(params{"delete": "scsi1"}), planSays(emptyDiskWarning, volid),
-		configured(params{"scsi1": volid}), isNotTold(emptyDiskWarning), ends, has("devices.scsi1", volid),
-		omit("disks"), apply, withDisk, isNotTold(emptyDiskWarning))
-}
-
 func TestARestoreLacksADisk(t *testing.T) {
 	t.Parallel()
 	const volid = "local-zfs:vm-20000-disk-0"
 	story(t, vm, backedUp, func(u *user) {
 		restore := post("/nodes/pve1/qemu", params{"vmid": 20000, "archive": u.config["restore_from"], "force": 1, "start": 1})
 		do(omit("restore_from"), applied("disks.scsi1", object{"size_gib": 2, "storage": "local-zfs"}), restore)(u)
-	}, later, has("status", "running"), planSays(emptyDiskWarning, volid),
-		set("disks.scsi1", object{"attach": volid}), isNotTold(emptyDiskWarning), ends, has("devices.scsi1", volid))
+	}, later, has("status", "running"), planFails(unidentified, volid),
+		set("disks.scsi1", object{"attach": volid}), ends, has("devices.scsi1", volid))
 }
 
 func TestRevertingAPendingChangeNeedsNoReboot(t *testing.T) {

@@ -29,6 +29,7 @@ func TestPuttingAMountPointBackKeepsItsVolume(t *testing.T) {
 		"by its volume":  do(set("mount_points.mp0.volume", dataVolume), omit("mount_points.mp0.storage"), omit("mount_points.mp0.size_gib"), planIsSilent, apply),
 		"without a size": do(omit("mount_points.mp0.storage"), omit("mount_points.mp0.size_gib"), planIsSilent, apply),
 		"larger":         do(applied("mount_points.mp0.size_gib", 3), has("devices.mp0", "size=3G")),
+		"smaller":        applied("mount_points.mp0.size_gib", 1),
 		"trailing slash": applied("mount_points.mp0.path", "/srv/"),
 		"other options":  applied("mount_points.mp0.read_only", true),
 		"and stopped":    do(applied("power", "stopped"), isSettled, applied("power", "running")),
@@ -47,13 +48,17 @@ func TestPuttingAMountPointBackKeepsItsVolume(t *testing.T) {
 func TestAnotherMountPointInTheSlotGetsANewVolume(t *testing.T) {
 	t.Parallel()
 	const says = "first apply the entry with its former path"
-	for name, value := range (object{"path": "/logs", "size_gib": 1, "storage": "local-lvm"}) {
-		other := set("mount_points.mp0."+name, value)
-		story(t, container, dataIsLeaving, other, planSays(says), apply, has("devices.mp0_until_reboot", dataVolume), isSettled)
-		story(t, container, dataIsLeaving, other, planSays(says), withData, apply, keepsData)
-		story(t, container, dataIsLeaving, other, apply, withData, planIsSilent, apply, has("reboot_required", "[]"), keepsData)
-		story(t, container, dataIsLeaving, other, apply, withData, applied("reboot", "auto"), keepsData)
-		story(t, container, dataIsLeaving, other, apply, withData, stopped, apply, has("devices.mp0", dataVolume), isSettled)
-		story(t, container, dataIsLeaving, other, apply, omit("mount_points"), apply, withData, apply, keepsData)
-	}
+	other := set("mount_points.mp0.path", "/logs")
+	story(t, container, dataIsLeaving, other, planSays(says), apply, has("devices.mp0_until_reboot", dataVolume), isSettled)
+	story(t, container, dataIsLeaving, other, planSays(says), withData, apply, keepsData)
+	story(t, container, dataIsLeaving, other, apply, withData, planIsSilent, apply, has("reboot_required", "[]"), keepsData)
+	story(t, container, dataIsLeaving, other, apply, withData, applied("reboot", "auto"), keepsData)
+	story(t, container, dataIsLeaving, other, apply, withData, stopped, apply, has("devices.mp0", dataVolume), isSettled)
+	story(t, container, dataIsLeaving, other, apply, omit("mount_points"), apply, withData, apply, keepsData)
+}
+
+func TestPendingRemovalLeavesNoEmptyMountPoint(t *testing.T) {
+	t.Parallel()
+	story(t, container, dataIsLeaving, set("mount_points.mp0.storage", "local-lvm"), planFails("has another storage"), omit("mount_points.mp0.storage"), apply, keepsData)
+	story(t, container, dataIsLeaving, set("node", "pve2", "reboot", "auto"), planFails("together with a reinstall, a restore or a migration"), omit("node"), apply, keepsData)
 }

@@ -85,17 +85,34 @@ func TestEntryThatIsPutBackGetsItsVolume(t *testing.T) {
 	})
 }
 
-func TestEntryOfAnotherVolumeGetsANewOne(t *testing.T) {
+func TestGrownVolumeIsTakenBack(t *testing.T) {
+	t.Parallel()
+	const says = "has grown from the configured 2 GiB to 20 GiB"
+	eachGuest(t, func(t *testing.T, g guest) {
+		for _, storage := range []string{"local-lvm", "local-zfs", "shared-nfs"} {
+			entry := do(set(g.disk, g.data), set(g.disk+".storage", storage))
+			story(t, g.subject, set("reboot", "auto"), entry, apply, writesTo(g.slot), grown(g.slot), omit(g.disk), apply,
+				entry, planSays(says), apply, wasWritten(g.slot, true, 0), planSays(says), set(g.disk+".size_gib", 20), planIsSilent, isSettled, destroy)
+		}
+	})
+}
+
+func TestEntryWithAnotherStorageFails(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {
-		const says = "A new volume takes the slot of a detached one"
-		for name, value := range (object{"size_gib": 1, "storage": "local-lvm"}) {
-			other := do(g.detachedFrom("local-zfs"), set(g.disk+"."+name, value), planSays(says))
-			story(t, g.subject, other, apply, wasWritten(g.slot, false, 1))
-			story(t, g.subject, other, applied(g.disk, g.data), wasWritten(g.slot, true, 0))
-		}
-		story(t, g.subject, g.detachedFrom("local-zfs"), deleteUnused, planIsSilent, apply, wasWritten(g.slot, false, 0))
+		refused := do(g.detachedFrom("local-zfs"), set(g.disk+".storage", "local-lvm"), planFails("its former volume has another storage", "without storage", "free slot"))
+		story(t, g.subject, refused, omit(g.disk+".storage"), apply, applied(g.disk+".storage", "local-lvm"), wasWritten(g.slot, true, 0))
+		story(t, g.subject, refused, deleteUnused, planIsSilent, apply, wasWritten(g.slot, false, 0))
+		story(t, g.subject, refused, g.movedToFreeSlot, apply, wasWritten(g.freeSlot(), false, 1))
 	})
+}
+
+func TestMountPointWithAnotherPathGetsANewVolume(t *testing.T) {
+	t.Parallel()
+	g := guest{container, "mp0", "mount_points.mp0", object{"size_gib": 2, "path": "/data", "backup": true}}
+	other := do(g.detachedFrom("local-zfs"), set(g.disk+".path", "/logs"), planSays("A new volume takes the slot of a detached one"))
+	story(t, container, other, apply, wasWritten(g.slot, false, 1))
+	story(t, container, other, applied(g.disk, g.data), wasWritten(g.slot, true, 0))
 }
 
 func TestUnprovenVolumeIsNotTakenBack(t *testing.T) {
@@ -156,11 +173,13 @@ func TestOtherVolumesOfAVMAreTakenBack(t *testing.T) {
 	}{
 		{"tpm", "tpmstate0", object{"version": "v2.0"}, object{"version": "v1.2"}},
 		{"efi_disk", "efidisk0", object{"type": "4m"}, object{"type": "2m"}},
-		{"disks.scsi1", "scsi1", object{"import_from": cloudImage}, object{"size_gib": 1}},
+		{"disks.scsi1", "scsi1", object{"import_from": cloudImage}, nil},
 	} {
 		detached := do(stopped, applied(test.at, test.entry), writesTo(test.slot), omit(test.at), apply)
 		story(t, vm, detached, applied(test.at, test.entry), wasWritten(test.slot, true, 0))
-		story(t, vm, detached, applied(test.at, test.other), wasWritten(test.slot, false, 1))
+		if test.other != nil {
+			story(t, vm, detached, applied(test.at, test.other), wasWritten(test.slot, false, 1))
+		}
 	}
 }
 
@@ -180,11 +199,11 @@ func TestMountPointIsTakenBackAroundAReinstall(t *testing.T) {
 
 	// The volumes return from the holder in another order, and so take each other's names.
 	other := set("mount_points.mp1", object{"size_gib": 2, "path": "/other", "backup": true, "storage": "local-lvm"})
-	both := do(first, other, g.detachedFrom("local-lvm"), apply, omit(g.disk))
+	both := do(first, other, apply, later, g.detachedFrom("local-lvm"), apply, omit(g.disk))
 	for name, reinstall := range map[string]action{
 		"after its removal":  do(apply, second, apply),
 		"with its removal":   do(second, apply),
-		"and then migrated":  do(apply, second, applied("node", "pve2")),
+		"and then migrated":  do(applied("mount_points.mp1.size_gib", 3), second, applied("node", "pve2")), // Copies of one size would look alike.
 		"with both removed":  do(apply, omit("mount_points.mp1"), second, apply, other),
 		"removed in reverse": do(set(g.disk, g.data), omit("mount_points.mp1"), apply, omit(g.disk), apply, second, apply, other),
 	} {

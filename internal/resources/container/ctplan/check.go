@@ -17,7 +17,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
-	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
@@ -71,12 +70,7 @@ func warnOfUnusedSource(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 func checkMount(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot string, mount map[string]attr.Value) {
 	volume := mount["volume"]
 	isNew := settings.IsNull(volume) && isNewVolume(c, slot)
-	keepsFinishedContainer := !c.Creates() && !c.Unfinished() && !restores(c) && (!c.RunsReinstall || isErased(c, slot) == predict.No)
 	switch {
-	case isNew && c.Applied.Has(at) && keepsFinishedContainer:
-		f.AddAttributeError(at, slot+" was removed from the container outside Terraform",
-			"The provider does not replace it with an empty volume. Attach its volume again in Proxmox VE. To get a new, empty volume instead, "+
-				"remove the mount point from the configuration, apply, and add it again.")
 	case isNew && settings.IsNull(mount["size_gib"]):
 		f.AddAttributeError(at.AtName("size_gib"), slot+" would be a new volume and needs a size", "Set size_gib, or set volume to an existing volume.")
 	case isNew && settings.IsNull(mount["storage"]) && c.Defaults.Storage == "":
@@ -250,7 +244,7 @@ func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 				fmt.Sprintf("Proxmox VE creates %s at the container's next start. Reboot the container first, or revert the pending change in Proxmox VE.", actual.Volume))
 		case !settings.IsKnown(want), !keepsVolume(c, slot), actual.Size != nil && actual.Size.Satisfies(size):
 		case !c.Creates() && guestcheck.RejectForeign(c, f, here, slot, "resize"), actual.Size == nil:
-		case size < *actual.Size:
+		case size < *actual.Size && c.Decided.TakenBack[slot] == "":
 			guestcheck.RejectShrinking(c, f, here, slot, slot+" cannot shrink: it is larger than configured",
 				fmt.Sprintf("The volume is %s, but %s is configured. PVE can neither shrink a volume nor remove its size limit: "+
 					"configure at least size_gib = %v.",

@@ -55,7 +55,6 @@ var checks = guestplan.Checks{
 		checkHolderMigration,
 		guestcheck.Pool,
 		checkMovedVolumes,
-		checkPutBack,
 		checkRestore,
 		checkReinstall,
 		checkReinstallVMIDs,

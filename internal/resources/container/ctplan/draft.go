@@ -74,7 +74,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	}
 	d.planFailedSetup()
 	if !d.Decided.ReplacesVolumes { // A reinstall renames the volume that the slot would get back.
-		d.PlanTakenBack(ctx, hasPathOf)
+		d.PlanTakenBack(ctx)
 	}
 	d.readVersion(ctx)
 	d.planTemplateVolumes()
@@ -87,11 +87,18 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planResumedDeletions(ctx)
 	d.checkResumedKeep()
 	d.planKeeps()
+	d.RejectOtherVolumes(ctx, d.isRefilled)
 	d.showRestore()
 	d.planSetup()
 	d.PlanMoves(ctx, needsStop)
 	d.planProtectedMoves(ctx)
 	d.warnOfEditedScript()
+}
+
+// isRefilled reports whether a slot gets its volume from a reinstall, a backup or the holder of an unfinished reinstall.
+func (d *containerDraft) isRefilled(slot string) bool {
+	mayBeErased := d.RunsReinstall && isErased(d.Change, slot) != predict.No
+	return mayBeErased || !isNewVolume(d.Change, slot) || d.IsLost()
 }
 
 // readVersion reads the version of PVE for the prediction, which needs it to tell whether a mount point's change is pending.

@@ -58,7 +58,6 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkDescription,
 			checkWait,
 			warnOfEditsWithoutEffect,
-			warnOfDetachedDisks,
 			guestcheck.KeptSettings,
 		},
 		Cluster: []guestplan.Check{

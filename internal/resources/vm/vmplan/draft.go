@@ -50,7 +50,8 @@ func (d *vmDraft) fill(ctx context.Context) {
 		d.PlanUnfinished()
 	}
 	d.planSwap()
-	d.PlanTakenBack(ctx, nil)
+	d.PlanTakenBack(ctx)
+	d.RejectOtherVolumes(ctx, d.ReplacesDisk)
 	d.PlanMoves(ctx, movesStoppedOnly)
 	d.planCloudInitDrive()
 	d.warnOfKeptDriveSlot()

@@ -158,7 +158,7 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		return
 	}
 	checkVolumeReachable(ctx, c, f, slot, volid, v.Holder.Node)
-	warnMovedWhileAttached(ctx, c, f, slot, v)
+	rejectOlderCopy(ctx, c, f, slot, v)
 	clustercheck.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", &f.Diagnostics)
 	var inUse *volumes.VolumeInUseError
 	if err := volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID()); !errors.As(err, &inUse) {

@@ -2,6 +2,7 @@ package vmplan
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,8 +11,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
@@ -44,16 +45,26 @@ func checkAttachedHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 			"(remove its USB device first, if it has one), and then stop and start the VM.", vmmodel.Kind.Describe(c.State), node, volid, v.Holder.Node, v.Holder.VMID)+open)
 }
 
-// warnMovedWhileAttached warns if the VM switches to a copy of the volume that it has, which was
-// made by moving the holder's disk. A stopped VM has nothing to save once the source is deleted.
-func warnMovedWhileAttached(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, v volumes.HeldVolume) {
+// rejectOlderCopy rejects the switch from the source of a moved volume to its copy, if the VM may have written to the
+// source since the move.
+func rejectOlderCopy(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slot string, v volumes.HeldVolume) {
 	had := codec.VolumeIn(c.Device(slot))
-	hasMoved := codec.VolumeOwner(had) == v.Holder.VMID && !v.HolderHas(had)
-	if hasMoved && (c.State.Power() != string(lifecycle.PowerStopped) || !lacksVolume(ctx, c, had)) {
-		f.AddAttributeWarning(vmmodel.HeldAt(slot), "A volume was moved while it was attached",
-			fmt.Sprintf("%s still has %s in %s, and gets the copy %s. The copy lacks what the VM wrote after the move: save that data before you apply.",
-				vmmodel.Kind.Describe(c.State), had, slot, v.ID()))
+	if codec.VolumeOwner(had) != v.Holder.VMID || v.HolderHas(had) {
+		return
 	}
+	isDeleted := lacksVolume(ctx, c, had)
+	err := volumes.CheckCopyIsCurrent(ctx, c.Client, v, proxmox.Guest{VMID: c.State.VMID(), Node: c.State.Node()}, isDeleted)
+	if !errors.Is(err, volumes.ErrStartedWithSource) {
+		explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "check whether "+v.ID()+" has the VM's latest data", err)
+		return
+	}
+	remedy := fmt.Sprintf("Shut the VM down, and turn off the protection of %s in Proxmox VE. To keep the source, detach %s there, and attach the unused disk %s in its place. "+
+		"To keep the copy, remove that unused disk. Then apply again.", v.Holder, v.Slot, had)
+	if isDeleted {
+		remedy = "The source is deleted, and only the VM still has it open. Save its newer data from inside the VM, shut the VM down in Proxmox VE, and apply again."
+	}
+	f.RejectLoss(c, vmmodel.HeldAt(slot), fmt.Sprintf("Cannot switch %s to the copy of its volume: the copy may be older", slot),
+		fmt.Sprintf("%s still has %s, which was moved to %s. The VM may have run since, and the copy lacks what it wrote.\n\n%s", vmmodel.Kind.Describe(c.State), had, v.ID(), remedy))
 }
 
 // dropReportedVolumes removes the VM's own volumes from the configuration. ignore_changes copies
