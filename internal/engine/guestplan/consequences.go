@@ -43,6 +43,9 @@ func (k checker) announceConsequences(ctx context.Context, c *Change, f *Finding
 			warnsOfPending = true
 		}
 	}
+	if !warnsOfPending {
+		announcement{c, f}.warnOfEarlierChanges(k.Diags)
+	}
 	return warnsOfPending
 }
 

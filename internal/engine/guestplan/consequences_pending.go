@@ -6,16 +6,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// pendingChanges returns the plan's warning that some changes take effect only at the running guest's next start. The
-// next plan will be empty, as if the changes were in effect. Changes that were already pending are listed only together
-// with new ones.
+// pendingChanges returns the plan's warning that some changes take effect only at the running guest's next start.
+// Changes that were already pending are listed together with new ones, and otherwise by [announcement.warnOfEarlierChanges].
 func (a announcement) pendingChanges() consequences.Statement {
 	before, after, cloudInit := a.Before(), a.After(), a.found.CloudInitChanges
 	// If an earlier run has already swapped a VM's disks, the VM keeps running.
@@ -52,7 +54,7 @@ func (a announcement) pendingChanges() consequences.Statement {
 			possible = append(possible, name)
 		}
 	}
-	earlier := slices.DeleteFunc(a.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !a.Kind.IsCloudInitKey(key) })
+	earlier := a.earlierChanges()
 	// A failed change of a network device may have left the guest without the device. Every plan reports that.
 	lacksNIC := slices.ContainsFunc(earlier, func(key string) bool {
 		return guestconfig.NetworkSlots.Has(key) && !a.isStale(key) && after.Pending[key] == predict.Yes
@@ -70,6 +72,23 @@ func (a announcement) pendingChanges() consequences.Statement {
 		return slices.ContainsFunc(a.changedAttributes(func(each string) bool { return each == key }), func(name string) bool { return slices.Contains(names, name) })
 	})
 	names = slices.Compact(slices.Sorted(slices.Values(append(names, earlier...))))
+	s := a.describePending(names)
+	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) && !isListed {
+		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
+			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
+			consequences.Capitalized(a.who()), strings.Join(names, ", "))
+	}
+	return s
+}
+
+// earlierChanges returns the PVE keys that were pending before the update, and that it does not take back.
+func (a announcement) earlierChanges() []string {
+	after := a.After()
+	return slices.DeleteFunc(a.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !a.Kind.IsCloudInitKey(key) })
+}
+
+// describePending returns the statement about pending changes, with the way to put them into effect.
+func (a announcement) describePending(names []string) consequences.Statement {
 	power := a.State.Status()
 	if guests.ChangesPower(a.Plan, a.State) {
 		power = a.Plan.Power()
@@ -79,12 +98,31 @@ func (a announcement) pendingChanges() consequences.Statement {
 		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. The apply does not restart it, because %s. %s The next apply after that restarts it.",
 			consequences.Capitalized(a.who()), strings.Join(names, ", "), deferred.Cause, deferred.Remedy)
 	}
-	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) && !isListed {
-		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
-			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
-			consequences.Capitalized(a.who()), strings.Join(names, ", "))
-	}
 	return s
+}
+
+// warnOfEarlierChanges warns in every plan of the changes that a running guest still lacks, unless reboot = "never" is
+// written. All guests share the summary, so that the CLI folds their warnings into one.
+func (a announcement) warnOfEarlierChanges(diags *diag.Diagnostics) {
+	isAccepted := a.Config.Text(guestschema.RebootName) == guestschema.RebootNever
+	if isAccepted || a.isInDestroy() || !a.KeepsRunning() || a.RunsReinstall {
+		return
+	}
+	if after := a.After(); after.Up != predict.Yes || after.GoesDown != predict.No || a.Unfinished() {
+		return
+	}
+	// An edit of what is pending takes that change back, because it would otherwise have a warning of its own.
+	edited, editsCloudInit := a.After().Wanted.Changed(a.Before().Wanted), len(a.CloudInitInputs()) > 0
+	names := slices.DeleteFunc(a.earlierChanges(), func(key string) bool {
+		return slices.Contains(edited, key) || (editsCloudInit && a.Kind.IsCloudInitKey(key))
+	})
+	if i := slices.Index(names, guests.BootKey); i >= 0 && !settings.IsNull(a.Config.Values["boot_order"]) {
+		names[i] = "boot_order"
+	}
+	if s := a.describePending(names); s.Holds != predict.No {
+		diags.AddAttributeWarning(s.At, "Earlier changes are still pending until a guest is rebooted",
+			fmt.Sprintf("%s To choose the time yourself without this warning, set reboot = %q.", s.Detail, guestschema.RebootNever))
+	}
 }
 
 // awaitingRoute names the container's interfaces that do not change themselves, but lose their default route because

@@ -16,7 +16,7 @@ import (
 
 // These are the values of the settings reboot, on_destroy.unknown_disks and on_removal.
 const (
-	rebootNever     = "never"
+	RebootNever     = "never"
 	RebootAuto      = "auto"
 	RebootCloudInit = "auto-cloud-init"
 	unknownRefuse   = "refuse"
@@ -100,16 +100,16 @@ const RebootName = "reboot"
 // Reboot returns the reboot setting.
 func Reboot(kind string) settings.Setting {
 	return settings.Setting{
-		Name: RebootName, Source: settings.Local, Absent: types.StringValue(rebootNever), Form: settings.Choice(rebootNever, RebootAuto),
+		Name: RebootName, Source: settings.Local, Absent: types.StringValue(RebootNever), Form: settings.Choice(RebootNever, RebootAuto),
 		Doc: fmt.Sprintf("Whether an update may reboot a running %s to apply pending changes. "+
-			"With `never`, `reboot_required` lists them; with `auto`, the plan announces the reboot.", kind),
+			"With `auto`, the plan announces the reboot. Otherwise `reboot_required` lists them, and every plan warns of them unless `never` is written.", kind),
 	}
 }
 
 // RebootOfVM returns the reboot setting of a VM, which also has cloud-init.
 func RebootOfVM() settings.Setting {
 	s := Reboot("VM")
-	s.Form = settings.Choice(rebootNever, RebootAuto, RebootCloudInit)
+	s.Form = settings.Choice(RebootNever, RebootAuto, RebootCloudInit)
 	s.Doc += " `auto-cloud-init` also reboots for changes of `cloud_init` and `seed`, which `auto` leaves pending."
 	return s
 }

@@ -42,6 +42,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			checkStayingBootDisk,
 			checkKeptAndErased,
 			checkAddresses,
+			rejectCutOff,
 			checkLUNSlots,
 			checkMovedLUNs,
 			checkMedia,
