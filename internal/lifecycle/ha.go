@@ -45,7 +45,15 @@ func ClearHAError(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	_, err = SetHA(ctx, c, guest, func(map[string]string) (proxmox.ConfigUpdate, error) {
 		return proxmox.ConfigUpdate{Set: map[string]string{"state": proxmox.HADisabled}}, nil
 	}, o)
-	return err
+	if apierrors.IsPermission(err) {
+		return fmt.Errorf("the token cannot clear HA's error state, which needs Sys.Console on /. "+
+			"Run `ha-manager set %s --state disabled` on a node, wait until `ha-manager status` shows that state, and run `ha-manager set %[1]s --state started`",
+			proxmox.HASID(guest.GuestKind(), guest.VMID))
+	}
+	if err != nil {
+		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
+	}
+	return nil
 }
 
 // awaitRequestedState waits until a guest is in the state requested from HA, and returns its power state.

@@ -152,7 +152,8 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	var state string
 	var ha haWatch
 	agent, patience := haAgent{c: c, lastChecked: c.Clock.Now()}, haPowerTimeout+o.ShutdownTimeout
-	gaveUp, late := errors.New("HA gave up"), errors.New("HA is late")
+	starts, watchesStarts := haStarts{c: c, lastChecked: c.Clock.Now()}, o.EndsBeforeHAError && want == PowerRunning
+	gaveUp, late, failed := errors.New("HA gave up"), errors.New("HA is late"), errors.New("HA has failed once")
 	read := func() (haProgress, error) {
 		status, node, err := statusAnywhere(ctx, c, guest)
 		if err != nil || status.Status == "" {
@@ -169,6 +170,8 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 			return haDone, nil
 		case state == proxmox.HAError:
 			return haWaiting, gaveUp
+		case watchesStarts && !status.HasStarted() && starts.haveFailed(ctx, guest, state):
+			return haWaiting, failed
 		case isHAMoving(state) && status.Lock != "":
 			return haActing, nil
 		case isHAMoving(state):
@@ -185,6 +188,8 @@ func awaitHAPower(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, w
 	switch {
 	case errors.Is(err, gaveUp):
 		err = fmt.Errorf("the HA manager failed to bring %s to the state %s%s", guest, want, HAErrorSuffix)
+	case errors.Is(err, failed):
+		err = fmt.Errorf("the HA manager failed to start %s", guest)
 	case errors.Is(err, late) && state == proxmox.HAFreeze:
 		// HA's state "freeze" fails the wait only now, at its timeout, because the freeze during a node's update is
 		// short.

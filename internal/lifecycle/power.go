@@ -43,6 +43,9 @@ type PowerOptions struct {
 	Forced func()
 	// Progress receives the lines of the task log. It may be nil.
 	Progress func(line string)
+	// EndsBeforeHAError ends the wait for HA at its first failed start, if the token cannot clear HA's error. The caller
+	// can then change the guest while HA still tries to start it.
+	EndsBeforeHAError bool
 	// Located receives the node that the guest is on after a wait for HA. It may be nil.
 	Located func(node string)
 

@@ -73,7 +73,8 @@
 // An update that restarts a running guest first records that it owes a start, and closes the record when the guest is
 // back. If the guest is down at the end of Apply.perform, where it still has its turn, [Undo] puts back what the journal
 // shows as written or pending, and starts it. The record has these values too, for the apply after a kill. It stays open
-// after a shutdown that has timed out, and after a failed wait (undo_owed.go).
+// after a shutdown that has timed out, and after a failed wait (undo_owed.go). HA starts a broken guest again by itself,
+// also on other nodes, which undo_ha.go allows for.
 //
 // An undo changes no data: a grown or moved volume stays, a new one is detached, and the deletion of a removed one waits
 // for the guest. The pool, the node, HA and replication stay as they are written. A reinstall has a rollback of its own

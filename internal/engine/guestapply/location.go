@@ -27,6 +27,8 @@ type Location struct {
 	placed *placement.Guest
 	// hadMoved is set if the guest was found on another node than planned, and left there.
 	hadMoved bool
+	// isPostponed is set if the planned migration is left to [Location.returnToNode].
+	isPostponed bool
 }
 
 // isPlaceable reports whether the resource has the attribute placement, which a VM template has not.
@@ -66,7 +68,10 @@ func (l *Location) recordPlacement() {
 }
 
 // recordArrival records whether the guest is on another node than planned, once the apply has done its own moves.
-func (l *Location) recordArrival() { l.hadMoved = l.isElsewhere() }
+func (l *Location) recordArrival() { l.hadMoved = l.isElsewhere() && !l.isPostponed }
+
+// postponeMove leaves the planned migration to [Location.returnToNode].
+func (l *Location) postponeMove() { l.isPostponed = true }
 
 // saveHome records a container's configured node, unless the apply has failed to take it there.
 func (l *Location) saveHome(ctx context.Context, state settings.Document) {
@@ -143,7 +148,7 @@ func (l *Location) awaitMoveByHA(ctx context.Context) error {
 // keeps it there.
 func (l *Location) returnToNode(ctx context.Context) error {
 	allowed, target := l.Plan.AllowedNodes(), l.Plan.Node()
-	involvedHA := l.Power.Started || l.writes().Has(proxmox.OpHA)
+	involvedHA := l.isPostponed || l.Power.Started || l.writes().Has(proxmox.OpHA)
 	movedByHA := l.isElsewhere() && !l.hadMoved && involvedHA
 	anyNode := len(allowed) == 0 && settings.IsNull(l.Managed.Values["node"])
 	if !movedByHA || anyNode || slices.Contains(allowed, l.Guest.Node) {

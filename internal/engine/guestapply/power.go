@@ -33,7 +33,12 @@ type Power struct {
 	// staysStopped is set if a recreated guest stays stopped, because its ownership marker records that it was not
 	// running before.
 	staysStopped bool
+	// isUndoable is set while a failed start would be followed by an undo.
+	isUndoable bool
 }
+
+// expectUndo records whether a failed start would be followed by an undo.
+func (p *Power) expectUndo(isExpected bool) { p.isUndoable = isExpected }
 
 // start sets a new guest's initial power state. A newly created guest is stopped, but a guest that an earlier run has
 // left unfinished may be in any state.
@@ -149,11 +154,7 @@ func (p *Power) Set(ctx context.Context, want lifecycle.PowerState) error {
 // setWith is like [Power.Set], but takes a proof of ownership for its first request. The proof may be nil.
 func (p *Power) setWith(ctx context.Context, own *proxmox.Owned, want lifecycle.PowerState) error {
 	p.Permission.Take() // Drop the unused proof of ownership: a stop applies pending changes, which outdates it.
-	options := p.Options(ctx)
-	if p.Kind.IsForcedByHA(p.State) && options.AsksTwice {
-		options.ShutdownTimeout *= 2 // HA's one request is the last.
-	}
-	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, options)
+	before, err := lifecycle.Power(ctx, p.Client, p.Guest, own, want, p.Options(ctx))
 	if err != nil {
 		return fmt.Errorf("set its power state to %s: %w", want, err)
 	}
@@ -195,7 +196,7 @@ func (p *Power) DiscardOptions(ctx context.Context) lifecycle.PowerOptions {
 
 // reporting connects the options' callbacks to the apply.
 func (p *Power) reporting(ctx context.Context, options lifecycle.PowerOptions) lifecycle.PowerOptions {
-	options.Progress, options.Located = progress(ctx), p.recordNode
+	options.Progress, options.Located, options.EndsBeforeHAError = progress(ctx), p.recordNode, p.isUndoable
 	options.Forced = func() {
 		warnOfPowerCut(p.Diags, proxmox.NameGuest(p.Kind.Kind, p.Guest.VMID, p.Plan.Text(p.Kind.NameAttribute), ""))
 	}

@@ -75,12 +75,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	if err := a.Location.movePool(ctx); err != nil {
 		return nil, err
 	}
-	if a.Moves() {
-		if err := a.migrate(ctx, storage); err != nil {
-			return nil, err
-		}
-	}
-	if err := a.Location.awaitMoveByHA(ctx); err != nil {
+	if err := a.reachNode(ctx, storage); err != nil {
 		return nil, err
 	}
 	if err := a.Services.removeAllJobs(ctx); err != nil {
@@ -96,6 +91,27 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	a.Undo.resume(marker)
 	a.SetUnprovisioned(a.Unprovisioned && !marker.IsReopened())
 	return config, a.Volumes.checkRestored(ctx, config)
+}
+
+// reachNode migrates the guest, or waits for HA to do that. A restart that an earlier apply has begun comes first.
+func (a *Apply) reachNode(ctx context.Context, storage string) error {
+	if a.Unprovisioned && a.State.Exists() && a.Plan.Node() != a.State.Node() {
+		config, err := a.Permission.Obtain(ctx)
+		if err != nil {
+			return err
+		}
+		marker, _ := config.Marker()
+		if a.Undo.resume(marker); a.Undo.isRetriedByHA(ctx) {
+			a.Location.postponeMove()
+			return nil
+		}
+	}
+	if a.Moves() {
+		if err := a.migrate(ctx, storage); err != nil {
+			return err
+		}
+	}
+	return a.Location.awaitMoveByHA(ctx)
 }
 
 // marksMigration reports whether the guest's marker has to record that its migration takes it down.

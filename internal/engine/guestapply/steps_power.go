@@ -51,6 +51,7 @@ func (a *Apply) startWithServices(ctx context.Context) error {
 	if err := a.Undo.clearHAError(ctx); err != nil {
 		return err
 	}
+	a.Undo.returnWhileDown(ctx)
 	if err := a.Power.start(ctx); err != nil {
 		return err
 	}
@@ -122,9 +123,11 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 
 // restart reboots the guest. Pending volumes that have to grow are grown while the guest is down, so that it boots with
 // their full size. That is skipped during an unfinished create or a reinstall, because their progress is recorded in
-// the ownership marker and must not be overwritten.
+// the ownership marker and must not be overwritten. It is also skipped if HA would force that stop unasked.
 func (a *Apply) restart(ctx context.Context) error {
-	if len(a.Volumes.remainingSizes()) == 0 || !a.State.Provisioned() || a.Decided.RunsReinstall {
+	mayStop := a.Power.Options(ctx).ForceStop || !a.Kind.IsForcedByHA(a.State)
+	growsWhileDown := len(a.Volumes.remainingSizes()) > 0 && mayStop
+	if !growsWhileDown || !a.State.Provisioned() || a.Decided.RunsReinstall {
 		return a.reboot(ctx)
 	}
 	return a.whileStopped(ctx, a.Volumes.growRemaining, a.Power.boot)

@@ -68,6 +68,7 @@ func (u *Undo) begin(ctx context.Context) error {
 		isWritten = err == nil && u.isReopened()
 	}
 	u.owesStart, u.isMarked = u.owesStart || err == nil, u.isMarked || isWritten
+	u.Power.expectUndo(u.owesStart)
 	return err
 }
 
@@ -75,6 +76,7 @@ func (u *Undo) begin(ctx context.Context) error {
 func (u *Undo) resume(marker records.Marker) {
 	if isShown := u.Unprovisioned || u.Notes.prior.IsOpen; isShown && marker.IsReopened() && !u.Decided.RunsReinstall {
 		u.owesStart, u.isMarked = true, true
+		u.Power.expectUndo(true)
 	}
 }
 
@@ -86,14 +88,6 @@ func (u *Undo) honorStop(ctx context.Context) {
 		u.owesStart = false
 		u.Power.keepStopped()
 	}
-}
-
-// clearHAError lets HA start a guest that an earlier apply has left stopped.
-func (u *Undo) clearHAError(ctx context.Context) error {
-	if !u.owesStart || !guests.ShouldRun(u.Plan) || !guests.HasServices(u.State) {
-		return nil
-	}
-	return lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx))
 }
 
 // settle ends the restart. It gets the update's error, which may be nil, and undoes an update that has broken the guest.
@@ -115,6 +109,8 @@ func (u *Undo) settle(update context.Context, cause error) error {
 	case err != nil, isUp && mayStillStop, u.isCalledOff(), u.isLockedByOwnTask(cause):
 		return cause
 	case errors.Is(cause, lifecycle.ErrStopped) && lifecycle.WasStoppedOnPurpose(ctx, u.Client, u.Guest):
+	case errors.Is(cause, lifecycle.ErrCrashes): // HA starts it again at any moment.
+		return u.undo(update, cause, true)
 	case !isUp, u.rollsBack(cause):
 		return u.undo(update, cause, isUp)
 	case apierrors.IsStillRunning(cause):
@@ -186,6 +182,7 @@ func (u *Undo) end(ctx context.Context) error {
 // guest, so each step has a timeout of its own.
 func (u *Undo) undo(update context.Context, cause error, isUp bool) error {
 	u.Turn.HaltGroup("its update failed, and was rolled back")
+	u.Power.expectUndo(false)
 	result := &undoneError{cause: cause, wasUp: isUp, isMarked: u.isMarked}
 	ctx, cancel := u.Deadline.Afterwards(update)
 	defer cancel()
@@ -213,9 +210,14 @@ func (u *Undo) restart(ctx context.Context, result *undoneError) error {
 	if result.isFenced = u.isCalledOff(); result.isFenced {
 		return errors.New("it was fenced meanwhile")
 	}
-	if err := lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx)); err != nil {
-		return fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
+	if err := u.stopEarlyStart(ctx); err != nil {
+		return err
 	}
+	if err := lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx)); err != nil {
+		result.isInHAError = true
+		return err
+	}
+	u.returnWhileDown(ctx)
 	if err := u.start(ctx); err != nil {
 		return err
 	}

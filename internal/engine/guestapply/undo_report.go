@@ -24,7 +24,9 @@ type undoneError struct {
 	isMarked bool
 	// isFenced is set if a fence has prevented the start.
 	isFenced bool
-	putBack  putBackResult
+	// isInHAError is set if HA's error state has prevented the start.
+	isInHAError bool
+	putBack     putBackResult
 	// notStarted and notReady are why the guest is not back with its earlier values. unfinished has the errors of the
 	// undo's other steps.
 	notStarted, notReady, unfinished error
@@ -57,7 +59,13 @@ func (e *undoneError) outcome(end ending) (summary, result string) {
 	if _, wasAwaited := errors.AsType[*WaitError](e.cause); wasAwaited {
 		failure = "it did not become ready"
 	}
+	if errors.Is(e.cause, lifecycle.ErrCrashes) {
+		failure = "it crashed at each boot"
+	}
 	switch {
+	case e.isInHAError:
+		return failure + ", and HA's error state keeps it down",
+			fmt.Sprintf("No start with the earlier settings was tried. %s\n\nThen correct or revert the configuration, and apply again.", describeCause(e.notStarted))
 	case e.isFenced:
 		return failure + ", and was fenced during its rollback", fmt.Sprintf("The %s is not started again. %s", end.Kind, remedy)
 	case e.notStarted != nil && e.isMarked:

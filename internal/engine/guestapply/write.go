@@ -44,9 +44,9 @@ func (c *Config) Write(ctx context.Context, build func(*guestconfig.Config) (pro
 	if c.Decided.Restarts {
 		configure = lifecycle.ConfigureForRestart
 	}
-	withRecord := func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
-		update, err := build(config)
-		if err != nil {
+	var update proxmox.ConfigUpdate
+	withRecord := func(config *guestconfig.Config) (_ proxmox.ConfigUpdate, err error) {
+		if update, err = build(config); err != nil {
 			return update, err
 		}
 		return c.Notes.addTo(config, update), nil
@@ -59,6 +59,9 @@ func (c *Config) Write(ctx context.Context, build func(*guestconfig.Config) (pro
 	if before != nil {
 		c.recordIdentity(before)
 		c.recoverNICs(ctx, before, err)
+	}
+	if before != nil && err == nil {
+		c.NextBoot.recordUnlisted(ctx, before, update)
 	}
 	return err
 }

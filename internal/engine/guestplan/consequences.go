@@ -19,7 +19,7 @@ import (
 // announceConsequences warns of the effects of an update on its guest, such as a restart or a deleted volume. The
 // predicted guest decides which effects occur. The planners and the checks only supply details for the messages.
 func (k checker) announceConsequences(ctx context.Context, c *Change, f *Findings) (warnsOfPending bool) {
-	isSettled := !c.Changes() && len(c.State.RebootRequired()) == 0
+	isSettled := !c.Changes() && len(c.State.RebootRequired())+len(c.PendingCloudInit.Unlisted) == 0
 	updatesGuest := c.UpdatesInPlace() && !c.Kind.OnlyTemplates
 	if !updatesGuest || isSettled || f.HasError() {
 		return false

@@ -74,9 +74,7 @@ func (a announcement) pendingChanges() consequences.Statement {
 	names = slices.Compact(slices.Sorted(slices.Values(append(names, earlier...))))
 	s := a.describePending(names)
 	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) && !isListed {
-		s.Detail = fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
-			"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
-			consequences.Capitalized(a.who()), strings.Join(names, ", "))
+		s.Detail = a.describeUnlisted(names)
 	}
 	return s
 }
@@ -85,6 +83,21 @@ func (a announcement) pendingChanges() consequences.Statement {
 func (a announcement) earlierChanges() []string {
 	after := a.After()
 	return slices.DeleteFunc(a.State.RebootRequired(), func(key string) bool { return after.Pending[key] == predict.No && !a.Kind.IsCloudInitKey(key) })
+}
+
+// describeUnlisted returns the text about changes that PVE does not list as pending.
+func (a announcement) describeUnlisted(names []string) string {
+	return fmt.Sprintf("%s applies these at its next start: %s. Reboot it from Proxmox VE. "+
+		"Proxmox VE does not list such changes as pending, so reboot_required omits them, and the reboot attribute does not restart the guest for them.",
+		consequences.Capitalized(a.who()), strings.Join(names, ", "))
+}
+
+// earlierUnlisted names the attributes with such changes of earlier applies.
+func (a announcement) earlierUnlisted() (names []string) {
+	for slot, device := range a.PendingCloudInit.Unlisted {
+		names = append(names, a.Kind.UnlistedChanges(slot, device, a.After().Wanted.Get(slot).Text)...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // describePending returns the statement about pending changes, with the way to put them into effect.
@@ -119,7 +132,11 @@ func (a announcement) warnOfEarlierChanges(diags *diag.Diagnostics) {
 	if i := slices.Index(names, guests.BootKey); i >= 0 && !settings.IsNull(a.Config.Values["boot_order"]) {
 		names[i] = "boot_order"
 	}
-	if s := a.describePending(names); s.Holds != predict.No {
+	s, unlisted := a.describePending(names), a.earlierUnlisted()
+	if s.Holds == predict.No && len(unlisted) > 0 {
+		s.Holds, s.Detail = predict.Yes, a.describeUnlisted(unlisted)
+	}
+	if s.Holds != predict.No {
 		diags.AddAttributeWarning(s.At, "Earlier changes are still pending until a guest is rebooted",
 			fmt.Sprintf("%s To choose the time yourself without this warning, set reboot = %q.", s.Detail, guestschema.RebootNever))
 	}

@@ -57,7 +57,7 @@ func (n nodePlan) plan(ctx context.Context) {
 	case n.restartsUnasked(ctx) == predict.Yes:
 		n.warnOfStay()
 	default:
-		n.planMigration()
+		n.planMigration(ctx)
 	}
 }
 
@@ -123,9 +123,9 @@ func (c *Change) NeedsNode() bool {
 }
 
 // planMigration plans the node that the guest migrates to. The guest stays where it is while the target is offline, as
-// after an HA failover, and while its HA resource is in the error state. Both cases only warn: an error would block
+// after an HA failover, and while its HA resource stays in the error state. Both cases only warn: an error would block
 // every other change, including a destroy and the way out of HA's error state.
-func (n nodePlan) planMigration() {
+func (n nodePlan) planMigration(ctx context.Context) {
 	node, targets := n.Config.Node(), n.Config.AllowedNodes() // The best target is first.
 	if node == n.State.Node() {
 		return
@@ -135,8 +135,9 @@ func (n nodePlan) planMigration() {
 	}
 	online := slices.DeleteFunc(slices.Clone(targets), func(node string) bool { return slices.Contains(n.offline, node) })
 	hasChoice := len(online) > 0 && len(targets) > 1
+	clearsHAError := guests.PrivateReopened.Get(ctx, n.Private, n.Diags) && n.Unfinished() && guests.ShouldRun(n.Config)
 	switch judged := n.Kind.Found(n.State, n.states).Judge(gueststate.Only(gueststate.Migrate)); {
-	case judged.Verdict == gueststate.Pending:
+	case judged.Verdict == gueststate.Pending && !clearsHAError:
 		detail := fmt.Sprintf("%s stays on %s until a plan finds that state ended.", n.Kind.Describe(n.State), n.State.Node())
 		if guests.HAPower(n.Config) != guests.PowerStopped {
 			detail += " " + judged.Remedy

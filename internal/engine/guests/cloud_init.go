@@ -70,6 +70,8 @@ type PendingCloudInit struct {
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// Stale has the old values that a container still runs with, although its configuration has changed.
 	Stale predict.Stale `json:"stale,omitempty"`
+	// Unlisted has the devices that a VM still runs with, by slot: see [Kind.UnlistedChanges].
+	Unlisted map[string]string `json:"unlisted,omitempty"`
 }
 
 // Save writes the changes to the private state, or removes the key if there are none.
@@ -82,7 +84,7 @@ func (p *PendingCloudInit) Save(ctx context.Context, to tfbase.PrivateWriter, di
 }
 
 // IsEmpty reports whether nothing is pending.
-func (p *PendingCloudInit) IsEmpty() bool { return len(p.Keys) == 0 && len(p.Stale) == 0 }
+func (p *PendingCloudInit) IsEmpty() bool { return len(p.Keys)+len(p.Stale)+len(p.Unlisted) == 0 }
 
 // SortedKeys returns the pending keys, sorted.
 func (p *PendingCloudInit) SortedKeys() []string {

@@ -56,6 +56,22 @@ func TestPendingChangeShowsInEveryPlan(t *testing.T) {
 	}
 }
 
+func TestUnlistedChangeShowsInEveryPlan(t *testing.T) {
+	t.Parallel()
+	serial := func(text string) o { return o{"disks": o{"scsi0": o{"serial": text}}} }
+	inWorld(t, vm, serial("one"), func(w *world) {
+		for _, end := range []func(){func() { w.set(serial("one")) }, func() { w.do("POST", w.path("status/reboot"), nil) }} {
+			w.set(serial("two"))
+			w.apply()
+			w.planned().Single(w.t, "Earlier changes are still pending", "disks", "Reboot it from Proxmox VE")
+			end()
+			time.Sleep(time.Minute)
+			w.apply()
+			w.wantSilentPlan()
+		}
+	})
+}
+
 func TestVMIsNotCutOffUnasked(t *testing.T) {
 	t.Parallel()
 	static := func(slot, network string) o {
