@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
+	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -60,11 +61,13 @@ func (f *Refresh) forgetAttached(ctx context.Context) {
 	if len(detached) == 0 && len(config.Unused()) == 0 {
 		return
 	}
+	swap, _ := vmreinstall.SwapOf(config) // A reinstall has its own record of the disks that it has replaced.
 	for key, device := range DevicesIn(f.State) {
 		slot := strings.TrimSuffix(key, UntilReboot)
 		former := Detached{Device: device, Image: settings.TextOf(settings.Field(f.kind.DeviceIn(f.State, slot), "import_from"))}
 		isOwn := f.kind.VolumeGroupOf(slot) != nil && f.kind.IsOwnVolume(config.VMID, slot, device)
-		if isOwn && former.isUnusedIn(config) && detached[slot].Volume() != former.Volume() {
+		isRecorded := detached[slot].Volume() == former.Volume() || slices.Contains(swap.Old, former.Volume())
+		if isOwn && !isRecorded && former.isUnusedIn(config) {
 			detached[slot] = former
 		}
 	}
