@@ -37,7 +37,7 @@ func TestRebootHonorsForce(t *testing.T) {
 			t.Errorf("force = %t: %s", force, diagnostics)
 		}
 		refresh(t, lab, guest)
-		guest.State.Want(t, object{"status": "running", "provisioned": true})
+		guest.State.Want(t, object{"status": "running", "provisioned": force}) // It may still power off.
 		if pending, _ := guest.State["reboot_required"].([]any); (len(pending) == 0) != force {
 			t.Errorf("force = %t: reboot_required is %v", force, pending)
 		}

@@ -172,7 +172,7 @@ func TestRebootHonorsStop(t *testing.T) {
 				t.Errorf("got %d reboot tasks, want %d: %s", len(reboots), test.reboots, diagnostics)
 			}
 			d.refreshed(t)
-			d.State.Want(t, block{"status": "running", "provisioned": true})
+			d.State.Want(t, block{"status": "running", "provisioned": !test.fails}) // It may still power off.
 			if pending := fmt.Sprint(d.State["reboot_required"]) != "[]"; pending != test.fails {
 				t.Errorf("reboot_required is %v", d.State["reboot_required"])
 			}
