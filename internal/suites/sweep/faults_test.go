@@ -41,6 +41,9 @@ func (f fault) String() string {
 	return fmt.Sprintf("%s %d %s", f.mishap, f.skip+1, f.step)
 }
 
+// isHarmless reports whether every step takes effect, so that the apply has to succeed.
+func (f fault) isHarmless() bool { return f.mishap == noMishap || f.mishap == lostResponse }
+
 // mostRepeats limits the faults for one type of task, which HA may repeat for as long as the apply waits.
 const mostRepeats = 5
 

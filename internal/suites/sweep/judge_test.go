@@ -96,7 +96,9 @@ func (w *world) wantOwnVolumes(after string, now truth, config o) {
 		disks, _ := each[w.disks].(o)
 		maps.Copy(removed, disks)
 	}
-	maps.DeleteFunc(removed, func(slot string, _ any) bool { return w.givesUp(slot) || config.Get(w.t, w.disk(slot)) != nil })
+	maps.DeleteFunc(removed, func(slot string, _ any) bool {
+		return w.destroys || removed.Get(w.t, slot+".on_removal") == "destroy" || config.Get(w.t, w.disk(slot)) != nil
+	})
 	if len(now.unused) > len(removed) {
 		w.fail("after "+after+", the plan is empty, but a volume is left unused", "%v", now.unused)
 	}

@@ -47,6 +47,7 @@ func operations(t *testing.T, k *kind) []operation {
 		disposable    = edits{disk + ".on_removal": "destroy"}
 		grows         = edits{disk + ".size_gib": 5}
 		local         = edits{k.storage: "local-zfs", disk + ".storage": "local-zfs"}
+		replicated    = and(local, edits{"replication.pve3": o{}})
 		options       = edits{"on_boot": true, "description": "notes", "network.net0.mtu": 1400, "network.net1.bridge": "vmbr1", "cpu.units": 50}
 		waits         = edits{"wait_for": k.waitFor}
 		seeded        = func(host string) edits {
@@ -57,20 +58,24 @@ func operations(t *testing.T, k *kind) []operation {
 	return []operation{
 		{name: "creation", creates: true, from: and(waits, edits{"pool": "terraform", disk + ".backup": true})},
 		{name: "creation with a seed", only: vm, creates: true, from: seeded("one")},
+		{name: "creation with replication", creates: true, from: replicated},
+		{name: "creation from a local template", only: vm, withoutHA: true, creates: true, from: and(local, edits{"template": 9001})},
 		{name: "destroy", destroys: true, from: edits{"power": "running"}},
 		{name: "destroy with a seed", only: vm, destroys: true, from: and(seeded("one"), edits{"power": "running"})},
+		{name: "destroy with replication", destroys: true, from: and(replicated, edits{"power": "running"})},
 
 		{name: "restart", from: waits, to: k.restarts},
 		{name: "restart in a group", from: and(waits, edits{"rolling_update.group": "web"}), to: k.restarts},
-		{name: "late shutdown", to: k.restarts, trouble: slowShutdown, withoutHA: true},
+		{name: "late shutdown", to: k.restarts, trouble: slowShutdown},
 		{name: "stop", from: edits{"power": "running"}, to: and(k.restarts, edits{"power": "stopped"})},
-		{name: "start", from: edits{"power": "stopped"}, to: and(k.restarts, edits{"power": "running"})},
+		{name: "start", from: edits{"power": "stopped"}, to: and(k.restarts, adds, edits{"power": "running", newDisk + ".on_removal": "destroy"})},
 		{name: "added settings", to: and(k.restarts, options)},
 		{name: "removed settings", from: options, to: and(k.restarts, without(options), edits{"network.net1": omitted})},
 		{name: "pool and tags", from: edits{"pool": "terraform", "tags": []any{"one"}}, to: edits{"pool": "other", "tags": []any{"two"}, "protection": true}},
 		{name: "added HA", withoutHA: true, to: and(k.restarts, edits{"ha": o{}})},
 		{name: "removed HA", withoutHA: true, from: edits{"ha": o{}}, to: and(k.restarts, edits{"ha": omitted})},
 		{name: "added replication", from: local, to: and(k.restarts, edits{"replication.pve3": o{}})},
+		{name: "changed services", withoutHA: true, from: and(replicated, edits{"ha": o{}}), to: edits{"ha.max_restart": 3, "replication": o{"pve1": o{"schedule": "*/5"}}}},
 
 		{name: "added disk", to: and(k.restarts, adds)},
 		{name: "detached disk", to: and(k.restarts, removes)},
@@ -107,8 +112,8 @@ func slowShutdown(w *world) (end func()) {
 
 // kind has what differs between a VM and a container.
 type kind struct {
-	name, path, service string
-	config              o
+	name   string
+	config o
 	// disks is the attribute with the data disks, and storage the path of the system's storage.
 	disks, storage string
 	// dataSlot has a disk from the beginning, and newSlot is free.
@@ -121,12 +126,12 @@ type kind struct {
 
 var (
 	vm = &kind{
-		name: "vm", path: "qemu", service: "vm", disks: "disks", storage: "storage", dataSlot: "scsi1", newSlot: "scsi2", waitFor: "agent",
+		name: "vm", disks: "disks", storage: "storage", dataSlot: "scsi1", newSlot: "scsi2", waitFor: "agent",
 		config:   o{"name": "app", "template": 9000, "storage": "shared-nfs", "cpu": o{"cores": 1}},
 		restarts: edits{"cpu.cores": 3}, pending: edits{"cpu.type": "host"}, failsToStart: edits{"memory.mib": 4000000},
 	}
 	container = &kind{
-		name: "container", path: "lxc", service: "ct", disks: "mount_points", storage: "root_volume.storage", dataSlot: "mp0", newSlot: "mp1", waitFor: "addresses",
+		name: "container", disks: "mount_points", storage: "root_volume.storage", dataSlot: "mp0", newSlot: "mp1", waitFor: "addresses",
 		config: o{
 			"hostname": "app", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "console": o{"tty_count": 1},
 			"root_volume": o{"size_gib": 2, "storage": "shared-nfs"}, "network": o{"net0": o{"ipv4": o{"method": "dhcp"}}},
@@ -184,10 +189,12 @@ func (op operation) on(t *testing.T, k *kind, variant string, config o) subject 
 	return s
 }
 
-// edited applies the longest paths first, so that the removal of an object outlasts that of its attribute.
+// edited applies the shortest paths first, and skips those below an object that is removed.
 func edited(t *testing.T, config o, with edits) o {
-	for _, path := range slices.Backward(slices.Sorted(maps.Keys(with))) {
-		config = config.With(t, path, with[path])
+	for _, path := range slices.Sorted(maps.Keys(with)) {
+		if with[path] != omitted || config.Get(t, path) != nil {
+			config = config.With(t, path, with[path])
+		}
 	}
 	return config
 }

@@ -92,8 +92,8 @@ func (w *world) wantSurvived(first *protocol.Saved, f fault) {
 	if hasOneFault && f.mishap != killed && w.trouble == nil {
 		w.wantRunning("the first apply", now, w.edited)
 	}
-	if failed := first.Diagnostics().Errors(); len(failed) != 0 && f.mishap == noMishap && !w.breaks && w.trouble == nil {
-		w.fail("the undisturbed operation fails", "%s", failed)
+	if failed := first.Diagnostics().Errors(); len(failed) != 0 && f.isHarmless() && !w.breaks && w.trouble == nil {
+		w.fail("the first apply fails after "+string(f.mishap), "%s", failed)
 	}
 }
 

@@ -74,10 +74,10 @@ func (w *world) look() truth {
 	changes := slices.DeleteFunc(w.PowerChanges(), func(change pvelab.PowerChange) bool { return change.VMID != neighbor })
 	now.others["starts and stops"] = strconv.Itoa(len(changes))
 	for _, resource := range w.list("/cluster/ha/resources", nil) {
-		now.guest["HA"] = resource["sid"] + " " + resource["state"]
+		now.guest["HA"] = resource["state"] + ", restarts: " + resource["max_restart"]
 	}
 	for _, job := range w.list("/cluster/replication", nil) {
-		now.guest["replication to "+job["target"]] = "job " + job["remove_job"]
+		now.guest["replication to "+job["target"]] = "schedule: " + job["schedule"] + ", removal: " + job["remove_job"]
 	}
 	return now
 }
