@@ -58,20 +58,17 @@ func (w *world) wantBroken(after string, run *protocol.Saved) {
 	}
 }
 
-// wantDone requires that an undisturbed run has succeeded, that the next plan is empty, and that the guest is what a
-// fresh apply gives. A warning excuses no difference, because the operations give no reason for one that lasts.
-func (w *world) wantDone(after string, run *protocol.Saved, config o, fresh fields) {
+// wantDone applies a configuration. It requires that this succeeds, that the next plan is empty, and that the guest is
+// what a fresh apply gives.
+func (w *world) wantDone(after string, config o, fresh fields) {
 	w.t.Helper()
+	run, next := w.converge(after, config)
 	now := w.look()
 	w.wantUnharmed(now)
 	if failed := run.Diagnostics().Errors(); len(failed) != 0 {
 		w.fail(after+" fails: "+failed[0].Summary, "the guest is %v", now.guest)
 	}
 	w.wantRunning(after, now, config)
-	next := run
-	if run.Verb != protocol.NoOp {
-		next = w.plan(config)
-	}
 	if next.Verb != protocol.NoOp {
 		w.fail("the plan is not empty after "+after, "the guest is %v", now.guest)
 	}
@@ -97,7 +94,7 @@ func (w *world) wantOwnVolumes(after string, now truth, config o) {
 		maps.Copy(removed, disks)
 	}
 	maps.DeleteFunc(removed, func(slot string, _ any) bool {
-		return w.destroys || removed.Get(w.t, slot+".on_removal") == "destroy" || config.Get(w.t, w.disk(slot)) != nil
+		return w.givesUp(slot) || config.Get(w.t, w.disk(slot)) != nil
 	})
 	if len(now.unused) > len(removed) {
 		w.fail("after "+after+", the plan is empty, but a volume is left unused", "%v", now.unused)

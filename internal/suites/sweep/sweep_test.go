@@ -2,7 +2,6 @@ package sweep
 
 import (
 	"flag"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -99,46 +98,25 @@ func (w *world) wantSurvived(first *protocol.Saved, f fault) {
 
 func (s *sweep) applyAgain(w *world) {
 	const what = "the second apply"
-	run := w.apply(what, w.edited)
-	if w.resource.State == nil && run.Diagnostics().Errors().Contains("import") {
-		w.adopt()
-		run = w.apply(what, w.edited)
-	}
 	if !w.breaks {
-		w.wantDone(what, run, w.edited, s.freshEdited)
+		w.wantDone(what, w.edited, s.freshEdited)
 		return
 	}
-	now := w.look()
+	run, now := w.apply(what, w.edited), w.look()
 	w.wantUnharmed(now)
 	w.wantBroken(what, run)
 	w.wantRunning(what, now, w.edited)
-	w.wantDone("a late revert", w.apply("a late revert", w.reverted), w.reverted, s.freshReverted)
-}
-
-// adopt imports the guest of a creation that has left no state, as the error of the next apply advises.
-func (w *world) adopt() {
-	w.NextRun(w.t)
-	imported, said := w.Import(w.t, "proxmox_"+w.kind.name, strconv.Itoa(vmid), nil)
-	if imported == nil {
-		w.fail("the advised import fails", "%s", said)
-	}
-	w.resource = imported
+	w.wantDone("a late revert", w.reverted, s.freshReverted)
 }
 
 func (s *sweep) revert(w *world) {
-	config := w.reverted
-	run := w.apply("the revert", config)
-	// A guest that the user has asked to stop or start is not switched back unasked, and each plan says so.
-	if w.edited["power"] != config["power"] && run.Planning.Warnings().Contains("Set enforce_power = true") {
-		config = config.With(w.t, "enforce_power", true)
-		run = w.apply("the advised apply", config)
-	}
-	w.wantDone("the revert", run, config, s.freshReverted)
+	hasUndoneDisk := w.breaks && w.look().hasNewUnused(w.start)
+	w.wantDone("the revert", w.reverted, s.freshReverted)
 	switch {
-	case !w.breaks && !w.creates && !w.destroys:
-		w.wantDone("the edit after the revert", w.apply("the edit after the revert", w.edited), w.edited, s.freshEdited)
-	case w.breaks && len(w.look().unused) > 0: // A disk that only the failed update had does not block a destroy.
+	case hasUndoneDisk: // A disk that a rollback has detached does not block a destroy.
 		w.destroys = true
-		w.wantDone("the destroy", w.apply("the destroy", nil), nil, fields{})
+		w.wantDone("the destroy", nil, fields{})
+	case !w.breaks && !w.creates && !w.destroys:
+		w.wantDone("the edit after the revert", w.edited, s.freshEdited)
 	}
 }

@@ -43,12 +43,21 @@ type truth struct {
 	// guest has the guest in words that do not depend on how it came about, and is empty if there is none. It also has the
 	// guests and volumes that should not exist.
 	guest fields
+	// path is the guest's in the API.
+	path string
 	// disks has the guest's attached volumes by slot, and unused the detached ones.
 	disks  map[string]pvelab.Volume
 	unused []pvelab.Volume
 }
 
 func (t truth) isRunning() bool { return t.guest["status"] == "running" }
+
+// hasNewUnused reports whether an unused volume has contents that did not exist earlier.
+func (t truth) hasNewUnused(earlier truth) bool {
+	return slices.ContainsFunc(t.unused, func(v pvelab.Volume) bool {
+		return !slices.ContainsFunc(earlier.volumes, func(old pvelab.Volume) bool { return old.Contents == v.Contents })
+	})
+}
 
 func (w *world) look() truth {
 	now := truth{volumes: w.Volumes(), others: fields{}, guest: fields{}, disks: map[string]pvelab.Volume{}}
@@ -57,6 +66,7 @@ func (w *world) look() truth {
 		path := "/nodes/" + listed["node"] + "/" + listed["id"]
 		switch id, _ := strconv.Atoi(listed["vmid"]); {
 		case id == vmid:
+			now.path = path
 			unclaimed = w.portray(&now, path, listed)
 		case id == neighbor, id < vmid:
 			now.others[path] = fieldsOf(w.do("GET", path+"/config", nil))["digest"]
