@@ -37,8 +37,10 @@ func Reboot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *pr
 	if errors.Is(err, errPendingVolume) {
 		return before, stopAndStart(ctx, c, guest, o)
 	}
-	if apierrors.IsStillRunning(err) {
-		before, err = reboot(ctx, c, guest, nil, true, o)
+	if timedOut := err; apierrors.IsStillRunning(timedOut) {
+		if before, err = reboot(ctx, c, guest, nil, true, o); err != nil && !apierrors.IsStillRunning(err) {
+			err = errors.Join(timedOut, err) // The guest may still follow the first request.
+		}
 	}
 	if err != nil {
 		return before, err
@@ -100,7 +102,7 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	if err != nil {
 		return err
 	}
-	_, stopErr := Power(ctx, c, guest, nil, PowerStopped, o)
+	stopErr := stopForRestart(ctx, c, guest, o)
 	completion, err := StartNew(ctx, c, guest, nil, o)
 	if err == nil && reopened {
 		_, err = c.Complete(ctx, guest, completion)
