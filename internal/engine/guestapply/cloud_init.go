@@ -29,6 +29,9 @@ func (n *NextBoot) load(ctx context.Context, private tfbase.PrivateReader) {
 // forget drops all changes, because the guest has been down.
 func (n *NextBoot) forget() { n.cloudInit = guests.PendingCloudInit{} }
 
+// ForgetSeed drops the change of a seed that is removed before the VM has read it.
+func (n *NextBoot) ForgetSeed() { delete(n.cloudInit.Keys, guests.SeedKey) }
+
 // RecordCloudInit records the cloud-init changes that were written to a running VM.
 func (n *NextBoot) RecordCloudInit(ctx context.Context, changes guests.CloudInitChanges) {
 	if n.observeRunningGuest(ctx, len(changes.Keys) > 0) {

@@ -175,6 +175,9 @@ func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) gu
 // before the update.
 func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.Config) {
 	changes := d.written
+	if d.seed.isTakenBack() {
+		d.NextBoot.ForgetSeed()
+	}
 	if d.seed.wanted != nil {
 		changes = d.seed.handOverChanges()
 	} else if vmmodel.DriveLocationOf(before).Slot == "" && settings.IsNull(d.Plan.Values[vmsettings.CloudInitGroup.Name]) {
@@ -190,6 +193,11 @@ func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.
 		}
 	}
 	d.NextBoot.RecordCloudInit(ctx, changes)
+}
+
+// isTakenBack reports whether the update removes the seed from a VM whose last update did not finish.
+func (s *seedWork) isTakenBack() bool {
+	return s.wanted == nil && s.stateSlot != "" && !s.State.Provisioned()
 }
 
 // handOverChanges returns what the update changes in the seed, which the caller records.

@@ -128,6 +128,7 @@ func (s *seedWork) attach(actual, now map[string]string) (err error) {
 	slot := s.stateSlot
 	if now[slot] == actual[slot] && s.isOwn(vmmodel.MediumIn(actual[slot])) {
 		now[slot] = vmsettings.EmptyDrive
+		s.outdateStray(vmmodel.MediumIn(actual[slot]))
 	}
 	if !s.Plan.Values["seed"].Equal(s.State.Values["seed"]) {
 		for _, other := range vmmodel.SeedDrives(now, s.Guest.UID, s.Managed) {
@@ -147,6 +148,14 @@ func (s *seedWork) attach(actual, now map[string]string) (err error) {
 	}
 	now[slot], err = vmsettings.Medium{}.Put("", volid)
 	return err
+}
+
+// outdateStray lists the image in the seed's drive for deletion, if a killed update has put it there.
+func (s *seedWork) outdateStray(volid string) {
+	isListed := slices.ContainsFunc(s.saved.Outdated, func(each vmmodel.SeedImage) bool { return each.VolID == volid })
+	if !isListed && volid != settings.TextOf(s.State.Seed()["volume_id"]) {
+		s.saved.Outdated = append(s.saved.Outdated, vmmodel.SeedImage{Node: s.Guest.Node, VolID: volid})
+	}
 }
 
 // isOwn reports whether a volume is one of this guest's seeds.
