@@ -82,6 +82,7 @@ func (v *Volumes) warnOfUndeleted(expired context.Context) {
 	for _, d := range v.removed() {
 		isInSlot := isRead && codec.VolumeIn(v.Latest.Wanted(d.Slot)) == d.Volume
 		if !isInSlot && v.hasSentRemoval(d.Slot) {
+			guests.RecordUndeleted(ctx, v.Private, d.Volume, d.Slot, v.Diags)
 			v.Diags.AddWarning("A removed disk is not deleted, because the update has failed",
 				fmt.Sprintf("%s, which was %s of %s, stays as an unused disk. To get it back, configure %[2]s again. Otherwise remove it in Proxmox VE, or it blocks a destroy.",
 					d.Volume, d.Slot, v.Kind.Describe(v.State)))

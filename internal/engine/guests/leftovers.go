@@ -10,12 +10,10 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -121,26 +119,4 @@ func SaveOwnership(ctx context.Context, to tfbase.PrivateWriter, ownership proxm
 		return
 	}
 	PrivateOwnership.Set(ctx, to, ownership.String(), diags)
-}
-
-// warnOfUndeleted warns of a volume with on_removal = "destroy" that has become an unused disk since the last read. An
-// apply detaches a mount point or a pending disk before it deletes it. If the apply is killed in between, the result
-// looks as if an operator had detached the volume, so the provider keeps it.
-func (f *Refresh) warnOfUndeleted() {
-	config := f.Inspection.Config
-	if len(config.Unused()) == 0 {
-		return
-	}
-	for _, slot := range slices.Sorted(maps.Keys(f.State.Devices())) {
-		takesTwoCalls := config.Kind == guestconfig.KindContainer || slices.Contains(f.State.RebootRequired(), slot)
-		if !takesTwoCalls || !guestschema.DestroysOnRemoval(f.kind.DeviceIn(f.State, slot)) {
-			continue
-		}
-		volid := codec.VolumeIn(settings.TextOf(f.State.Devices()[slot]))
-		if unused := lifecycle.UnusedSlotsOf(volid)(config); len(unused) > 0 && !slices.Contains(LeftoversOf(f.State), volid) {
-			f.Diags.AddWarning("A detached volume is kept despite on_removal",
-				fmt.Sprintf("%s has %s as %s: it was detached from %s in Proxmox VE, or by an apply that was killed. If you do not need it, remove it in Proxmox VE.",
-					f.kind.Describe(f.State), volid, unused[0], slot))
-		}
-	}
 }

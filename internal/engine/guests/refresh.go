@@ -191,7 +191,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.findPool(ctx, state)
 	recorded := settings.BookkeepingIn(state)
 	f.refreshLeftovers(ctx, state, &recorded)
-	f.warnOfUndeleted()
+	f.warnOfUndeleted(ctx)
 	f.forgetUsedCopies(state, recorded)
 	f.forgetAttached(ctx)
 	// Imported devices that a device map in the Terraform configuration does not list are dropped from the state here,
