@@ -39,6 +39,14 @@ func (b *bootOrder) remember(config *guestconfig.Config) {
 	}
 }
 
+// forgetAppended makes undoAppends take out a drive that is only in the pending boot order, where a failed update has
+// left it.
+func (b *bootOrder) forgetAppended(config *guestconfig.Config, slot string) {
+	if config.Wanted(bootKey) == config.Get(bootKey)+";"+slot && settings.IsNull(b.Managed.Values["boot_order"]) {
+		b.former = slices.DeleteFunc(b.former, func(device string) bool { return device == slot })
+	}
+}
+
 // undoAppends takes drives out of the boot order, unless they were in it before the apply. PVE
 // appends every CD-ROM drive that is written, even to eject its image.
 func (b *bootOrder) undoAppends(ctx context.Context, drives []string) error {

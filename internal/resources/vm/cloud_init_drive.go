@@ -175,7 +175,7 @@ func cloudInitUpdate(config *guestconfig.Config, update proxmox.ConfigUpdate) gu
 // before the update.
 func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.Config) {
 	changes := d.written
-	if d.seed.isTakenBack() {
+	if d.seed.isRemoved() && len(vmmodel.SharedSeedSlots(d.Plan)) == 0 {
 		d.NextBoot.ForgetSeed()
 	}
 	if d.seed.wanted != nil {
@@ -195,9 +195,9 @@ func (d *cloudInitDrive) recordPending(ctx context.Context, before *guestconfig.
 	d.NextBoot.RecordCloudInit(ctx, changes)
 }
 
-// isTakenBack reports whether the update removes the seed from a VM whose last update did not finish.
-func (s *seedWork) isTakenBack() bool {
-	return s.wanted == nil && s.stateSlot != "" && !s.State.Provisioned()
+// isRemoved reports whether the update removes the seed.
+func (s *seedWork) isRemoved() bool {
+	return s.stateSlot != "" && settings.IsNull(s.Plan.Values["seed"])
 }
 
 // handOverChanges returns what the update changes in the seed, which the caller records.

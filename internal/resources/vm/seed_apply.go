@@ -64,7 +64,9 @@ func (s *seedWork) load(saved vmmodel.SeedPrivate) { s.saved = saved }
 func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err error) {
 	prior, _ := vmmodel.SeedOf(ctx, s.State.Values["seed"], s.Diags)
 	s.stateSlot = prior.Slot.ValueString()
-	s.bootOrder.remember(config)
+	if s.bootOrder.remember(config); s.isRemoved() {
+		s.bootOrder.forgetAppended(config, s.stateSlot)
+	}
 	wanted, ok := vmmodel.SeedOf(ctx, s.Plan.Values["seed"], s.Diags)
 	if s.obsolete, err = s.findObsolete(ctx, config, ok || vmmodel.HasOwnCloudInitData(s.Plan, s.Managed)); err != nil {
 		return err

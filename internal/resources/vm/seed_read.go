@@ -29,7 +29,7 @@ import (
 func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	values := guests.EffectiveValues(f.Inspection.Config)
 	prior, ok := vmmodel.SeedOf(ctx, state.Values["seed"], f.Diags)
-	if !ok && (f.Importing || state.Provisioned()) {
+	if !ok && (f.Importing || state.Provisioned() || f.Inspection.Config.Update().IsOpen()) {
 		findSeed(ctx, f, state, values)
 		return
 	}
