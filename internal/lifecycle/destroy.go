@@ -29,6 +29,8 @@ type DestroyOptions struct {
 	// Replicas lists the nodes that the guest is replicated to. Its replication jobs are removed first, or PVE would
 	// not destroy it.
 	Replicas []string
+	// Leftovers are volumes of the guest to which it no longer refers, and that are to go with it.
+	Leftovers []string
 	// Task is a clone task that may still be running, if any. The incomplete guest is destroyed
 	// once the task ends.
 	Task codec.UPID
@@ -189,6 +191,7 @@ func (d *destruction) delete(ctx context.Context, own *proxmox.Owned) (proxmox.T
 	if err == nil || apierrors.IsLostResponse(err) {
 		d.requested, d.tracker.all = true, d.o.DestroyUnreferencedDisks
 		d.tracker.expectGone(referencesOf(own.Config()).deleted...)
+		d.tracker.expectGone(d.o.Leftovers...)
 	}
 	if err != nil {
 		return proxmox.TaskResult{}, err

@@ -3,6 +3,7 @@ package guestapply
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/runfacts"
@@ -217,6 +219,8 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
 		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
 	}
+	// No other volume can get the name of a cloud-init volume, so it needs no fingerprint.
+	o.Leftovers = slices.DeleteFunc(guests.LeftoversOf(d.State), func(volid string) bool { return !codec.Disk{Volume: volid}.IsCloudInit() })
 	stop := guests.DestroyStopOptions(d.State)
 	o.ShutdownTimeout, o.ForceStop = stop.ShutdownTimeout, stop.ForceStop
 	o.Forced = func() { warnOfPowerCut(d.Diags, d.kind.Describe(d.State)) }

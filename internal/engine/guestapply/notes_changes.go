@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -154,30 +153,28 @@ func (n *Notes) unread(writes proxmox.Writes) map[string]string {
 	return guests.UnreadInputs(before, after, n.Guest.UID)
 }
 
-// findNewServices finds the HA resource and the replication jobs that the update creates. One that exists already, or
-// may exist, is not the provider's to remove after a kill.
+// findNewServices finds the HA resource and the replication jobs that the update creates, and the settings that it adds
+// to those in the state. Another one that exists already, or may exist, is not the provider's to remove after a kill.
 func (n *Notes) findNewServices(ctx context.Context) {
-	isNew := func(at string) bool { return n.Decided.Applied[at] && !n.Applied[at] }
 	if !n.isOrdinaryUpdate() || !guests.HasServices(n.Plan) {
 		return
 	}
-	created := map[string]bool{}
+	isCreated := map[string]bool{} // It lacks the services in the state.
 	if !settings.IsNull(n.Plan.Values[guestschema.HA.Name]) && settings.IsNull(n.State.Values[guestschema.HA.Name]) {
 		listed, _, err := n.Client.View.Guest(ctx, n.Guest.VMID)
-		created[guestschema.HA.Name] = err == nil && listed.HAState == ""
+		isCreated[guestschema.HA.Name] = err == nil && listed.HAState == ""
 	}
 	for _, target := range guests.ReplicaTargets(n.Plan) {
-		if at := guestschema.Replication.PathOf(target).String(); isNew(at) {
+		if !slices.Contains(guests.ReplicaTargets(n.State), target) {
 			jobs, err := n.Client.View.ReplicationJobs(ctx)
-			created[at] = err == nil && len(proxmox.ReplicationsTo(jobs, n.Guest, []string{target})) == 0
+			isCreated[guestschema.Replication.PathOf(target).String()] = err == nil && len(proxmox.ReplicationsTo(jobs, n.Guest, []string{target})) == 0
 		}
 	}
 	n.services = settings.Applied{}
 	for at := range n.Decided.Applied {
-		for service, isCreated := range created {
-			if isCreated && (at == service || strings.HasPrefix(at, service+".")) {
-				n.services[at] = true
-			}
+		service := guests.ServiceOf(at)
+		if created, isAbsent := isCreated[service]; created || service != "" && !isAbsent && !n.Applied[at] {
+			n.services[at] = true
 		}
 	}
 }

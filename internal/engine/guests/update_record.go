@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -41,6 +42,7 @@ func (f *Refresh) takeOverUpdate(ctx context.Context) {
 		f.takeOverServices(ctx, state, settings.ExpandPaths(changes.Added))
 		f.kind.ManageAgain(state, settings.ExpandPaths(changes.Withdrawn), f.Inspection.Config)
 		f.takeOverDetached(ctx, state, changes)
+		f.forgetDeleted(state, changes.Detached)
 	}
 	b := settings.BookkeepingIn(state)
 	b.Update = changes.Serial
@@ -83,9 +85,18 @@ func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document
 	PrivateInheritance.Set(ctx, f.Private, &record, f.Diags)
 }
 
-// takeOverServices makes the state manage the HA resource and the replication jobs that the update has created.
+// ServiceOf returns the path of the HA resource or the replication job to which an attribute path belongs, or "".
+func ServiceOf(at string) string {
+	if service, _, _ := strings.Cut(at, "."); service == guestschema.HA.Name || strings.HasPrefix(service, guestschema.Replication.Name+"[") {
+		return service
+	}
+	return ""
+}
+
+// takeOverServices makes the state manage the HA resource, the replication jobs and their settings that the update has added.
 func (f *Refresh) takeOverServices(ctx context.Context, state settings.Document, added settings.Applied) {
-	if !added[guestschema.HA.Name] && len(added.Slots(settings.At(guestschema.Replication.Name))) == 0 {
+	isOfService := func(at string) bool { return ServiceOf(at) != "" }
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(added)), isOfService) {
 		return
 	}
 	all, guest := state.Clone(), f.Guest

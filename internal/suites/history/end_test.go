@@ -222,7 +222,7 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 		}
 		if id := strconv.Itoa(g.vmid) + byOperator; strings.Contains(errors, id) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+id, nil) })
-		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.accepts(w.excuseForJobOf(g)) {
+		} else if m := unmanagedJob.FindStringSubmatch(errors); m != nil && w.circled[g.vmid] && w.accepts(reroutedJob) {
 			do(g, "delete the replication job of", func(o operator) error { return o.call("DELETE", "/cluster/replication/"+m[1], nil) })
 		}
 	}
@@ -246,17 +246,6 @@ func (w *world) noteRoundTrips() {
 			w.circled[vmid] = true
 		}
 	}
-}
-
-// excuseForJobOf returns why the provider may take a job that it has created for an operator's, or "".
-func (w *world) excuseForJobOf(g *guest) excuse {
-	switch {
-	case w.killedReplicating[g.vmid]:
-		return abandonedJob
-	case w.circled[g.vmid]:
-		return reroutedJob
-	}
-	return ""
 }
 
 // failedToStart reports whether the errors say that a container did not start, directly or through HA.

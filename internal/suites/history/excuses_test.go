@@ -9,25 +9,48 @@ import (
 // excuse names an accepted limit of the provider, for which a judge lets a broken rule pass.
 type excuse string
 
+// These are limits of Proxmox VE's API.
 const (
-	killedInMove         excuse = "a deletion failed in a move or creation that was killed"
-	migrationSource      excuse = "a migration could not delete its source"
-	noTemporaryVM        excuse = "a failed creation left a volume, and its temporary VM could not be created"
-	outlivingTemporaryVM excuse = "a failed creation left a temporary VM, and its guest was no longer wanted"
-	leftDrive            excuse = "a failed update left a cloud-init drive's volume, and the VM was destroyed next"
-	abandonedJob         excuse = "a replication job was created by a killed run, and then no longer wanted"
-	reroutedJob          excuse = "a replicated guest went over two other nodes and back between two refreshes"
-	restoredTwin         excuse = "a restore or an operator gave, after the plan, a volume the name and size of the one shown"
-	staleEFIDisk         excuse = "a restore gave the name of an omitted EFI disk to another disk"
-	outlivedSnapshot     excuse = "a snapshot's name was reused after its VM was deleted or restored manually"
-	killedRebuild        excuse = "a killed reinstall or restore records none of the settings that it has added"
-	leftPower            excuse = "a revert does not start or stop a guest without a configured power"
-	lostPendingOption    excuse = "a failed move lost an operator's pending option"
-	addedDrive           excuse = "a failed update added a drive for cloud_init or a seed"
-	unfinishedTurn       excuse = "a member was stopped after its turn had failed"
-	recreatedNewDisk     excuse = "an operator gave a disk the name of a reinstall's new disk, and the revert's plan named it"
-	diskOfTaintedGuest   excuse = "an operator added a disk to a tainted guest, whose destroy failed, and the next plan named the disk"
+	// Only the task's log tells that a volume was not deleted, and without it the volume may be anybody's.
+	killedInMove excuse = "a deletion failed in a move or creation that was killed"
+	// A token deletes a volume through its guest, which has left that node. The error names the volume.
+	migrationSource excuse = "a migration could not delete its source"
+	// A token deletes a volume only through a guest with its VMID. The error names the volume.
+	noTemporaryVM excuse = "a failed creation left a volume, and its temporary VM could not be created"
+	// A job has no marker, and each migration may rewrite its source and target.
+	reroutedJob excuse = "a replicated guest went over two other nodes and back between two refreshes"
+	// The list of volumes has nothing that tells the two apart.
+	restoredTwin excuse = "a restore or an operator gave, after the plan, a volume the name and size of the one shown"
+	// The restore keeps the disk's line unchanged, so the configuration does not show the other contents.
+	staleEFIDisk excuse = "a restore gave the name of an omitted EFI disk to another disk"
+	// No call lists the snapshots inside a volume.
+	outlivedSnapshot excuse = "a snapshot's name was reused after its VM was deleted or restored manually"
+	// A pending option names the old volume, so it is withdrawn for the move, which locks the guest until it ends.
+	lostPendingOption excuse = "a failed move lost an operator's pending option"
+	// A running VM cannot give up an IDE drive, so the drive stays after any update, also one that succeeds.
+	addedDrive excuse = "a failed update added a drive for cloud_init or a seed"
+)
 
+// These are limits of the CLI.
+const (
+	// It does not call the provider for a resource that is in neither the state nor the configuration.
+	outlivingTemporaryVM excuse = "a failed creation left a temporary VM, and its guest was no longer wanted"
+	// It gives the destroy of a tainted resource no private state, and stores none after its failure.
+	diskOfTaintedGuest excuse = "an operator added a disk to a tainted guest, whose destroy failed, and the next plan named the disk"
+)
+
+// These follow from what the configuration leaves to operators.
+const (
+	// Without power, the provider neither starts nor stops a guest, also after an update that succeeds.
+	leftPower excuse = "a revert does not start or stop a guest without a configured power"
+	// The member's checks need it running, and the provider does not undo an operator's stop.
+	unfinishedTurn excuse = "a member was stopped after its turn had failed"
+)
+
+// These are faults of reinstalls and restores.
+const (
+	killedRebuild           excuse = "a killed reinstall or restore records none of the settings that it has added"
+	recreatedNewDisk        excuse = "an operator gave a disk the name of a reinstall's new disk, and the revert's plan named it"
 	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
 	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"
 	slotsOfPendingRemoval   excuse = "devices is unknown for a stopped guest with a pending removal"

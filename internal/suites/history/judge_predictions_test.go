@@ -18,9 +18,6 @@ func (r *run) checkPredictions(start *predictions.Start) {
 	if r.drifted || len(r.step.Troubles) > 0 || r.step.SilentAgent {
 		return
 	}
-	if slices.ContainsFunc(r.before.orphans(), r.destroysOwnerOfLeftDrive) && r.accepts(leftDrive) {
-		return // The volume may be in the way of the successor's own drive.
-	}
 	for _, address := range keys(r.plan.changes) {
 		values := r.state.values(address)
 		g := r.now.guestOf(values)

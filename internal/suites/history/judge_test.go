@@ -85,9 +85,6 @@ func (r *run) judgeUpdate(s said, before *guest) {
 			r.counts[reinstalls]++
 		}
 	}
-	if s.changes("replication") && get(s.After, "replication") != nil && r.network.isKilled() {
-		r.killedReplicating[before.vmid] = true
-	}
 	r.noteReplaced(s, before)
 	r.checkService(s, before)
 	r.checkWayBack(s, before)

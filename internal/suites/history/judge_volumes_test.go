@@ -144,8 +144,6 @@ func (r *run) checkLeftovers() {
 		at := placeOf(v)
 		isNew := !slices.ContainsFunc(r.before.orphans(), func(old pvelab.Volume) bool { return placeOf(old) == at })
 		switch {
-		case !isNew && r.destroysOwnerOfLeftDrive(v):
-			r.excusable[at] = leftDrive
 		case isNew && r.failsToCreateOwnerOf(v):
 			r.excusable[at] = noTemporaryVM
 		case !isNew || !r.network.lockTimedOut:
@@ -194,13 +192,6 @@ func (r *run) failsToCreateOwnerOf(v pvelab.Volume) bool {
 		}
 	}
 	return false
-}
-
-// destroysOwnerOfLeftDrive reports whether the run destroys a VM whose state has a cloud-init volume as a leftover.
-func (r *run) destroysOwnerOfLeftDrive(v pvelab.Volume) bool {
-	return strings.Contains(v.ID, "-cloudinit") && slices.ContainsFunc(keys(r.plan.changes), func(address string) bool {
-		return r.plan.destroys(address) && names(text(r.plan.changes[address].Before, "applied"), v)
-	})
 }
 
 // tellsItStays reports whether a warning names a volume, other than as one that the apply deletes.

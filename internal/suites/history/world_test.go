@@ -115,8 +115,6 @@ type memory struct {
 	snapshots map[snapshotKey][]pvelab.Volume
 	// outlived has, by name, the contents that snapshots saved inside volumes before operators deleted their VM.
 	outlived map[string][]pvelab.Volume
-	// killedReplicating has the VMIDs of the guests whose change of replication was killed.
-	killedReplicating map[int]bool
 	// failedDestroys has the uids of the guests whose destroy has failed.
 	failedDestroys map[string]bool
 	// seenMoves counts the migrations before the last refresh that was saved, and circled has the VMIDs of
@@ -196,7 +194,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		accounted: map[place]bool{}, excusable: map[place]excuse{}, restored: map[place]bool{},
 		inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
 		additions: map[string][]string{}, abandoned: map[string]bool{},
-		outlived: map[string][]pvelab.Volume{}, killedReplicating: map[int]bool{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
+		outlived: map[string][]pvelab.Volume{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
 		freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
 		snapshots: map[snapshotKey][]pvelab.Volume{}, ranIn: map[string][]int{}, replaced: map[[2]string]*guest{},
 	}
