@@ -170,8 +170,11 @@ func TestContainerInHAKeepsItsPower(t *testing.T) {
 	inWorld(t, container, o{"ha": o{}}, func(w *world) {
 		w.Faults().IgnoreShutdown(vmid, true)
 		w.set(needsRestart(w))
-		if w.try().Single(w.t, "stop.force = true", `its HA state is now "error"`); w.stops() != 0 {
+		if w.try().Single(w.t, "stop.force = true"); w.stops() != 0 {
 			w.t.Error("the container was stopped")
+		}
+		if time.Sleep(10 * time.Minute); w.listed("hastate") != "started" {
+			w.t.Errorf("the HA state is %s, want started", w.listed("hastate"))
 		}
 		w.set(o{"stop": o{"force": true}})
 		if w.apply(); w.stops() != 1 || !w.isUp() {
