@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -12,6 +13,9 @@ import (
 // secondStopTimeout is how long a restart waits for HA to leave its error state, and to stop the guest after all. It
 // covers a few rounds of the manager, but not another slow shutdown.
 const secondStopTimeout = 45 * time.Second
+
+// ErrLeftDisabled reports that a restart has disabled a guest's HA resource, and could not enable it again.
+var ErrLeftDisabled = errors.New("its HA resource is left disabled")
 
 // stopForRestart stops a guest that is started again next. If HA's shutdown fails, HA gives the guest up, and rejects
 // that start. So stopForRestart clears the error, for which HA tries the shutdown once more.
@@ -34,6 +38,9 @@ func stopForRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		_, err = SetHA(ctx, c, guest, func(map[string]string) (proxmox.ConfigUpdate, error) {
 			return proxmox.ConfigUpdate{Set: map[string]string{"state": proxmox.HAStarted}}, nil
 		}, o)
+		if err != nil {
+			err = fmt.Errorf("%w: %w", ErrLeftDisabled, err)
+		}
 		return errors.Join(task, err)
 	}
 	return errors.Join(err, notCleared)

@@ -29,6 +29,11 @@ func (n *NextBoot) load(ctx context.Context, private tfbase.PrivateReader) {
 // forget drops all changes, because the guest has been down.
 func (n *NextBoot) forget() { n.cloudInit = guests.PendingCloudInit{} }
 
+// HasBootedWithSeed reports whether the running VM has not read its present seed, but the one with this digest.
+func (n *NextBoot) HasBootedWithSeed(digest string) bool {
+	return n.cloudInit.BootedWith(guests.SeedKey, digest)
+}
+
 // ForgetSeed drops the change of a seed that is removed before the VM has read it.
 func (n *NextBoot) ForgetSeed() { delete(n.cloudInit.Keys, guests.SeedKey) }
 

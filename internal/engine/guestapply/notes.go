@@ -37,6 +37,8 @@ type Notes struct {
 	services settings.Applied
 	// seedStorage is the value for [records.Update.SeedStorage].
 	seedStorage string
+	// bootedSeed has the device with the seed that the VM has booted with, by slot, if an earlier update has replaced it.
+	bootedSeed map[string]string
 	// unreadSince is when the apply has first written a change that waits for a boot, or 0.
 	unreadSince int64
 	// isDenied is set once PVE has denied the token a write of the notes.

@@ -22,6 +22,7 @@ const (
 func (n *Notes) earlierValues(config *guestconfig.Config, next ...proxmox.Write) map[string]string {
 	earlier, staying := maps.Collect(maps.All(n.inherited(config).Earlier)), map[string]bool{}
 	maps.DeleteFunc(earlier, func(key, value string) bool { return !n.trusts(config, key, value) })
+	maps.Copy(earlier, n.bootedSeed)
 	note := func(from *guestconfig.Config, keys ...string) {
 		for _, key := range slices.Concat(keys, from.PendingKeys()) {
 			if _, isNoted := earlier[key]; !isNoted && !staying[key] {
@@ -54,6 +55,10 @@ func (n *Notes) earlierValues(config *guestconfig.Config, next ...proxmox.Write)
 	})
 	return earlier
 }
+
+// RecordBootedSeed makes a rollback put back the seed with which the running VM has booted. Proxmox VE changes a medium at
+// once, so neither the journal nor the pending changes have the one that an earlier update has replaced.
+func (n *Notes) RecordBootedSeed(slot, device string) { n.bootedSeed = map[string]string{slot: device} }
 
 // trusts reports whether a value from the record may be written. Whoever may edit the notes can put one there, so
 // it must not give the guest a program or device of the node, or another guest's volume.

@@ -189,7 +189,9 @@ func (u *Undo) undo(update context.Context, cause error, isUp bool) error {
 	if result.notStarted = u.restart(ctx, result); result.notStarted != nil {
 		return result
 	}
-	result.notReady = u.awaitReady(ctx)
+	if result.notReady = u.awaitReady(ctx); result.notReady != nil && result.unfinished != nil {
+		return result // It may still have the values that break it, so the next apply has to find the record open.
+	}
 	ctx, cancel = u.Deadline.Afterwards(update)
 	defer cancel()
 	result.unfinished = errors.Join(result.unfinished, u.Turn.TagReady(ctx, ""), u.end(ctx))

@@ -36,7 +36,7 @@ func (u *Undo) settleWait(update, ctx context.Context, cause error) error {
 	return cmp.Or(u.end(ctx), cause)
 }
 
-// keepsWaitOwed records that the next apply has to wait again, and reports whether it has. A member of a rolling update
+// keepsWaitOwed records that the next apply has to wait again, and reports whether it does. A member of a rolling update
 // group has a tag for that, which the other members can see.
 func (u *Undo) keepsWaitOwed(ctx context.Context, cause error) bool {
 	_, isWait := errors.AsType[*WaitError](cause)
@@ -53,11 +53,14 @@ func (u *Undo) keepsWaitOwed(ctx context.Context, cause error) bool {
 		}
 		record.OwesStart, record.OwesWait = false, true
 	})
-	return u.isLeftOpen
+	return true // If that write has failed, the marker stays reopened, and the next apply waits too.
 }
 
 // keepStartOwed records that a shutdown has timed out. The guest may still power off, and the next apply then starts it.
 func (u *Undo) keepStartOwed(ctx context.Context, cause error) {
+	if errors.Is(cause, lifecycle.ErrLeftDisabled) {
+		return // With the time of the shutdown, the next apply would take HA's state for an operator's stop.
+	}
 	if task, isKnown := errors.AsType[*apierrors.TaskError](cause); isKnown && u.isMarked {
 		u.leaveOpen(ctx, func(_ *guestconfig.Config, record *records.Update) { record.ShutdownAt = task.UPID.Start.Unix() })
 	}

@@ -200,6 +200,18 @@ func (s *seedWork) isRemoved() bool {
 	return s.stateSlot != "" && settings.IsNull(s.Plan.Values["seed"])
 }
 
+// findBootedSeed finds the seed that the running VM has booted with among those that a failed update has replaced.
+func (s *seedWork) findBootedSeed() {
+	for _, image := range s.saved.Outdated {
+		digest := records.SeedDigest(image.VolID)
+		withMAC := withFallbackMAC(s.Job, guests.CloudInitChange{Before: seedconfig.Identity(digest)}).Before
+		isBooted := s.NextBoot.HasBootedWithSeed(digest) || s.NextBoot.HasBootedWithSeed(withMAC)
+		if isBooted && s.stateSlot != "" && image.Node == s.Guest.Node {
+			s.Notes.RecordBootedSeed(s.stateSlot, image.VolID+",media=cdrom")
+		}
+	}
+}
+
 // handOverChanges returns what the update changes in the seed, which the caller records.
 func (s *seedWork) handOverChanges() guests.CloudInitChanges {
 	s.isRecorded = true

@@ -29,7 +29,7 @@ func newApply(begun *guestapply.Apply) *vmApply {
 	a := &vmApply{Apply: begun}
 	a.bootOrder = &bootOrder{Shared: a.Shared, Config: a.Config}
 	a.followUps = &followUps{Shared: a.Shared, Config: a.Config}
-	a.seed = &seedWork{Shared: a.Shared, Permission: a.Permission, NextBoot: a.NextBoot, Config: a.Config, Volumes: a.Volumes, bootOrder: a.bootOrder}
+	a.seed = &seedWork{Shared: a.Shared, Permission: a.Permission, NextBoot: a.NextBoot, Notes: a.Notes, Config: a.Config, Volumes: a.Volumes, bootOrder: a.bootOrder}
 	a.drive = &cloudInitDrive{Shared: a.Shared, Power: a.Power, NextBoot: a.NextBoot, Config: a.Config, seed: a.seed}
 	a.customization = &customization{Shared: a.Shared, Permission: a.Permission, Power: a.Power, Config: a.Config, Creation: a.Creation}
 	a.reinstall = &reinstallWork{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Config: a.Config, Volumes: a.Volumes, DiskSwap: a.DiskSwap}

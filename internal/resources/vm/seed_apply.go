@@ -30,6 +30,7 @@ type seedWork struct {
 	*guestapply.Shared
 	Permission *guestapply.Permission
 	NextBoot   *guestapply.NextBoot
+	Notes      *guestapply.Notes
 	Config     *guestapply.Config
 	Volumes    *guestapply.Volumes
 	bootOrder  *bootOrder
@@ -64,6 +65,7 @@ func (s *seedWork) load(saved vmmodel.SeedPrivate) { s.saved = saved }
 func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err error) {
 	prior, _ := vmmodel.SeedOf(ctx, s.State.Values["seed"], s.Diags)
 	s.stateSlot = prior.Slot.ValueString()
+	s.findBootedSeed()
 	if s.bootOrder.remember(config); s.isRemoved() {
 		s.bootOrder.forgetAppended(config, s.stateSlot)
 	}
