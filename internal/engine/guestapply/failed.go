@@ -303,14 +303,7 @@ func (f *failedState) disownDeleted() {
 // next apply writes the password with either of them.
 func (f *failedState) savePassword() {
 	const key, object, version = "cipassword", "cloud_init", "password_wo_version"
-	at := settings.At(object).AtName("password_wo")
-	setVersion := func(to attr.Value) {
-		shape := f.saved.Types[object].(types.ObjectType).AttrTypes
-		fields := settings.Document{Types: shape}.Nulls()
-		maps.Copy(fields, settings.Fields(f.saved.Values[object]))
-		fields[version] = to
-		f.saved.Values[object] = types.ObjectValueMust(shape, fields)
-	}
+	at := guests.PasswordPath
 	isRemoved, isWritten := f.Decided.Removed.Has(at), f.after.Get(key) != "" && f.writes().Sets(key)
 	if isRemoved && f.after.Get(key) == "" {
 		f.record.Applied.Forget(at)
@@ -318,9 +311,9 @@ func (f *failedState) savePassword() {
 	switch {
 	case isWritten && f.writes()[0].Before.Wanted(key) == "":
 		f.record.Applied.Take(f.Decided.Applied, at.String())
-		setVersion(settings.Fields(f.Plan.Values[object])[version])
+		guests.SetPasswordVersion(f.saved, settings.Fields(f.Plan.Values[object])[version])
 	case isWritten, isRemoved && f.hasSentRemoval(key) && !settings.IsNull(f.saved.Values[object]):
-		setVersion(otherVersion(settings.Fields(f.State.Values[object])[version], settings.Fields(f.Plan.Values[object])[version]))
+		guests.SetPasswordVersion(f.saved, otherVersion(settings.Fields(f.State.Values[object])[version], settings.Fields(f.Plan.Values[object])[version]))
 	}
 }
 

@@ -70,7 +70,7 @@ func (n *Notes) inherited(config *guestconfig.Config) records.Update {
 // and a restore have records of their own.
 func (n *Notes) isOrdinaryUpdate() bool {
 	getsNewSystem := n.Decided.RunsReinstall || n.Decided.Restores || n.Decided.UndoesReinstall
-	return n.State.Exists() && n.WasConfigured && !getsNewSystem && !n.Kind.OnlyTemplates
+	return n.State.Exists() && n.WasConfigured && !getsNewSystem
 }
 
 // recordRollback makes the following writes count as those of a rollback.
@@ -140,10 +140,13 @@ func (n *Notes) savePrivate(ctx context.Context) {
 	}
 }
 
+// takenOver returns the serial number of the last record whose changes the new state has.
+func (n *Notes) takenOver() int { return max(n.serial, n.prior.Update) }
+
 // saveTo records in the new state which record it has taken over, and whether that is open.
 func (n *Notes) saveTo(state settings.Document, isOpen bool) {
 	b := settings.BookkeepingIn(state)
-	serial := max(n.serial, n.prior.Update)
+	serial := n.takenOver()
 	if b.Update == serial && b.IsOpen == isOpen {
 		return
 	}

@@ -83,7 +83,7 @@ func (n *Notes) changes(writes proxmox.Writes) records.Changes {
 // ownChanges returns what the writes of this apply have added, removed and detached.
 func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
 	adds, removes := n.Kind.Table.PathsByKey(n.newPaths(), n.Plan), n.Kind.Table.PathsByKey(n.Decided.Removed, n.State)
-	mayRestart := n.State.Status() != guests.PowerStopped || !n.State.Provisioned()
+	mayRestart := guests.WasSeenUp(n.State) || !n.State.Provisioned()
 	changes := records.NoChanges()
 	added := settings.Applied(maps.Collect(maps.All(n.services)))
 	for key, change := range changesByKey(writes) {
@@ -100,6 +100,9 @@ func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
 			if change.before != "" {
 				changes.Replaced[key] = n.recordable(key, change.before)
 			}
+		}
+		if key == passwordKey && change.before == "" {
+			added.Take(n.newPaths(), guests.PasswordPath.String())
 		}
 		if len(removes[key]) > 0 && mayRestart {
 			changes.Removed[key] = removes[key].Abbreviated()
@@ -138,7 +141,7 @@ func (n *Notes) recordable(key, value string) string {
 
 // unread returns the value for [records.Update.Unread]. It is empty once the apply has stopped or restarted the guest.
 func (n *Notes) unread(writes proxmox.Writes) map[string]string {
-	if n.Power.Status() == guests.PowerStopped || n.Power.Started || n.isRollingBack {
+	if !guests.WasSeenUp(n.State) || n.Power.Status() == guests.PowerStopped || n.Power.Started || n.isRollingBack {
 		return nil
 	}
 	before, after := writes[0].Before.Current, maps.Clone(writes[0].Before.Current)

@@ -24,8 +24,8 @@ import (
 // records in the guest's notes what it adds, removes and detaches ([records.Update]), and the refresh takes that over
 // if the state lacks the record's serial number. The state is then what a failed update would have saved.
 
-// takeOverUpdate adds to the prior state what it lacks of the guest's last update.
-func (f *Refresh) takeOverUpdate(ctx context.Context) {
+// TakeOverUpdate adds to the prior state what it lacks of the guest's last update.
+func (f *Refresh) TakeOverUpdate(ctx context.Context) {
 	update := f.Inspection.Config.Update()
 	f.takeOverUnread(ctx, update)
 	changes := update.Changes
@@ -39,6 +39,7 @@ func (f *Refresh) takeOverUpdate(ctx context.Context) {
 	state := f.State.Clone()
 	if !f.Importing {
 		f.takeOverAdditions(ctx, state, changes)
+		f.takeOverPassword(state, settings.ExpandPaths(changes.Added))
 		f.takeOverServices(ctx, state, settings.ExpandPaths(changes.Added))
 		f.kind.ManageAgain(state, settings.ExpandPaths(changes.Withdrawn), f.Inspection.Config)
 		f.takeOverDetached(ctx, state, changes)
@@ -83,6 +84,29 @@ func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document
 	record := inheritance.Clone()
 	record.Add(edit)
 	PrivateInheritance.Set(ctx, f.Private, &record, f.Diags)
+}
+
+// PasswordPath is the path of a VM's cloud-init password.
+var PasswordPath = settings.At("cloud_init").AtName("password_wo")
+
+// takeOverPassword makes the state manage a password that the update has added. It gets a version that no configuration
+// has, so that the next apply writes or deletes it.
+func (f *Refresh) takeOverPassword(state settings.Document, added settings.Applied) {
+	if added.Has(PasswordPath) && f.Inspection.Config.Wanted("cipassword") != "" {
+		b := settings.BookkeepingIn(state)
+		b.Applied.Take(added, PasswordPath.String())
+		state.Values[settings.AppliedName] = b.Value()
+		SetPasswordVersion(state, types.Int64Value(-1))
+	}
+}
+
+// SetPasswordVersion sets cloud_init.password_wo_version in a VM's state.
+func SetPasswordVersion(state settings.Document, version attr.Value) {
+	shape := state.Types["cloud_init"].(types.ObjectType).AttrTypes
+	fields := settings.Document{Types: shape}.Nulls()
+	maps.Copy(fields, settings.Fields(state.Values["cloud_init"]))
+	fields["password_wo_version"] = version
+	state.Values["cloud_init"] = types.ObjectValueMust(shape, fields)
 }
 
 // ServiceOf returns the path of the HA resource or the replication job to which an attribute path belongs, or "".

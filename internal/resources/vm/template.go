@@ -115,7 +115,8 @@ func (r *Template) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		diags.AddWarning("A template was converted to a VM",
 			vmmodel.TemplateKind.Describe(state)+" is no longer a template. It was converted to a VM outside Terraform. It is kept in the state, and not destroyed.")
 	}
-	state = state.Clone()
+	f.TakeOverUpdate(ctx)
+	state = f.State.Clone()
 	reader := &settings.Reader{Values: guests.EffectiveValues(inspection.Config), Purpose: settings.Refreshing, IsOnARMNode: client.View.IsARMNode(ctx, inspection.Node)}
 	if settings.IsNull(state.Values["name"]) {
 		reader.Purpose = settings.Importing

@@ -41,6 +41,7 @@ func inWorld(t *testing.T, kind guestconfig.Kind, more o, test func(*world)) {
 	t.Helper()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		block := o{"vmid_range": o{"first": vmid, "last": vmid + 99}, "fence_scope": o{"nodes": []any{home, spare}}}
+		block["template_range"] = o{"first": vmid + 100, "last": vmid + 199}
 		w := &world{Lab: protocol.NewLabOf(t, pvelab.Options{Speed: 1}, provider.New("test")(), "full", block), t: t, kind: kind}
 		w.config = o{"vmid": vmid, "node": home, "allowed_nodes": []any{home, spare}, "reboot": "auto", "power": "running", "reinstall": o{"trigger": "1"}}
 		w.set(o{"storage": "shared-nfs"})

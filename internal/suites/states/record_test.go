@@ -2,6 +2,7 @@ package states
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -250,4 +251,39 @@ func TestUpdateNeedsNoPrivilegeForItsRecord(t *testing.T) {
 			w.t.Errorf("the guest has %s units and the notes %s", w.current("cpuunits"), w.current("description"))
 		}
 	})
+}
+
+func TestRevertAfterAKillRemovesAnAddedPasswordAndSetting(t *testing.T) {
+	t.Parallel()
+	for _, isTemplate := range []bool{false, true} {
+		inWorld(t, vm, o{"reboot": "never"}, func(w *world) {
+			if isTemplate {
+				disk := o{"import_from": "local:import/debian-13-genericcloud-amd64.qcow2"}
+				w.guest, w.config = w.Manage(w.t, "proxmox_template"), o{"name": "golden", "vmid": vmid + 100, "node": home, "storage": "shared-nfs", "disks": o{"scsi0": disk}}
+			}
+			w.set(o{"cloud_init": o{"user": "ops"}})
+			w.apply()
+			count := func() (added int) {
+				config, _ := w.do("GET", fmt.Sprintf("/nodes/%s/qemu/%d/config", home, w.config["vmid"]), nil).(map[string]any)
+				for _, key := range []string{"cipassword", "cpuunits"} {
+					if config[key] != nil {
+						added++
+					}
+				}
+				return added
+			}
+			earlier := w.config
+			edit := o{"cpu": o{"units": 50}, "cloud_init": o{"user": "ops", "password_wo": "secret", "password_wo_version": 1}}
+			w.set(edit)
+			w.killAfterWrite()
+			written := count()
+			w.config = earlier
+			if w.apply(); written != 2 || count() != 0 {
+				w.t.Errorf("the killed apply has added %d settings, and %d are left", written, count())
+			}
+			w.set(edit)
+			w.apply()
+			w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+		})
+	}
 }
