@@ -52,7 +52,10 @@ func TestFingerprintOnZFSNeedsNoList(t *testing.T) {
 	n.reject(callTankContent, 500, "got timeout")
 	n.respond(callTankContent+"/"+tankDisk0, clienttest.Entry{"size": 8, "used": 2})
 	c := n.client()
-	if fingerprint, err := Fingerprint(n.ctx, c, n.read(c), tankDisk0); err != nil || fingerprint == "" {
-		t.Errorf("got %q, %v", fingerprint, err)
+	if seen, err := NewFingerprinter(n.ctx, c, n.read(c)).Read(n.ctx, tankDisk0); err != nil || seen.Fingerprint == "" {
+		t.Errorf("got %q, %v", seen.Fingerprint, err)
+	}
+	if proof, err := Fingerprint(n.ctx, c, n.read(c), tankDisk0); err == nil || proof != "" {
+		t.Errorf("got %q, %v, although only the list shows that no other volume has that fingerprint", proof, err)
 	}
 }

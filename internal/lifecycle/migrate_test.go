@@ -34,7 +34,7 @@ func TestMigrate(t *testing.T) {
 		says  string
 	}{
 		"by HA":             {ourGuest(), pvetest.Steps(asks, slices.Repeat([]pvetest.Step{moving}, 60), pvetest.OursHere, arrived, ended), ""},
-		"HA does not start": {ourGuest(), pvetest.Steps(asks, idle, statusStep("running")), "the HA manager did not migrate"},
+		"HA does not start": {ourGuest(), pvetest.Steps(asks, idle, statusStep("running"), managerWorks), "the HA manager did not migrate"},
 		"queued by HA":      {ourGuest(), pvetest.Steps(asks, idle, queued, pvetest.OursHere, idle, queued, managerWorks, arrived, ended), ""},
 		"stopped":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("stopped"), pvetest.On(vm).With("target", "pve2").With("with-local-disks", "1").With("online", "").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},
 		"running":           {ourGuest(), pvetest.Steps(pvetest.OursHere, statusStep("running"), pvetest.On(vm).With("online", "1").Data(upid), pvetest.TaskSteps(upid, "OK")), ""},

@@ -45,7 +45,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 	if failed != nil {
 		return left, fmt.Errorf("creation of %s failed: %w", proxmox.NameGuest(guest.GuestKind(), guest.VMID, "", node), failed)
 	}
-	if s.Ownership().Owned() && s.Config().Lock() != "" {
+	if s.Ownership().Owned() && isLockedByCreation(s.Config()) {
 		return left, &proxmox.LockedError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), Lock: s.Config().Lock()}
 	}
 	own, err := c.Gate.Grant(ctx, guest, s)
@@ -53,6 +53,13 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 		return left, err
 	}
 	return newCreated(guest, own, warnings), nil
+}
+
+// isLockedByCreation reports whether an unfinished guest has a lock that its creation may have left. Any other lock,
+// such as that of a move by HA, is left to the next change.
+func isLockedByCreation(config *guestconfig.Config) bool {
+	marker, _ := config.Marker()
+	return config.Lock() != "" && !marker.IsReopened()
 }
 
 // AwaitSettled polls a guest until PVE has finished creating it, moving it to its node, or destroying it. node is

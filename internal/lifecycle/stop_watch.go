@@ -52,7 +52,9 @@ func (w *StopWatch) Check(ctx context.Context, c *proxmox.Client, guest proxmox.
 		return nil //nolint:nilerr // The wait itself reports a node that cannot be read.
 	}
 	isDown, isKeptUp := !status.IsUp() && isIdle(ctx, c, guest), status.HA.State == proxmox.HAStarted
-	if w.countEnd(guest.Node, status, isDown); isKeptUp && w.ends >= crashesForLoop {
+	w.countEnd(guest.Node, status, isDown)
+	// A guest is best changed while it is down, so one that HA has started again gets to crash once more.
+	if isLooping := w.ends > crashesForLoop || (w.ends == crashesForLoop && isDown); isKeptUp && isLooping {
 		return ErrCrashes
 	}
 	isLeftDown := slices.Contains([]string{"", proxmox.HAStopped, proxmox.HADisabled, proxmox.HAIgnored, proxmox.HAError}, status.HA.State)

@@ -95,7 +95,7 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 
 // reachNode migrates the guest, or waits for HA to do that. A restart that an earlier apply has begun comes first.
 func (a *Apply) reachNode(ctx context.Context, storage string) error {
-	if a.Unprovisioned && a.State.Exists() && a.Plan.Node() != a.State.Node() {
+	if a.Unprovisioned && a.WasConfigured {
 		config, err := a.Permission.Obtain(ctx)
 		if err != nil {
 			return err

@@ -109,8 +109,8 @@ func (u *Undo) settle(update context.Context, cause error) error {
 	case err != nil, isUp && mayStillStop, u.isCalledOff(), u.isLockedByOwnTask(cause):
 		return cause
 	case errors.Is(cause, lifecycle.ErrStopped) && lifecycle.WasStoppedOnPurpose(ctx, u.Client, u.Guest):
-	case errors.Is(cause, lifecycle.ErrCrashes): // HA starts it again at any moment.
-		return u.undo(update, cause, true)
+	case errors.Is(cause, lifecycle.ErrCrashes): // It needs no stop, which HA would end with an error if it failed.
+		return u.undo(update, cause, false)
 	case !isUp, u.rollsBack(cause):
 		return u.undo(update, cause, isUp)
 	case apierrors.IsStillRunning(cause):

@@ -2,6 +2,7 @@ package guestapply
 
 import (
 	"context"
+	"time"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -20,16 +21,34 @@ func (u *Undo) isRetriedByHA(ctx context.Context) bool {
 	return listed.HAState != "" && listed.HAState != proxmox.HAIgnored
 }
 
-// stopEarlyStart stops a guest that HA has started again before its earlier values were back.
+// earlyStartTimeout is how long a guest that HA has started with its broken values gets to end by itself.
+const earlyStartTimeout = 90 * time.Second
+
+// stopEarlyStart waits for the end of a guest that HA has started again before its earlier values were back, and stops
+// it if it keeps running.
 func (u *Undo) stopEarlyStart(ctx context.Context) error {
+	for since := u.Client.Clock.Now(); u.runsWithBrokenValues(ctx); {
+		if u.Client.Clock.Now().Sub(since) > earlyStartTimeout {
+			return u.Power.forceOff(ctx)
+		}
+		if err := u.Client.Clock.Sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+		u.Permission.Forget()
+		if err := u.Permission.readLatest(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runsWithBrokenValues reports whether HA runs the guest, and the values that were put back are still pending.
+func (u *Undo) runsWithBrokenValues(ctx context.Context) bool {
 	if u.Latest == nil || len(u.Latest.PendingKeys()) == 0 {
-		return nil
+		return false
 	}
 	status, err := u.Client.Status(ctx, u.Kind.Kind, u.Guest.Node, u.Guest.VMID)
-	if isRunByHA := err == nil && bool(status.HA.Managed) && status.IsUp(); !isRunByHA {
-		return nil //nolint:nilerr // The start reports a node that cannot be read.
-	}
-	return u.Power.forceOff(ctx)
+	return err == nil && bool(status.HA.Managed) && status.IsUp()
 }
 
 // clearHAError lets HA start a guest on which it has given up.

@@ -96,7 +96,8 @@ func TestDetachThatWouldFailReplication(t *testing.T) {
 		}
 		g.converge(t, g.data(excluded, protocol.Object{"on_removal": "destroy"}))
 		g.converge(t)
-		for _, storage := range []string{"local-zfs", "shared-nfs"} {
+		for number, storage := range map[string]string{"2": "local-zfs", "3": "shared-nfs"} {
+			g.slot = g.slot[:len(g.slot)-1] + number // An entry that is put back would get its former volume.
 			g.converge(t, g.data(excluded, protocol.Object{"storage": storage}))
 			g.converge(t)
 		}

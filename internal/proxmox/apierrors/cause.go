@@ -31,6 +31,8 @@ var (
 	textNoCPUModel  = lazyregexp.New(`Custom cputype '[^']*' not found|custom CPU model '[^']*' does not exist`)
 	textLocked      = lazyregexp.New(`\b(VM|CT)( \d+)? is locked\b`)
 	textLockTimeout = lazyregexp.New(`can't lock file '[^']*' - got timeout|got lock request timeout|Failed to obtain guest migration lock`)
+	// textEndedContainer is the error of a change that found a container running, just before its start failed.
+	textEndedContainer = lazyregexp.New(`unable to get PID for CT`)
 	// A worker that writes the configuration for a VMID that is taken on another node fails with
 	// EEXIST from the cluster file system.
 	textExists = lazyregexp.New(`\balready exists\b|\balready defined\b|\bFile exists\b`)

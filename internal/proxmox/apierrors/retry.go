@@ -70,7 +70,10 @@ func CanRetryRead(err error) bool {
 // failed at all. Read the object first, then try again.
 func CanRetryChange(err error) bool {
 	isBusy := IsLocked(err) || IsLockTimeout(err) || IsNoWorker(err)
-	return isBusy || CanResendChange(err) || IsLostResponse(err)
+	if isBusy || matchesAny(reasons(err), textEndedContainer) {
+		return true
+	}
+	return CanResendChange(err) || IsLostResponse(err)
 }
 
 // CanKeepPolling reports whether a wait may continue after a failed poll: the error says nothing

@@ -75,6 +75,17 @@ func TestRollbackMovesBeforeItStarts(t *testing.T) {
 	})
 }
 
+func TestWriteThatMeetsAFailingStartIsRepeated(t *testing.T) {
+	t.Parallel()
+	inWorld(t, container, o{"ha": o{}}, func(w *world) {
+		w.InjectFault(w.t, pvelab.Fault{Method: http.MethodPut, Path: ".*/config", Times: 1, Status: http.StatusInternalServerError, Text: "unable to get PID for CT 20000 (not running?)"})
+		w.set(o{"tags": []any{"new"}})
+		if w.apply(); w.current("tags") != "new" {
+			w.t.Errorf("the tags are %s", w.current("tags"))
+		}
+	})
+}
+
 // withoutConsole takes from the token the privilege that clears HA's error, and optionally that which shows HA's tasks.
 func (w *world) withoutConsole(seesTasks bool) {
 	rights := "VM.Audit VM.Allocate VM.PowerMgmt VM.Migrate VM.Config.CPU VM.Config.Options VM.Config.Disk VM.Config.Network Datastore.Audit SDN.Use Pool.Audit"

@@ -73,6 +73,7 @@ var watched = map[string][]text{
 	"pve-container": {
 		{"textLockTimeout", `"Failed to obtain guest migration lock - replication running?\n"`},
 		{"textStillRunning", `"container did not stop\n"`},
+		{"textEndedContainer", `"unable to get PID for CT $vmid (not running?)\n"`},
 		{"textContainerStart", `"startup for container '$vmid' failed\n"`},
 		{"textRunning", `"CT $vmid already running\n"`},
 		{"textRunning", `"unable to destroy CT $vmid - container is running\n"`},
