@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/pvelab"
 )
@@ -96,7 +97,7 @@ func (r *recovery) wantRestored(t *testing.T) {
 			t.Errorf("%s (%s) contains %v, want %v", slot, values[slot], got, want)
 		}
 	}
-	if values["net0"] != r.values["net0"] || values["description"] != r.values["description"] || statusOf(t, r.lab) != "running" {
+	if values["net0"] != r.values["net0"] || values["description"] != byhand.WithoutRecord(r.values["description"]) || statusOf(t, r.lab) != "running" {
 		t.Errorf("the container is %s with %v, want it running with the interface and the marker of %v", statusOf(t, r.lab), values, r.values)
 	}
 }
@@ -173,9 +174,9 @@ func TestRestoreKeepsWhatTheBackupLacks(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
 	r := newRecovery(t, lab, recoverable(nil))
-	addOperatorsVolumes(t, lab)
 	r.config = r.config.With(t, "mount_points.mp2", data(object{"path": "/later"})).With(t, "network.net1", object{"bridge": "vmbr0"}).With(t, "mount_points.mp0.size_gib", 2)
 	run(t, r.guest, protocol.Step{Config: r.config})
+	addOperatorsVolumes(t, lab)
 	r.write(t)
 	run(t, r.guest, r.step(t))
 	r.wantRestored(t)

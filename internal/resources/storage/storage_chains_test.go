@@ -88,8 +88,9 @@ func TestReplacementThatMakesSnapshotsUnusable(t *testing.T) {
 
 			protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/snapshot", byhand.Params{"snapname": "first"}))
 			remedy := fmt.Sprintf("Set snapshot_as_volume_chain = %t", current)
-			for _, other := range []any{!current, protocol.Unknown} {
-				objecttest.PlanOf(t, lab, object, nas(other)).Errors().Single(t, "would become unusable", "disks: nas:101/vm-101-disk-0.qcow2. ", remedy)
+			for _, unknown := range [][]string{nil, {"nfs.snapshot_as_volume_chain"}} {
+				failed := object.Run(t, protocol.Step{Config: nas(!current), Unknown: unknown}).Diagnostics().Errors()
+				failed.Single(t, "would become unusable", "disks: nas:101/vm-101-disk-0.qcow2. ", remedy)
 			}
 			if failed := object.Run(t, protocol.Step{Config: nas(current), Replace: true}).Diagnostics().Errors(); len(failed) > 0 {
 				t.Fatal(failed)

@@ -222,7 +222,7 @@ func TestZFSPoolWithVolumesOfAStorageOfTheSameDestroyStays(t *testing.T) {
 		storage := objecttest.Created(t, lab, "proxmox_storage", o{"name": "data", "zfspool": o{"pool": "tank"}})
 		_, planning := pool.Plan(t, nil)
 		if isUsed {
-			objecttest.Post(t, lab, "/nodes/pve1/qemu", byhand.Params{"vmid": 110, "scsi0": "data:0.1"})
+			objecttest.Post(t, lab, "/nodes/pve1/storage/data/content", byhand.Params{"vmid": 110, "filename": "vm-110-disk-0", "size": "100M"})
 		}
 		if failed := append(planning, storage.Apply(t, nil)...).Errors(); len(failed) != 0 {
 			t.Fatal(failed)
