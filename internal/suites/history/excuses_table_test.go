@@ -10,7 +10,7 @@ var excuses = map[excuse]limit{
 			Want:     killed,
 		},
 	}}},
-	migrationSource: {atMost: 2, failure: "a volume is orphaned", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+	migrationSource: {atMost: 1, failure: "a volume is orphaned", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "replication", Value: `{"pve2":{}}`},
@@ -52,7 +52,7 @@ var excuses = map[excuse]limit{
 			{Do: "migrate", On: "proxmox_vm.a", To: "pve2"},
 		}, Want: succeeded},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it is under HA or replicated"}}},
-	restoredTwin: {atMost: 30, failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+	restoredTwin: {failure: "data is lost without the plan's word", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "reinstall", Value: `{"trigger":"first"}`},
@@ -91,7 +91,7 @@ var excuses = map[excuse]limit{
 		{Between: []act{{Do: "snapshot", On: "proxmox_vm.a", To: "before"}}, Want: succeeded},
 		{RollBack: "proxmox_vm.a", Want: succeeded},
 	}}},
-	killedRebuild: {atMost: 3, failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
+	killedRebuild: {failure: "a proxmox_container keeps a setting that is no longer configured", history: history{Version: "8.4", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "network.net1.bridge", Value: `"vmbr0"`},
@@ -104,7 +104,7 @@ var excuses = map[excuse]limit{
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu"}}, Want: succeeded},
 	}}},
-	leftPower: {atMost: 11, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+	leftPower: {atMost: 1, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":1},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}},
@@ -113,7 +113,7 @@ var excuses = map[excuse]limit{
 		},
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":23},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
 	}}},
-	lostPendingOption: {atMost: 6, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "local-thick", Steps: []step{
+	lostPendingOption: {failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "local-thick", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi0":{"storage":"local-thick"}}}`}}, Want: succeeded},
 		{Before: []act{{Do: "set an option", On: "proxmox_vm.a", Slot: "scsi0", To: "cache=writethrough"}}, Want: succeeded},
 		{
@@ -149,7 +149,7 @@ var excuses = map[excuse]limit{
 			Want:   succeeded,
 		},
 	}}},
-	recreatedNewDisk: {atMost: 6, failure: "data is lost against the configuration", history: history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
+	recreatedNewDisk: {failure: "data is lost against the configuration", history: history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "vmid", Value: "20100"},
@@ -181,7 +181,7 @@ var excuses = map[excuse]limit{
 			Want:   succeeded,
 		},
 	}, Obstacles: []outcome{refused + "Cannot destroy VM: it has disks that are not configured"}}},
-	slotsOfResumedReinstall: {atMost: 3, failure: "the plan shows a removal that does not happen", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
+	slotsOfResumedReinstall: {atMost: 1, failure: "the plan shows a removal that does not happen", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: `{"hostname":"c","root_volume":{"size_gib":1},"template":"local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst"}`},
 			{Of: "proxmox_container.c", Path: "mount_points.mp0", Value: `{"backup":true,"on_removal":"destroy","path":"/mp0","size_gib":1}`},
@@ -214,7 +214,7 @@ var excuses = map[excuse]limit{
 			Want:   succeeded,
 		},
 	}, Obstacles: []outcome{blockedVM}}},
-	slotsOfPendingRemoval: {atMost: 1, failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
+	slotsOfPendingRemoval: {failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
 			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
