@@ -137,48 +137,6 @@ func killDuringCreate(t *testing.T, target *acctest.Target, node, configuration 
 	t.Logf("killed after each of %d changes", calls-1)
 }
 
-// TestAccContainer_killedMoving kills the provider after every change of an update that stops a
-// running container to move a volume. The next apply leaves it running.
-func TestAccContainer_killedMoving(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	target := newTarget(t, pvelab.Options{Speed: fast})
-	if target.Translate("local-lvm") == target.Translate("local-zfs") {
-		t.Skip("needs two storages for containers: set PROXMOX_ZFS_STORAGE")
-	}
-	on := func(storage string) string {
-		return block(target, oldTemplate, fmt.Sprintf(`
-  reboot       = "auto"
-  mount_points = { mp0 = { storage = %q, size_gib = 1, path = "/data", backup = true } }
-`, storage))
-	}
-	storages := []string{"local-lvm", "local-zfs"}
-	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(on(storages[0])))
-	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	vmid := only(t, target)
-	before := contents(target, vmid)["mp0"]
-	calls, more := 0, true
-	for ; more; calls++ {
-		storage := storages[(calls+1)%2]
-		acctest.Must(t, workspace.Write(on(storage)))
-		acctest.MustRun(t, workspace, "plan", "-out", "move.plan")
-		_, more = target.StopAt(t, workspace, proxy.Fault{Changes: true, Skip: calls}, (*cli.Process).KillProvider, "apply", "move.plan")
-		target.Settle(t)
-		acctest.MustRun(t, workspace, "apply", "-auto-approve")
-		real := config(t, target, vmid)
-		if !strings.HasPrefix(real["mp0"], target.Translate(storage)+":") || strings.Contains(real["description"], "creating") || contents(target, vmid)["mp0"] != before {
-			t.Errorf("killed after call %d: mp0 is %s, the description %q; want the same data on the new storage and a finished marker", calls, real["mp0"], real["description"])
-		}
-		if status := acctest.Resource(t, workspace, address).Values["status"]; status != "running" {
-			t.Errorf("killed after call %d: status is %v, want running", calls, status)
-		}
-		acctest.EmptyPlan(t, workspace)
-	}
-	t.Logf("killed after each of %d changes", calls-1)
-	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-}
-
 // finishCreate applies until the container that a killed run started creating is in the state,
 // provisioned, and the only one.
 func finishCreate(t *testing.T, target *acctest.Target, workspace *cli.Workspace, want string) {

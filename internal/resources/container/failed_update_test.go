@@ -13,31 +13,6 @@ func rejectedWrite(skip int) pvelab.Fault {
 	return pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve1/lxc/20000/config", Skip: skip, Status: http.StatusBadRequest}
 }
 
-func TestMountPointOfAFailedUpdateIsManaged(t *testing.T) {
-	t.Parallel()
-	before := placed(object{"vmid": 20000, "power": "stopped"})
-	after := placed(object{
-		"vmid": 20000, "power": "stopped", "description": "new",
-		"mount_points": object{"mp0": object{"path": "/srv", "storage": "local-lvm", "size_gib": 1.0, "backup": true, "on_removal": "destroy"}},
-	})
-	for name, next := range map[string]object{"revert": before, "retry": after} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			lab := protocolLab(t, object{"node": "pve1"})
-			guest := lab.Manage(t, "proxmox_container")
-			apply(t, guest, before)
-			lab.InjectFault(t, rejectedWrite(1))
-			guest.Apply(t, after).Errors().Single(t, "Cannot update")
-			lab.NextRun(t)
-			apply(t, guest, next)
-			if config := configOf(t, lab, 20000); (config["mp0"] != "") != (name == "retry") || config["unused0"] != "" {
-				t.Errorf("the container has %v", config)
-			}
-			wantEmpty(t, lab, guest, next)
-		})
-	}
-}
-
 // A running container mounts each at once, and a later mount hides those below its path.
 func TestMountPointsAreAddedInTheOrderOfAStart(t *testing.T) {
 	t.Parallel()

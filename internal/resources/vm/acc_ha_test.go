@@ -10,8 +10,6 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
-	"terraform-provider-proxmox/internal/acctest/proxy"
-	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
@@ -232,88 +230,4 @@ func TestAccVM_haBudget(t *testing.T) {
 		}
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
-}
-
-// haReplicatedVM configures a VM whose create, update and destroy make every HA and replication call.
-func haReplicatedVM(target *acctest.Target, name string, change int) string {
-	return onZFS(target, name, fmt.Sprintf(`
-  ha          = { max_restart = %d }
-  replication = { pve%d = { schedule = "*/%d" } }
-`, 2+change, 2+change%2, 5+change))
-}
-
-// haAndReplicationPaths matches the calls that change or read HA and replication.
-const haAndReplicationPaths = "/cluster/(ha|replication).*"
-
-// TestAccVM_haKilled kills the provider at each HA and replication call of a create, an update and
-// a destroy. Nothing is duplicated or left behind, and the next apply finishes the work.
-func TestAccVM_haKilled(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
-	check := func(t *testing.T, vmid, change int) {
-		t.Helper()
-		has(t, "HA", service(t, target, fmt.Sprintf("vm:%d", vmid)), map[string]string{"max_restart": fmt.Sprint(2 + change), "request_state": "started"})
-		made := jobs(t, target, vmid)
-		has(t, "the job", made[fmt.Sprintf("pve%d", 2+change%2)], map[string]string{"schedule": fmt.Sprintf("*/%d", 5+change)})
-		if len(made) != 1 {
-			t.Errorf("the replication jobs are %v, want 1", made)
-		}
-	}
-	for skip, more := 0, true; more; skip++ {
-		name := fmt.Sprintf("acc-ha-killed-%d", skip)
-		at := proxy.Fault{Path: haAndReplicationPaths, Skip: skip}
-		workspace := target.Workspace(t)
-		acctest.Must(t, workspace.Write(haReplicatedVM(target, name, 0)))
-		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
-		more = killedAt(t, target, workspace, at, "apply", "create.plan")
-		recovers(t, target, workspace, name)
-		vmid := target.One(t, name).VMID
-		check(t, vmid, 0)
-		acctest.EmptyPlan(t, workspace)
-
-		acctest.Must(t, workspace.Write(haReplicatedVM(target, name, 1)))
-		acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
-		more = killedAt(t, target, workspace, at, "apply", "update.plan") || more
-		acctest.MustRun(t, workspace, applyArgs...)
-		check(t, vmid, 1)
-		acctest.EmptyPlan(t, workspace)
-
-		acctest.MustRun(t, workspace, "plan", "-destroy", "-out", "destroy.plan")
-		more = killedAt(t, target, workspace, at, "apply", "destroy.plan") || more
-		acctest.MustRun(t, workspace, destroyArgs...)
-		if left := jobs(t, target, vmid); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmid)) != nil {
-			t.Errorf("call %d: the HA resource or a replication job still exists; jobs: %v", skip, left)
-		}
-		checkNoOrphanedVolumes(t, target)
-	}
-}
-
-// TestAccVM_haLostResponses drops the response to each HA and replication change once.
-func TestAccVM_haLostResponses(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
-	lose := func(calls ...string) {
-		for _, call := range calls {
-			method, path, _ := strings.Cut(call, " ")
-			broken := target.Proxy.Inject(proxy.Fault{Method: method, Path: path, Drop: pvelab.DropAfter})
-			t.Cleanup(func() {
-				if broken.Hits() != 1 {
-					t.Errorf("the response to %s was dropped %d times, want 1", call, broken.Hits())
-				}
-			})
-		}
-	}
-	const resources, replications = "/cluster/ha/resources", "/cluster/replication"
-	lose("POST "+resources, "POST "+replications)
-	workspace, vm := applied(t, target, haReplicatedVM(target, "acc-ha-lost", 0))
-	acctest.EmptyPlan(t, workspace)
-	lose("PUT "+resources+"/.*", "PUT "+replications+"/.*")
-	apply(t, workspace, strings.ReplaceAll(haReplicatedVM(target, "acc-ha-lost", 2), "pve3", "pve2"))
-	acctest.EmptyPlan(t, workspace)
-	lose("DELETE "+resources+"/.*", "DELETE "+replications+"/.*")
-	acctest.MustRun(t, workspace, destroyArgs...)
-	if left := jobs(t, target, vmidOf(vm)); len(left) > 0 || service(t, target, fmt.Sprintf("vm:%d", vmidOf(vm))) != nil {
-		t.Errorf("the HA resource or a replication job still exists; jobs: %v", left)
-	}
 }

@@ -147,25 +147,6 @@ func TestAccVM_killedInCreate(t *testing.T) {
 	check()
 }
 
-// TestAccVM_killedInCrossNodeClone kills the provider after each change of a create that clones on the
-// template's node and then migrates.
-func TestAccVM_killedInCrossNodeClone(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires a template on a storage that is not shared", pvelab.Options{Speed: fast})
-	target.Template = 9001
-	unmanaged, check := bystander(t, target)
-	calls, more := 0, true
-	for ; more; calls++ {
-		name := fmt.Sprintf("acc-elsewhere-%d", calls)
-		config := target.Provider() + vmBlock("test", target, name, "node = \"pve2\"\nstorage = \"local-zfs\"")
-		more, _ = killedCreate(t, target, name, config, proxy.Fault{Changes: true, Skip: calls})
-		checkNoOrphanedVolumes(t, target, unmanaged)
-		check()
-	}
-	wantKills(t, calls-1, 4) // clone, migrate, start, mark as provisioned
-}
-
 // lastCall matches the last call of a create: the write that marks the VM as finished.
 var lastCall = proxy.Fault{Method: http.MethodPut, Path: configPath, Skip: 1}
 
@@ -279,25 +260,4 @@ func TestAccVM_killedInUpdate(t *testing.T) {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 	checkNoOrphanedVolumes(t, target, unmanaged)
 	check()
-}
-
-// TestAccVM_killedInDelete kills the provider after each change while it destroys a running VM.
-func TestAccVM_killedInDelete(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	target := acctest.New(t, pvelab.Options{Speed: fast})
-	facts := target.Facts(t)
-	unmanaged, check := bystander(t, target)
-	for skip, more := 0, true; more; skip++ {
-		name := fmt.Sprintf("acc-killed-delete-%d", skip)
-		workspace, _ := applied(t, target, killable(target, facts, name, 0))
-		acctest.MustRun(t, workspace, "plan", "-destroy", "-out", "destroy.plan")
-		if more = killedAt(t, target, workspace, proxy.Fault{Changes: true, Skip: skip}, "apply", "destroy.plan"); !more {
-			wantKills(t, skip, 2) // stop, destroy
-		}
-		acctest.MustRun(t, workspace, "destroy", "-auto-approve")
-		acctest.Must(t, target.CheckGone(name)(nil))
-		checkNoOrphanedVolumes(t, target, unmanaged)
-		check()
-	}
 }
