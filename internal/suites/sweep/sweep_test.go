@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"flag"
+	"hash/crc32"
 	"strings"
 	"sync"
 	"testing"
@@ -11,12 +12,21 @@ import (
 
 var everything = flag.Bool("all", false, "run all cases instead of a sample")
 
+// The sample has one in subjectShare of the subjects, and one in faultShare of their faults.
+const subjectShare, faultShare = 9, 18
+
+// isChosen reports whether a subject or a case runs. The sample depends only on their names.
+func isChosen(name string, share uint32) bool {
+	hasPattern := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
+	return *everything || hasPattern || crc32.ChecksumIEEE([]byte(name))%share == 0
+}
+
 func TestSweep(t *testing.T) {
 	t.Parallel()
-	if !*everything && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
-		t.Skip("the sweep needs -all, or a pattern for its cases")
-	}
 	for _, s := range subjects(t) {
+		if !isChosen(s.id, subjectShare) {
+			continue
+		}
 		t.Run(s.id, func(t *testing.T) {
 			t.Parallel()
 			sweep := &sweep{subject: s}
@@ -29,7 +39,9 @@ func TestSweep(t *testing.T) {
 				faults = faultsOf(writes, tasks)
 			})
 			for _, f := range append([]fault{{mishap: noMishap}}, faults...) {
-				t.Run(f.String(), func(t *testing.T) { sweep.try(t, f) })
+				if isChosen(s.id+f.String(), faultShare) {
+					t.Run(f.String(), func(t *testing.T) { sweep.try(t, f) })
+				}
 			}
 		})
 	}
