@@ -1,6 +1,7 @@
 package guestplan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -174,19 +175,21 @@ func (d *Draft) requireProof(ctx context.Context, slot string, former guests.Det
 	case err != nil:
 		cause = fmt.Sprintf("Its storage cannot be read: %s.", err)
 	case former.Fingerprint == "":
-		cause = "It was detached in Proxmox VE or by an interrupted apply, or its storage reports nothing that identifies it."
+		cause = "It was detached in Proxmox VE or by an interrupted apply, its storage reports nothing that identifies it, " +
+			"or another volume was detached that looks the same."
 	}
 	d.Diags.AddAttributeError(d.Kind.VolumeGroupOf(slot).PathOf(slot), fmt.Sprintf("Cannot put %s back: its former volume cannot be identified", slot),
 		fmt.Sprintf("%s has the unused volume %s, but nothing proves that it is the one that was detached from %s. %s\n\nTo attach it anyway, %s. %s",
 			consequences.Capitalized(d.Kind.Describe(d.State)), former.Volume(), slot, cause, d.wayToAttach(slot, former.Device), d.wayToNewVolume(slot)))
 }
 
-// wayToAttach returns the clause that advises how to attach a device's unused volume in a slot.
+// wayToAttach returns the clause that advises how to attach a device's unused volume in a slot. The device may be a
+// placeholder for a volume's ID.
 func (c *Change) wayToAttach(slot, device string) string {
 	if c.Kind.VolumeGroupOf(slot).Slots == nil {
 		return fmt.Sprintf("run `qm set %d --%s %s` on its node", c.State.VMID(), slot, device)
 	}
-	return "apply the entry with " + c.AttachInstead(codec.VolumeIn(device))
+	return "apply the entry with " + c.AttachInstead(cmp.Or(codec.VolumeIn(device), device))
 }
 
 // wayToNewVolume returns the sentence that advises how an entry gets a new volume although its slot has a former one.

@@ -53,9 +53,10 @@ func (d Detached) isUnusedIn(config *guestconfig.Config) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(config.Unused())), func(disk codec.Disk) bool { return disk.Volume == d.Volume() })
 }
 
-// forgetAttached adds the volumes to [PrivateDetached] that have become unused since the prior state. It drops those
-// that have been attached, deleted or reassigned, and those that share a fingerprint, which may swap their names unseen.
-func (f *Refresh) forgetAttached(ctx context.Context) {
+// refreshDetached adds the volumes to [PrivateDetached] that have become unused since the prior state. It drops those
+// that have been attached, deleted or reassigned. Volumes that share a fingerprint may swap their names unseen, so they
+// keep their slots but lose that proof.
+func (f *Refresh) refreshDetached(ctx context.Context) {
 	config, detached := f.Inspection.Config, map[string]Detached{}
 	maps.Copy(detached, PrivateDetached.Get(ctx, f.Private, f.Diags))
 	if len(detached) == 0 && len(config.Unused()) == 0 {
@@ -75,10 +76,15 @@ func (f *Refresh) forgetAttached(ctx context.Context) {
 	for _, d := range detached {
 		counts[d.Fingerprint]++
 	}
-	maps.DeleteFunc(detached, func(slot string, d Detached) bool {
-		hasTwin := d.Fingerprint != "" && counts[d.Fingerprint] > 1 && d.isUnusedIn(config)
-		return hasTwin || !d.IsIn(config, slot)
-	})
+	for slot, d := range detached {
+		switch {
+		case !d.IsIn(config, slot):
+			delete(detached, slot)
+		case counts[d.Fingerprint] > 1 && d.isUnusedIn(config):
+			d.Fingerprint = ""
+			detached[slot] = d
+		}
+	}
 	PrivateDetached.SetOrDrop(ctx, f.Private, detached, f.Diags)
 }
 

@@ -193,7 +193,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.refreshLeftovers(ctx, state, &recorded)
 	f.warnOfUndeleted(ctx)
 	f.forgetUsedCopies(state, recorded)
-	f.forgetAttached(ctx)
+	f.refreshDetached(ctx)
 	// Imported devices that a device map in the Terraform configuration does not list are dropped from the state here,
 	// because a plan would show them as removed.
 	state.Put(r.Object(f.kind.Table, "", f.kind.Table.WithoutUnlisted(recorded.Applied, f.State).Object()))

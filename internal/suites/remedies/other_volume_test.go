@@ -60,6 +60,7 @@ func TestUnusedVolumeWithoutASlotMayBeTheEntrys(t *testing.T) {
 				set(g.freeEntry()+".path", "/old")(u)
 			}
 		}, apply, wasWritten(g.slot, false, 0), wasWritten(g.freeSlot(), true, 0))
+		story(t, g.subject, unused, g.byHand(g.freeSlot(), "local-lvm:3"), configured(params{"delete": g.freeSlot()}), planFails(mayHaveData, ` = "<its id>"`))
 		story(t, g.subject, unused, applied(g.disk+".size_gib", 4), wasWritten(g.slot, false, 1))
 		story(t, g.subject, unused, applied(g.disk+".storage", "local-zfs"), wasWritten(g.slot, false, 1))
 		story(t, g.subject, unused, func(u *user) {
@@ -85,8 +86,27 @@ func TestSharedFingerprintProvesNothing(t *testing.T) {
 		// On ZFS, two volumes of one size look alike until they are written to.
 		twins := do(stopped, entry, twin, apply, omit(g.disk))
 		story(t, g.subject, twins, apply, entry, planFails(unidentified, "looks the same"), g.attached(g.disk), apply, wasWritten(g.slot, false, 0))
-		story(t, g.subject, twins, omit(g.freeEntry()), apply, entry, planFails(mayHaveData))
-		story(t, g.subject, twins, omit(g.freeEntry()), apply, configured(params{"delete": "unused1"}), entry, planFails(mayHaveData))
+		var own, other string
+		both := do(stopped, entry, twin, apply, func(u *user) {
+			own, _, _ = strings.Cut(configInPVE(u)[g.slot], ",")
+			other, _, _ = strings.Cut(configInPVE(u)[g.freeSlot()], ",")
+		}, omit(g.disk), omit(g.freeEntry()), apply)
+		namesItsVolume := func(u *user) { planFails(unidentified, "looks the same", ` = "`+own+`"`)(u) }
+		deletesOther := func(u *user) {
+			for key, value := range configInPVE(u) {
+				if value == other {
+					configured(params{"delete": key})(u)
+				}
+			}
+		}
+		story(t, g.subject, both, entry, namesItsVolume)
+		story(t, g.subject, both, deletesOther, entry, namesItsVolume)
+		story(t, g.subject, both, entry, set(g.disk+".size_gib", 9), namesItsVolume, omit(g.disk+".size_gib"), omit(g.disk+".storage"), func(u *user) {
+			set(g.disk+"."+map[string]string{vm.resource: "attach", container.resource: "volume"}[g.resource], own)(u)
+		}, apply, isSettled, wasWritten(g.slot, false, 1))
+		third := g.slot[:len(g.slot)-1] + "5"
+		thirdEntry := strings.Replace(g.disk, g.slot, third, 1)
+		story(t, g.subject, both, set(thirdEntry, g.data), set(thirdEntry+".storage", "local-zfs"), apply, wasWritten(third, false, 2))
 		story(t, g.subject, twins, writesTo(g.slot), apply, entry, planIsSilent, apply, wasWritten(g.slot, true, 0))
 	})
 }
