@@ -175,9 +175,9 @@ func rejectOtherNetworks(c *guestplan.Change, f *guestplan.Findings) {
 			network += " without a VLAN tag"
 		}
 		f.RejectLoss(c, settings.At(c.Kind.Network.Name), fmt.Sprintf("A deleted network device would stay, and join %s: %s of %s", network, slot, c.Kind.Describe(c.State)),
-			fmt.Sprintf("It is the guest's only network device, so it would return to its inherited options. %[2]s\n\n"+
-				"To disconnect it, keep its entry and set link_down = true. To remove it, also list %[1]q in drop_inherited. "+
-				"To join that network, keep an entry without options: network = { %[1]s = {} }.", slot, strings.Join(lost[slot], " ")))
+			fmt.Sprintf("The device is inherited, and the guest keeps no other of its present network devices, so it would return to its inherited options. %[2]s\n\n"+
+				"To remove it, also if a new entry is to take its place, list %[1]q in drop_inherited. To disconnect it, keep its entry and set link_down = true. "+
+				"To join that network, keep an entry without options: %[1]s = {}.", slot, strings.Join(lost[slot], " ")))
 	}
 }
 

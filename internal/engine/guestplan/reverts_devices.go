@@ -18,8 +18,8 @@ import (
 // the provider cannot know which is meant. It removes the device, unless the guest would be useless without it.
 
 // planOmittedDevices decides which devices stay in the guest although they were removed from the Terraform
-// configuration: the boot disk, the serial port that the display uses, an inherited network device that is the guest's
-// only one, a device that a new guest gets by itself, and one that only a failed update has configured.
+// configuration: the boot disk, the serial port that the display uses, an inherited network device if no other of the
+// present ones stays, a device that a new guest gets by itself, and one that only a failed update has configured.
 func (p reverter) planOmittedDevices(ctx context.Context) {
 	nics := p.remainingNICs(ctx)
 	for _, device := range p.omitted.Devices {

@@ -176,6 +176,7 @@ var remedies = []struct {
 		delete(r.unmanaged, vmid)
 		r.inPVE("DELETE", "", nil)
 	}},
+	{regexp.MustCompile(`keep an entry without options: (net\d+)`), func(r refusal) { r.edit("network."+r.match[1], object{}) }},
 }
 
 // deleteUnused deletes the unused volumes that the first group lists.

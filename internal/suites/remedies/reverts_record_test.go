@@ -216,6 +216,11 @@ func TestADeletedDeviceJoinsNoOtherNetwork(t *testing.T) {
 	follow(t, vm, []remedy{{refusal, situation, ways}})
 	follow(t, container, []remedy{{refusal, do(clonedContainer, set("reboot", "never"), situation), ways}})
 	story(t, vm, situation, inDestroy, destroy)
+	renamed := do(vlanAware, applied("network.net0.vlan", 30), later, omit("network.net0"), set("network.net1", object{"bridge": "vmbr0", "vlan": 30}),
+		planFails(refusal, "keeps no other of its present network devices", `list "net0" in drop_inherited`),
+		set("drop_inherited", list{"net0"}), apply, isSettled, stores("net0", ""), stores("net1", ".*tag=30.*"))
+	story(t, vm, renamed)
+	story(t, container, clonedContainer, stopped, renamed)
 	for option, value := range (object{"bridge": "vmbr1", "vlan": 66, "trunks": list{"10"}, "firewall": true, "link_down": true}) {
 		story(t, vm, vlanAware, applied("network.net0."+option, value), set("network.net0", nil), plans(protocol.Refused), planSays(refusal))
 	}
