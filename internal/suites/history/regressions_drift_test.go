@@ -26,7 +26,11 @@ func TestSlotOfAVanishedMountPointIsForgotten(t *testing.T) {
 			Between: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp1"}},
 			Want:    failed + "Cannot update container: it has changed since the plan",
 		},
-		{Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve1"}}, Want: succeeded},
+		{
+			Edits:   []edit{{Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`}}, // Otherwise it stays where it was moved to.
+			Between: []act{{Do: "migrate", On: "proxmox_container.c", To: "pve1"}},
+			Want:    succeeded,
+		},
 	}})
 }
 

@@ -16,7 +16,7 @@ func besidePendingLeftover(acts ...act) history {
 				{Of: "proxmox_vm.a", Path: "disks.scsi0.ssd", Value: "true"},
 				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`},
 			},
-			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 3}}, // The first call writes the update's record.
 			Want:     failed + "Cannot update VM: volumes are left on the storage",
 		},
 		{Before: acts, Want: succeeded},
@@ -39,7 +39,7 @@ func TestPendingUnusedEntryStaysWhenItsAttachedDiskIsWritten(t *testing.T) {
 		{Edits: []edit{{Of: vm, Value: `{"name":"a","on_destroy":{"unknown_disks":"destroy"},"power":"running","reboot":"auto","template":9000}`}}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: vm, Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v3\n"}`}},
-			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 3}}, // The first call writes the update's record.
 			Want:     failed + "Cannot update VM: volumes are left on the storage",
 		},
 		{Before: []act{{Do: "attach unused", On: vm, Slot: "unused255", To: "scsi2"}}, Want: succeeded},

@@ -139,7 +139,7 @@ func TestThePlanListsTheSlotsOfDetachedDisks(t *testing.T) {
 		"removal in a reinstall":           do(withDisks, removed, again),
 		"pending removals and a stop":      do(outgoing, stopped, noRefresh),
 		"pending removals and a reboot":    do(outgoing, removed, set("reboot", "auto")),
-		"pending removals and HA's stop":   do(outgoing, set("ha.state", "stopped")),
+		"pending removals and HA's stop":   do(outgoing, set("ha.state", "stopped", "stop.force", true)),
 		"pending removals and a migration": do(outgoing, set("node", "pve2")),
 		"pending removals and a reinstall": do(outgoing, removed, again),
 		"pending removal from PVE":         do(withDisks, configured(params{"delete": "sata1"}), omit("disks.sata1"), stopped),
