@@ -3,6 +3,7 @@ package guestcheck
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
@@ -19,9 +20,10 @@ func KeepsLogins(c *guestplan.Change) bool {
 }
 
 // RejectKeyRemoval fails the plan for SSH keys that are removed from an attribute but would still log in, unless
-// on_ssh_key_removal accepts that. The argument file names the guest's authorized_keys file. What an unknown value or
-// an unknown provider block decides is left to the plan that the apply repeats.
-func RejectKeyRemoval(c *guestplan.Change, f *guestplan.Findings, at path.Path, keys []string, file string) {
+// on_ssh_key_removal accepts that. The argument file names the guest's authorized_keys file, and otherWay is ""
+// or a paragraph with a further way out. What an unknown value or an unknown provider block decides is left to the
+// plan that the apply repeats.
+func RejectKeyRemoval(c *guestplan.Change, f *guestplan.Findings, at path.Path, keys []string, file, otherWay string) {
 	configured := c.Config.Values[guestschema.OnKeyRemovalName]
 	isUndecided := settings.IsUnknown(configured) || (settings.IsNull(configured) && c.Client == nil)
 	if len(keys) == 0 || isUndecided || cmp.Or(settings.TextOf(configured), c.Defaults.OnKeyRemoval) == guestschema.OnKeyRemovalWarn {
@@ -32,5 +34,5 @@ func RejectKeyRemoval(c *guestplan.Change, f *guestplan.Findings, at path.Path, 
 			"To revoke them, delete them from %s in the guest. Then set %s = %q on the guest or in the provider's defaults, which lets the edit pass.\n\n"+
 			"A changed reinstall.trigger in the same apply revokes them, and erases the guest's system. -replace and replace_triggered_by do so too, but need that setting, "+
 			`because the provider does not see them. See "Revoke a key" in the guide "Cloud-init seeds".`,
-			losses.Bullets(keys), file, guestschema.OnKeyRemovalName, guestschema.OnKeyRemovalWarn))
+			strings.TrimRight(losses.Bullets(keys)+"\n\n"+otherWay, "\n"), file, guestschema.OnKeyRemovalName, guestschema.OnKeyRemovalWarn))
 }

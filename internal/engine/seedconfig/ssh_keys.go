@@ -22,6 +22,41 @@ func (k sshKey) String() string {
 	return strings.TrimSpace("…" + k.encoded[max(0, len(k.encoded)-shown):] + " " + k.comment)
 }
 
+func (k sshKey) line() string {
+	return strings.TrimSpace(k.optionsAndType + " " + k.encoded + " " + k.comment)
+}
+
+// With returns the login with further SSH keys, which are lines of an authorized_keys file.
+func (l Login) With(lines []string) Login {
+	l.dataKeys = slices.Concat(l.dataKeys, lines)
+	return l
+}
+
+// Split returns the lines of the known SSH keys of l, once each: those that other has too, and those that it lacks.
+func (l Login) Split(other Login) (shared, beyond []string) {
+	inOther, seen := map[string]bool{}, map[string]bool{}
+	for _, key := range other.knownKeys() {
+		inOther[key.encoded] = true
+	}
+	for _, key := range l.knownKeys() {
+		switch {
+		case seen[key.encoded]:
+		case inOther[key.encoded]:
+			shared = append(shared, key.line())
+		default:
+			beyond = append(beyond, key.line())
+		}
+		seen[key.encoded] = true
+	}
+	return shared, beyond
+}
+
+// FollowsKeys reports whether a guest with the seed applies a change of ssh_keys at its next boot.
+func (m Model) FollowsKeys() bool {
+	files, err := m.files()
+	return err == nil && seed.CanFollowKeys(files)
+}
+
 // knownKeys returns the SSH keys that are known.
 func (l Login) knownKeys() []sshKey {
 	var keys []sshKey
@@ -36,15 +71,10 @@ func (l Login) knownKeys() []sshKey {
 
 // keysBeyond names the SSH keys of l that are not among the known keys of other.
 func (l Login) keysBeyond(other Login) []string {
-	seen := map[string]bool{}
-	for _, key := range other.knownKeys() {
-		seen[key.encoded] = true
-	}
+	_, beyond := l.Split(other)
 	var names []string
-	for _, key := range l.knownKeys() {
-		if !seen[key.encoded] {
-			seen[key.encoded], names = true, append(names, key.String())
-		}
+	for _, key := range (Login{dataKeys: beyond}).knownKeys() {
+		names = append(names, key.String())
 	}
 	return names
 }

@@ -57,6 +57,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	ctmodel.PrivateInstalledKeys.Set(ctx, a.Private, ctmodel.SSHKeys(a.Plan), a.Diags)
 	if !a.Unprovisioned { // An earlier run may have renamed the volumes already.
 		a.Volumes.FollowReinstall(ctx, had)
 	}

@@ -23,6 +23,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if a.Decided.ReplacesVolumes && a.Decided.Backup == "" {
 		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
+	a.recordInstalledKeys(ctx, req.Private)
 	finished := a.Run(ctx, a.update)
 	a.Services.SyncReplicas(ctx)
 	if a.Diags.HasError() {

@@ -59,7 +59,10 @@ type seedWork struct {
 }
 
 // load takes over what earlier applies have saved about the seed.
-func (s *seedWork) load(saved vmmodel.SeedPrivate) { s.saved = saved }
+func (s *seedWork) load(ctx context.Context, saved vmmodel.SeedPrivate) {
+	saved.Unrevoked = saved.UnrevokedIn(s.State, guests.PrivateCloudInit.Get(ctx, s.Private, s.Diags))
+	s.saved = saved
+}
 
 // place uploads the planned image before the guest's configuration refers to it.
 func (s *seedWork) place(ctx context.Context, config *guestconfig.Config) (err error) {
@@ -239,6 +242,7 @@ func (s *seedWork) saveTo(ctx context.Context, state settings.Document) {
 	if !s.Plan.Values["seed"].Equal(s.State.Values["seed"]) {
 		s.saved.BuiltFor = ""
 	}
+	s.saved.Unrevoked = s.unrevokedKeys(ctx)
 	s.savePrivate(ctx)
 	if s.wanted != nil {
 		state.Values["seed"] = vmmodel.SeedValue(ctx, state, *s.wanted, s.Diags)
@@ -255,6 +259,19 @@ func (s *seedWork) saveTo(ctx context.Context, state settings.Document) {
 		}
 	}
 	state.Values["seed"] = vmmodel.SeedValue(ctx, state, planned, s.Diags)
+}
+
+// unrevokedKeys returns the SSH keys that this update and earlier ones have removed, and that the seed's next boot revokes.
+func (s *seedWork) unrevokedKeys(ctx context.Context) []string {
+	if !s.State.Exists() || s.Decided.RunsReinstall || !vmmodel.HasSeedImage(s.Plan) {
+		return nil
+	}
+	before := seedconfig.Login{Keys: s.State.Seed()["ssh_keys"]}.With(s.saved.Unrevoked)
+	_, removed := before.Split(seedconfig.Login{Keys: s.Plan.Seed()["ssh_keys"]})
+	if given, _ := vmmodel.SeedOf(ctx, s.Managed.Values["seed"], s.Diags); len(removed) == 0 || !given.FollowsKeys() {
+		return nil
+	}
+	return removed
 }
 
 // saveSwapped records the seed that a failed update has put in place of another. A revert is then a change

@@ -40,8 +40,9 @@ func readSeed(ctx context.Context, f *guests.Refresh, state settings.Document) {
 	image, err := seedconfig.Lookup(ctx, f.Client, f.Inspection.Node, volid)
 	size, ctime := int64(image.Size), int64(image.CTime)
 	saved, problem := vmmodel.PrivateSeed.Get(ctx, f.Private, f.Diags), ""
-	if builtFor := saved.WasBuiltFor(f.State, prior); builtFor != saved.BuiltFor {
-		saved.BuiltFor = builtFor
+	builtFor, unrevoked := saved.WasBuiltFor(f.State, prior), saved.UnrevokedIn(f.State, guests.PrivateCloudInit.Get(ctx, f.Private, f.Diags))
+	if builtFor != saved.BuiltFor || len(unrevoked) != len(saved.Unrevoked) {
+		saved.BuiltFor, saved.Unrevoked = builtFor, unrevoked
 		vmmodel.PrivateSeed.Set(ctx, f.Private, saved, f.Diags)
 	}
 	unmoved := saved.Node == f.Inspection.Node && saved.CTime != 0

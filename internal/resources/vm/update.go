@@ -20,7 +20,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		return
 	}
 	a := newApply(begun)
-	a.seed.load(saved)
+	a.seed.load(ctx, saved)
 	r.Data.Run().RecordApplying()
 
 	if a.Decided.RunsReinstall {

@@ -2,6 +2,7 @@ package remedies
 
 import (
 	"maps"
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -140,4 +141,37 @@ func TestRemovingAKeyFromASharedSeed(t *testing.T) {
 		do(set(onRemoval, "warn"), unknown("cdrom.ide3.volume_id"))(u)
 		u.must(u.planAfter(shared).Planning)
 	})
+}
+
+func TestRemovingASeedBeforeItHasRevokedAKey(t *testing.T) {
+	t.Parallel()
+	revoked := do(applied("seed.storage", "seeds", "seed.ssh_keys", list{ownKey, otherKey + " contractor"}), later, applied("seed.ssh_keys", list{ownKey}))
+	refused := do(omit("seed"), refusesKeyRemoval)
+	boots, stops := do(inPVE(http.MethodPost, "status/reboot", nil), later), inPVE(http.MethodPost, "status/stop", nil)
+	for name, steps := range map[string]action{
+		"rebooted":       do(revoked, refused, planSays("reboot it"), boots, apply, isSettled),
+		"accepted":       do(revoked, refused, set(onRemoval, "warn"), planSays("A removed SSH key stays valid"), apply, isSettled),
+		"destroyed":      do(revoked, refused, inDestroy, destroy),
+		"another edit":   do(revoked, applied("seed.host_name", "other"), refused),
+		"stopped since":  do(revoked, stops, refused),
+		"stopped before": do(stopped, revoked, refused),
+		"own drive":      do(revoked, set("cloud_init.ssh_keys", list{ownKey}), refused),
+		"no vendor data": do(revoked, set("seed.user_data", "#cloud-config\nvendor_data: {enabled: false}\n"), refusesKeyRemoval),
+		"key is back":    do(revoked, applied("seed.ssh_keys", list{ownKey, otherKey}), omit("seed"), apply),
+		"other change":   do(revoked, boots, applied("seed.host_name", "other"), omit("seed"), apply),
+		"booted, halted": do(set("reboot", "auto-cloud-init"), revoked, stops, omit("seed"), apply),
+		"reinstalled":    do(set("reinstall.trigger", "1"), revoked, stopped, applied("reinstall.trigger", "2"), omit("seed"), apply),
+	} {
+		t.Run(name, func(t *testing.T) { story(t, vm, steps) })
+	}
+}
+
+func TestOnlyTheKeysThatAContainerGotStillLogIn(t *testing.T) {
+	t.Parallel()
+	own, other, both := set("ssh_keys", list{ownKey}), set("ssh_keys", list{otherKey + " contractor"}), set("ssh_keys", list{ownKey, otherKey + " contractor"})
+	story(t, container, own, apply, both, apply, own, announces(), apply, isSettled)
+	story(t, container, apply, both, apply, omit("ssh_keys"), announces(), apply, isSettled)
+	story(t, container, other, apply, both, apply, own, refusesKeyRemoval)
+	story(t, container, set("reinstall.trigger", "1"), own, apply, both, apply, applied("reinstall.trigger", "2"), own, refusesKeyRemoval)
+	story(t, container, set("reinstall.trigger", "1"), both, apply, own, applied("reinstall.trigger", "2"), both, apply, own, announces())
 }

@@ -66,7 +66,7 @@ var Table = &settings.Group{
 			Name: "ssh_keys", Source: settings.Local, Absent: types.ListNull(types.StringType),
 			Form: settings.TextList{Spelling: settings.KeyList, Validators: []validator.List{listvalidator.ValueStringsAre(validators.SSHKeys()), validators.SomeSSHKey()}},
 			Doc: "Public SSH keys for root inside the container. An entry may contain several keys, one per line, with blank lines and comments. " +
-				"They are set only when the container is created or reinstalled, and cannot be read back, so removing a key fails the plan: see `on_ssh_key_removal`. " +
+				"They are set only when the container is created or reinstalled, and cannot be read back, so removing a key that was set then fails the plan: see `on_ssh_key_removal`. " +
 				"A clone cannot set them, and a container that is created from a backup needs Proxmox VE 9.3.",
 		},
 		{

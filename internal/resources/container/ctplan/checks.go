@@ -1,12 +1,18 @@
 package ctplan
 
 import (
+	"slices"
+
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 )
 
 // Checks returns the checks of a container.
-func (*containerDraft) Checks() guestplan.Checks { return checks }
+func (d *containerDraft) Checks() guestplan.Checks {
+	all := checks
+	all.Settings = append(slices.Clip(all.Settings), d.checkSSHKeys)
+	return all
+}
 
 var checks = guestplan.Checks{
 	Always: []guestplan.Check{
@@ -36,7 +42,6 @@ var checks = guestplan.Checks{
 		checkAddresses,
 		rejectCutOff,
 		checkDescription,
-		checkSSHKeys,
 		checkSetup,
 		checkScript,
 		checkPrivateScript,

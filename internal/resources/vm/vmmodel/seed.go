@@ -40,6 +40,9 @@ type SeedPrivate struct {
 	AlwaysUpdates bool `json:"current,omitempty"`
 	// FirstKeys are the [seedconfig.Former.FirstKeys].
 	FirstKeys []string `json:"first_keys,omitzero"`
+	// Unrevoked are the SSH keys that were removed from ssh_keys, until the VM is seen to have booted with that change.
+	// See [SeedPrivate.UnrevokedIn].
+	Unrevoked []string `json:"unrevoked,omitempty"`
 	// BuiltFor is the [seedconfig.Model.BuiltFor] of an image whose name does not tell its inputs. The first refresh
 	// takes it from the prior state, before that learns of changes outside Terraform.
 	BuiltFor string `json:"built_for,omitempty"`
@@ -85,7 +88,17 @@ func (n *SeedPrivate) Due() (names []string) {
 
 // IsEmpty reports whether there is nothing to save.
 func (n *SeedPrivate) IsEmpty() bool {
-	return n.Node == "" && n.CTime == 0 && !n.Given && !n.AlwaysUpdates && n.BuiltFor == "" && n.FirstKeys == nil && n.LostDigest == "" && len(n.Outdated) == 0
+	return n.Node == "" && n.CTime == 0 && !n.Given && !n.AlwaysUpdates && n.BuiltFor == "" && n.FirstKeys == nil && n.LostDigest == "" && len(n.Outdated)+len(n.Unrevoked) == 0
+}
+
+// UnrevokedIn returns the removed SSH keys that only a boot with the seed revokes. There are none once a state shows
+// the VM running with its present seed.
+func (n *SeedPrivate) UnrevokedIn(state settings.Document, pending guests.PendingCloudInit) []string {
+	isUnread := slices.Contains(state.RebootRequired(), guests.SeedKey) || pending.Keys[guests.SeedKey] != ""
+	if guests.WasSeenUp(state) && !isUnread {
+		return nil
+	}
+	return n.Unrevoked
 }
 
 // Former returns what a state and its private state tell of the seed. prior is the state's seed.

@@ -42,6 +42,7 @@ func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *gues
 	case losesSeed(c):
 		warnOfRemovedSeed(ctx, c, f)
 	}
+	v.addUnrevokedKeys(c, &boot)
 	boot.Warn(&f.Diagnostics)
 }
 

@@ -21,10 +21,14 @@ func (v *vmFacts) rejectKeyRemoval(ctx context.Context, c *guestplan.Change, f *
 	if !guestcheck.KeepsLogins(c) || hasNeverRun {
 		return
 	}
+	unrevoked, otherWay := v.seed.UnrevokedIn(c.State, c.PendingCloudInit), ""
+	if len(unrevoked) > 0 {
+		otherWay = "A key that was removed from seed.ssh_keys is revoked at the next boot with that seed. So first stop and start the VM, or reboot it in Proxmox VE, and then apply this edit."
+	}
 	for _, slot := range plannedDrives(c) {
 		if change, isPlanned := sharedSeedPlan(c, slot); isPlanned && c.Differs(cdrom) && !insertsOtherSeed(c) {
 			change.Windows = plansWindows(c)
-			guestcheck.RejectKeyRemoval(c, f, settings.At(cdrom).AtMapKey(slot), change.StayingKeys(ctx), file)
+			guestcheck.RejectKeyRemoval(c, f, settings.At(cdrom).AtMapKey(slot), change.StayingKeys(ctx), file, "")
 		}
 	}
 	hasDrive := vmmodel.DriveInState(c.State).Slot != ""
@@ -32,7 +36,11 @@ func (v *vmFacts) rejectKeyRemoval(ctx context.Context, c *guestplan.Change, f *
 	switch {
 	case !c.Differs(drive, "seed"), settings.IsUnknown(c.Plan.Values["seed"]):
 	case staysOnOwnSeed(c):
-		guestcheck.RejectKeyRemoval(c, f, boot.At, v.seedChange(ctx, c, f).StayingKeys(ctx), file)
+		change := v.seedChange(ctx, c, f)
+		guestcheck.RejectKeyRemoval(c, f, boot.At, change.StayingKeys(ctx), file, "")
+		if !change.Config.FollowsKeys() {
+			boot.Before, boot.After = boot.Before.With(unrevoked), change.Config.Login()
+		}
 	case hasDrive && settings.IsNull(settings.Field(c.State.Values[drive], "ssh_keys")):
 		// The keys are inherited, so the edit only adds keys to the Terraform configuration.
 	case vmmodel.HasSeedImage(c.Plan):
@@ -40,5 +48,15 @@ func (v *vmFacts) rejectKeyRemoval(ctx context.Context, c *guestplan.Change, f *
 	case hasDrive || !settings.IsNull(c.Config.Values[drive]):
 		v.describeOwnDrive(ctx, c, &boot)
 	}
-	guestcheck.RejectKeyRemoval(c, f, boot.At, boot.StayingKeys(), file)
+	v.addUnrevokedKeys(c, &boot)
+	guestcheck.RejectKeyRemoval(c, f, boot.At, boot.StayingKeys(), file, otherWay)
+}
+
+// addUnrevokedKeys adds the keys to a VM's former login whose revocation is dropped, because the VM loses its seed
+// before it has booted with it.
+func (v *vmFacts) addUnrevokedKeys(c *guestplan.Change, boot *seedconfig.NextBoot) {
+	isUndecided := settings.IsUnknown(c.Plan.Values["seed"]) || c.HasUnknown(vmsettings.CloudInitGroup.Name)
+	if !isUndecided && !vmmodel.HasSeedImage(c.Plan) {
+		boot.Before = boot.Before.With(v.seed.UnrevokedIn(c.State, c.PendingCloudInit))
+	}
 }
