@@ -99,7 +99,7 @@ func TestAccVM_ha(t *testing.T) {
 		acctest.EmptyPlan(t, workspace)
 
 		// HA follows power and ha.state.
-		apply(t, workspace, config("power = \"stopped\"\nha = {}\nreplication = { pve2 = {} }"))
+		apply(t, workspace, config("power = \"stopped\"\nstop = { force = true }\nha = {}\nreplication = { pve2 = {} }"))
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "stopped"})
 		acctest.EmptyPlan(t, workspace)
 		apply(t, workspace, config("ha = { state = \"started\" }\nreplication = { pve2 = {} }"))

@@ -82,7 +82,7 @@ func TestNewBridgeCutsOffAVMUntilItReadsItsNetworkConfig(t *testing.T) {
 		"network_config":    {block{"network_config": network}, block{"seed.network_config": network + "    dhcp6: true\n"}},
 		"network_config_wo": {block{"network_config_wo": network, "network_config_wo_version": 1}, block{"seed.network_config_wo_version": 2}},
 	} {
-		base := seeded(test.seed, block{"power": nil})
+		base := seeded(test.seed, block{"power": nil, "reboot": "never"})
 		newCheckedVM(t, base).checkEdits(t, base.With(t, "network.net0.bridge", "vmbr1"), []checkedEdit{
 			{name: name + " changes", edit: test.edit, warns: cutOff},
 			{name: name + " stays", warns: "interrupts its traffic for a moment", omits: cutOff},

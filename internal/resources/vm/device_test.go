@@ -49,7 +49,7 @@ func (d *device) apply(t *testing.T, config block) {
 		d.Refresh(t)
 	}
 	waits := func(said *tfprotov6.Diagnostic) bool {
-		return said.Summary == "Changes are pending until the VM is rebooted" || strings.HasSuffix(said.Summary, "new SSH host keys") ||
+		return strings.Contains(said.Summary, " pending until ") || strings.HasSuffix(said.Summary, "new SSH host keys") ||
 			strings.HasSuffix(said.Summary, "stays in the guest") || strings.HasSuffix(said.Summary, "stays valid in the guest") ||
 			strings.HasSuffix(said.Summary, "blocks the guest's destroy") || strings.HasPrefix(said.Summary, deletesVolumes) ||
 			strings.HasPrefix(said.Summary, "A removed attribute keeps") || strings.HasPrefix(said.Summary, "Removed settings change the boot hardware") || strings.HasSuffix(said.Summary, "has a disk unplugged by this apply") ||

@@ -86,6 +86,7 @@ func TestForeignVolumeIsRejectedBeforeTheCall(t *testing.T) {
 func TestForeignVolumeSurvivesDestroyAndRemoval(t *testing.T) {
 	t.Parallel()
 	d, volid := withForeignDisk(t, "dir")
+	d.apply(t, config(block{"disks": block{"scsi1": block{"attach": volid}}}))
 	d.apply(t, config(block{"disks": block{"scsi1": block{"on_removal": "destroy"}}}))
 	d.apply(t, config(nil))
 	d.has(t, map[string]string{"scsi1": "", "unused0": ""})
@@ -192,7 +193,7 @@ func TestForeignBootDiskStaysWithoutItsEntry(t *testing.T) {
 	t.Parallel()
 	d, volid := withForeignDisk(t, "dir")
 	base := config(block{"boot_order": []any{"scsi1"}})
-	mustRun(t, d.Resource, base.With(t, "disks.scsi1.backup", false))
+	mustRun(t, d.Resource, base.With(t, "disks.scsi1.attach", volid).With(t, "disks.scsi1.backup", false))
 	d.run(t, protocol.Step{Config: base})
 	if got := volumeIn(d.real(t)["scsi1"]); got != volid {
 		t.Errorf("scsi1 has %q, want %s", got, volid)

@@ -17,7 +17,7 @@ func TestHAAndReplication(t *testing.T) {
 		protocol.OnFakeClock(t, func(t *testing.T) {
 			d := newDevice(t, version)
 			with := func(ha, replication any) block {
-				return config(block{"node": "pve1", "storage": "local-zfs", "power": nil, "ha": ha, "replication": replication})
+				return config(block{"node": "pve1", "storage": "local-zfs", "power": nil, "stop": block{"force": true}, "ha": ha, "replication": replication})
 			}
 			d.converge(t, with(block{"max_restart": 3}, block{"pve2": block{"schedule": "*/5"}}))
 			d.lab.NextRun(t)

@@ -86,6 +86,8 @@ func TestLUNThatWasAttachedByHand(t *testing.T) {
 	described := func(size int, storage, trigger string) block {
 		return onLUN(block{"lun": nil, "size_gib": size, "storage": storage}, block{"reinstall": block{"trigger": trigger}})
 	}
+	d.wantPlanError(t, described(1, "san", "a"), "Cannot add scsi1", "only lun = ")
+	d.settleWithLUN(t, protocol.Step{Config: onLUN(nil, block{"reinstall": block{"trigger": "a"}})}, firstLUN)
 	d.settleWithLUN(t, protocol.Step{Config: described(1, "san", "a")}, firstLUN)
 	d.wantPlanError(t, described(2, "san", "a"), "Cannot grow", "iSCSI LUN")
 	d.wantPlanError(t, described(1, "local-lvm", "a"), "Cannot move", "iSCSI LUN")

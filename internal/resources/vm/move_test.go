@@ -30,6 +30,8 @@ func TestSeedMovesWithVM(t *testing.T) {
 	}
 	d.wantPlanError(t, at("pve2"), "Cannot migrate the VM from pve1 to pve2", "seeds:iso/other.iso, which have to be ejected first")
 	protocol.Must(t, d.lab.Hand.Configure(t.Context(), 20000, byhand.Params{"revert": "ide3"}))
+	d.lab.NextRun(t)
+	d.Refresh(t)
 
 	plan, diagnostics := d.Plan(t, at("pve2"))
 	if plan == nil || len(diagnostics) != 0 {

@@ -293,7 +293,7 @@ func TestSeedForAnotherMACAddressWaitsForABoot(t *testing.T) {
 	d := newDevice(t, "9.2")
 	withMAC := func(mac string) block {
 		interfaces := block{"net1": block{"ipv4": block{"method": "dhcp"}}}
-		return seeded(block{"interfaces": interfaces}, block{"power": "running", "network": block{"net1": block{"bridge": "vmbr0", "mac_address": mac}}})
+		return seeded(block{"interfaces": interfaces}, block{"power": "running", "reboot": "never", "network": block{"net1": block{"bridge": "vmbr0", "mac_address": mac}}})
 	}
 	mustRun(t, d.Resource, withMAC("BC:24:11:00:00:01"))
 	mustRun(t, d.Resource, withMAC("BC:24:11:00:00:02")).Planning.WantContains(t, "pending until the VM is rebooted", "seed")

@@ -90,6 +90,8 @@ func TestAttachSwapAndDetachOnARunningVM(t *testing.T) {
 		wantEmpty(t, lab, vm, config)
 	}
 	do(t, lab, "PUT", "/nodes/pve1/qemu/20002/config", "scsi1", fmt.Sprint(other.State["volume_id"]))
+	vm.Run(t, protocol.Step{Config: vmWith(first, nil)}).Planning.Errors().Single(t, "Cannot add scsi1", "remove that volume from the guest first")
+	do(t, lab, "PUT", "/nodes/pve1/qemu/20002/config", "delete", "scsi1")
 	apply(t, lab, vm, vmWith(first, nil))
 	if real := configOf(t, lab, 20002); !strings.HasPrefix(real["scsi1"], first+",") || real["unused0"] != "" || lab.Contents(20000)["scsi0"] == "" || lab.Contents(20001)["scsi0"] == "" {
 		t.Errorf("the VM has %v, want the first volume in scsi1, no unused disk, and both volumes intact", real)

@@ -60,7 +60,7 @@ func TestApplyEndsWhenHAHasFinished(t *testing.T) {
 		config["node"] = "pve2"
 		c.apply(guest, config)
 		c.wantHAAtRest("started", "pve3")
-		c.apply(guest, with(config, o{"power": "stopped"}))
+		c.apply(guest, with(config, o{"power": "stopped", "stop": o{"force": true}}))
 		c.wantHAAtRest("stopped", "pve2")
 	})
 }
@@ -68,7 +68,7 @@ func TestApplyEndsWhenHAHasFinished(t *testing.T) {
 func TestFailedTaskOfHAIsQuoted(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
-		config = with(config, o{"ha": o{}, "replication": nil, "allowed_nodes": []any{"pve1", "pve2", "pve3"}})
+		config = with(config, o{"ha": o{}, "stop": o{"force": true}, "replication": nil, "allowed_nodes": []any{"pve1", "pve2", "pve3"}})
 		c.apply(guest, config)
 		time.Sleep(time.Minute)
 		for _, each := range []struct {

@@ -82,7 +82,7 @@ func (r *run) checkEffects(s said, g *guest) {
 		want(slices.Contains(strings.Split(g.config["tags"], ";"), fmt.Sprint(tag)), "tags")
 	}
 	want(strings.HasPrefix(g.config["description"], text(s.block, "description")), "description")
-	want(g.node == s.block["node"], "node")
+	want(g.node == s.block["node"] || s.Planning.Contains("A container that was moved is not migrated back"), "node")
 	want(!s.changes("power") || g.running == (s.block["power"] == "running"), "power")
 	onlyFinishes := s.Before["provisioned"] == false && s.Planning.Contains("is not reinstalled by this apply")
 	if before := r.before.guestOf(s.Before); before != nil && s.reinstalls() && !s.restores() && !onlyFinishes && !s.isMidReinstall && len(s.inForce) == 1 {

@@ -57,7 +57,7 @@ var scenarios = []scenario{
 	{name: "shutdown", steps: []gueststate.Operation{gueststate.Shutdown}, change: changes(o{"power": "stopped"}), isDone: isDown, stops: true},
 	{name: "start", before: o{"power": "stopped"}, steps: []gueststate.Operation{gueststate.Start}, change: changes(o{"power": "running"}), isDone: (*world).isUp},
 	{
-		name: "HA stop", before: o{"power": nil}, steps: []gueststate.Operation{gueststate.StopByHA}, change: changes(o{"ha": o{"state": "stopped"}}),
+		name: "HA stop", before: o{"power": nil, "stop": o{"force": true}}, steps: []gueststate.Operation{gueststate.StopByHA}, change: changes(o{"ha": o{"state": "stopped"}}),
 		isDone: isDown, stops: true,
 	},
 	{name: "fence", steps: []gueststate.Operation{gueststate.Fence}, act: fence, isDone: isDown, stops: true},
@@ -156,7 +156,7 @@ func TestEveryOperationInEveryState(t *testing.T) {
 		t.Run(fmt.Sprintf("%s/%s/%s/late=%t", each.kind, each.situation.name, each.name, each.isLate), func(t *testing.T) {
 			t.Parallel()
 			more := o{}
-			if source := each.row.Source; source != gueststate.Lock && source != gueststate.QEMU || each.name == "HA stop" {
+			if each.isInHA() {
 				more["ha"] = o{}
 			}
 			if each.name == "rollback" || strings.HasPrefix(each.situation.name, "snapshot") {
@@ -203,11 +203,17 @@ func (tr trial) withScenarios(all bool) (trials []trial) {
 	return trials
 }
 
+func (tr trial) isInHA() bool {
+	return (tr.row.Source != gueststate.Lock && tr.row.Source != gueststate.QEMU) || tr.name == "HA stop"
+}
+
 func (tr trial) isPossible() bool {
 	needsRunning := tr.row.Source == gueststate.QEMU || slices.Contains([]string{gueststate.Hibernated, "started", "request_stop", "error", "migrate"}, tr.value)
 	switch {
 	case tr.name == "start":
 		return !needsRunning
+	case tr.name == "shutdown" && tr.kind == vm && tr.isInHA():
+		return false // HA forces every shutdown of a VM.
 	case tr.name == "HA stop":
 		return tr.value != gueststate.Hibernated && tr.row.Source != gueststate.QEMU
 	case tr.name == "reboot action" && tr.situation.stops, tr.name == "reboot action" && tr.value == "migrate" && tr.kind == container:
