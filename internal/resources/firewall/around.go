@@ -73,18 +73,22 @@ const (
 	orDeleteAll  = `To delete all rules that are not configured, set ownership = "exclusive".`
 )
 
-// rejectDoubt fails a plan that has to correct a rule, if several may be its edit.
+// rejectDoubt fails a plan that has to write a rule, while one of the list may be an edit or somebody else's.
 func (d *draft) rejectDoubt(found attribution) {
-	want := positions(d.wanted.unmarkedRules())
+	rules := d.wanted.unmarkedRules()
+	want, has := positions(rules), positions(found.list)
+	isMissing := func(rule proxmox.FirewallRule) bool { _, exists := has[rule]; return !exists }
+	if !slices.ContainsFunc(rules, isMissing) {
+		return
+	}
 	for at, each := range found.origins {
-		_, isWanted := want[each.applied]
-		if _, isAdopted := want[found.list[at]]; each.kind != doubtful || !isWanted || isAdopted {
+		if _, isAdopted := want[found.list[at]]; each.kind != doubtful || isAdopted {
 			continue
 		}
-		d.diags.AddAttributeError(path.Root("rules"), "Cannot tell which firewall rule was edited",
-			fmt.Sprintf("The firewall of %s lacks the rule `%s`, and each of these may be its edit or somebody else's rule: %s. ",
+		d.diags.AddAttributeError(path.Root("rules"), "Cannot tell whether a firewall rule was edited",
+			fmt.Sprintf("The firewall of %s lacks the rule `%s`. What is in its place may be its edit or somebody else's rule: %s. ",
 				d.before.ID.ValueString(), summaryOf(each.applied), quoteRules(found.rulesOf(doubtful)))+
-				"Undo the edit in Proxmox VE, or add these rules to rules. "+orDeleteAll)
+				"If it is an edit, undo or delete it in Proxmox VE. If it should stay, add it to rules, or create the missing rule again in Proxmox VE. "+orDeleteAll)
 		return
 	}
 }
@@ -94,18 +98,27 @@ func (c *check) order() {
 	if c.sharedRules == nil || !c.want.managed || hasUnknown(c.planned.Rules) {
 		return
 	}
+	if detail := unclearOrder(c.scope, c.sharedRules, c.state.ruleset().rules, c.want.rules); detail != "" {
+		c.diags.AddAttributeError(path.Root("rules"), orderSummary, detail)
+	}
+}
+
+// unclearOrder returns the detail of the error about an ambiguous order, or "".
+func unclearOrder(scope proxmox.FirewallScope, list, was, want []proxmox.FirewallRule) string {
 	for _, o := range writeModes {
-		o.Owned = ownedByContent(c.sharedRules, c.state.ruleset().rules, c.want.rules)
-		own, other, found := plan.Ambiguity(c.sharedRules, c.want.rules, o)
+		o.Owned = ownedByContent(list, was, want)
+		own, other, found := plan.Ambiguity(list, want, o)
 		if !found {
 			continue
 		}
-		c.diags.AddAttributeError(path.Root("rules"), orderSummary,
-			fmt.Sprintf("The firewall of %s has the rule `%s`, which is not in the configuration. It may match the same traffic as `%s`, and nothing "+
-				"specifies which comes first. Add it to rules at its place, or move it above or below all configured rules in Proxmox VE. ",
-				c.scope, summaryOf(other), summaryOf(own))+orDeleteAll)
-		return
+		way := "move it above or below all configured rules in Proxmox VE"
+		if !slices.Contains(o.Owned, true) {
+			way = `set ownership = "tagged" and a tag, which puts the configured rules first`
+		}
+		return fmt.Sprintf("The firewall of %s has the rule `%s`, which is not in the configuration. It may match the same traffic as `%s`, and nothing "+
+			"specifies which comes first. Add it to rules at its place, or %s. ", scope, summaryOf(other), summaryOf(own), way) + orDeleteAll
 	}
+	return ""
 }
 
 func quoteRules(rules []proxmox.FirewallRule) string {
@@ -116,10 +129,10 @@ func quoteRules(rules []proxmox.FirewallRule) string {
 	return strings.Join(quoted, ", ")
 }
 
-// spareUnproven keeps a destroy from deleting the rules that only may be edits of the resource's.
+// spareUnproven keeps a destroy from deleting the rules that are not as the resource has applied them.
 func (j *job) spareUnproven() {
 	found := j.shared.attribution()
-	spared := found.rulesOf(likelyOurs, doubtful)
+	spared := found.rulesOf(edited, doubtful)
 	if len(spared) == 0 || !j.isAround {
 		return
 	}
@@ -129,8 +142,8 @@ func (j *job) spareUnproven() {
 			"Delete them in Proxmox VE if nobody needs them.", j.scope, quoteRules(spared)))
 }
 
-// predecessor is the list of a resource that this run has destroyed. Its replacement finds the rules of others, and
-// puts its own between them as they were.
+// predecessor is the list of a resource that this run has destroyed, or whose rules were deleted. The next write finds
+// the rules of others, and puts its own between them as they were.
 type predecessor struct{ list, own []proxmox.FirewallRule }
 
 // predecessors is keyed by scope.

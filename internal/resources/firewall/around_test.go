@@ -15,7 +15,7 @@ import (
 const (
 	ofNode      = "/nodes/pve3/firewall"
 	isAmbiguous = "The order of the firewall's rules is ambiguous"
-	isDoubtful  = "Cannot tell which firewall rule was edited"
+	isDoubtful  = "Cannot tell whether a firewall rule was edited"
 )
 
 // ruleOf returns the TCP rule of a text such as "DROP 22 10.0.0.0/8", whose source is optional.
@@ -110,8 +110,12 @@ func TestOwnRulesAreManagedAroundOthers(t *testing.T) {
 			byHand: func(o operator) { o.edit(2, byhand.Params{"dport": "80"}); o.add(0, ban) },
 			want:   []string{ban, block, ssh, web}, left: []string{ban},
 		},
-		"deleted where a rule was added": {
-			byHand: func(o operator) { o.remove(0); o.add(0, added) },
+		"deleted while a rule was added": {
+			byHand: func(o operator) { o.remove(1); o.add(0, added) },
+			want:   []string{added, block, ssh, web}, left: []string{added},
+		},
+		"the first one opened wide": {
+			byHand: func(o operator) { o.edit(0, byhand.Params{"dport": "1:1000"}); o.add(0, added) },
 			want:   []string{added, block, ssh, web}, left: []string{added},
 		},
 		"reordered": {
@@ -157,7 +161,7 @@ func TestKnownRuleOfOthersIsNeverAnEdit(t *testing.T) {
 	wantEmpty(t, o.lab, wall, nodeWith("ACCEPT 9633"))
 	o.remove(1)
 	settle(t, wall, nodeWith("ACCEPT 9633"))
-	o.want("ACCEPT 9633", "ACCEPT 22")
+	o.want("ACCEPT 22", "ACCEPT 9633")
 }
 
 func TestAmbiguousOrderFailsOnlyAWrite(t *testing.T) {
@@ -231,15 +235,87 @@ func TestDoubtfulEdit(t *testing.T) {
 	}
 }
 
-func TestDestroyDeletesAnEditOnlyIfItHasTheSameService(t *testing.T) {
+func TestDestroySparesWhatIsNotAsApplied(t *testing.T) {
 	t.Parallel()
-	o, wall := withOperator(t, "ACCEPT 9633", "DROP 25")
+	o, wall := withOperator(t, "ACCEPT 9633", "ACCEPT 80", "DROP 25")
 	o.remove(0)
 	o.add(0, "ACCEPT 22,8006")
-	o.edit(1, byhand.Params{"source": "10.0.0.0/8"})
+	o.edit(2, byhand.Params{"source": "10.0.0.0/8"})
 	wall.Refresh(t)
-	wall.Run(t, protocol.Step{}).Diagnostics().Single(t, "stay in effect", "22,8006")
-	o.want("ACCEPT 22,8006")
+	wall.Run(t, protocol.Step{}).Diagnostics().Single(t, "stay in effect", "22,8006", "10.0.0.0/8")
+	o.want("ACCEPT 22,8006", "DROP 25 10.0.0.0/8")
+}
+
+func TestOnlyRuleOpenedWideIsDrift(t *testing.T) {
+	t.Parallel()
+	const ssh = "ACCEPT 22 10.0.9.0/24"
+	o, wall := withOperator(t, ssh)
+	o.edit(0, byhand.Params{"dport": "1:65535", "delete": "source"})
+	settle(t, wall, nodeWith(ssh))
+	o.want(ssh)
+}
+
+func TestRuleOnTopInThePlaceOfADeletedOne(t *testing.T) {
+	t.Parallel()
+	const ssh, vendor = "ACCEPT 22 10.0.9.0/24", "ACCEPT 22 192.168.50.0/24"
+	for way, follow := range map[string]func(operator, *protocol.Resource){
+		"create the missing rule": func(o operator, wall *protocol.Resource) {
+			o.add(0, ssh)
+			wantEmpty(o.t, o.lab, wall, nodeWith(ssh))
+			settle(o.t, wall, nil)
+			o.want(vendor)
+		},
+		"delete it": func(o operator, wall *protocol.Resource) {
+			o.remove(0)
+			settle(o.t, wall, nodeWith(ssh))
+			o.want(ssh)
+		},
+		"configure it": func(o operator, wall *protocol.Resource) {
+			settle(o.t, wall, nodeWith(vendor, ssh))
+			o.want(vendor, ssh)
+		},
+		"destroy": func(o operator, wall *protocol.Resource) {
+			wall.Apply(o.t, nil).Warnings().Single(o.t, "stay in effect", "192.168.50.0/24")
+			o.want(vendor)
+		},
+	} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+			o, wall := withOperator(t, ssh)
+			o.remove(0)
+			o.add(0, vendor)
+			wall.Refresh(t)
+			wantRefused(t, o.lab, wall, nodeWith(ssh), isDoubtful, "192.168.50.0/24")
+			wantRefused(t, o.lab, wall, nodeWith("ACCEPT 22 10.0.8.0/24"), isDoubtful)
+			follow(o, wall)
+		})
+	}
+}
+
+func TestDeletedRulesReturnToTheirKnownPlaces(t *testing.T) {
+	t.Parallel()
+	const ssh, ban = "ACCEPT 22 10.0.9.0/24", "DROP 22 10.0.9.66"
+	o, wall := withOperator(t, ssh)
+	o.add(0, ban)
+	wall.Refresh(t)
+	o.remove(1)
+	wall.Refresh(t)
+	settle(t, wall, nodeWith(ssh))
+	o.want(ban, ssh)
+}
+
+func TestCreationGoesAroundOtherRules(t *testing.T) {
+	t.Parallel()
+	const ssh, ban = "ACCEPT 22 10.0.9.0/24", "DROP 22 10.7.7.7"
+	o, wall := withOperator(t, ssh)
+	o.add(0, ban)
+	settle(t, wall, nil)
+	o.lab.Restart(t)
+	wantRefused(t, o.lab, wall, nodeWith("ACCEPT 22"), isAmbiguous, `ownership = "tagged"`)
+	settle(t, wall, nodeWith(ssh))
+	o.want(ssh, ban)
+	settle(t, wall, nil)
+	o.want(ban)
 }
 
 func TestChangesAfterThePlanOfASharedList(t *testing.T) {

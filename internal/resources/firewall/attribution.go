@@ -1,10 +1,10 @@
 package firewall
 
 import (
-	"cmp"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
 // PVE's rules have no identity. So the resource finds its own by their content, and one that was edited by its place
@@ -15,12 +15,11 @@ type originKind int
 
 const (
 	theirs originKind = iota
-	// ours is an applied rule, or an edit that still concerns its service.
+	// ours is a rule as it was applied, or disabled.
 	ours
-	// likelyOurs is in the place of an applied rule, but concerns another service. An update reverts it, and a
-	// destroy leaves it.
-	likelyOurs
-	// doubtful is one of several rules that may be the edit of an applied rule.
+	// edited is the edit of an applied rule. An update reverts it, and a destroy leaves it.
+	edited
+	// doubtful is in the place of a missing rule, and may be its edit or somebody's new rule.
 	doubtful
 )
 
@@ -29,14 +28,14 @@ type origin struct {
 	kind originKind
 	// applied is the rule that this one is, or may be, a form of.
 	applied proxmox.FirewallRule
-	// isRival is set for all but one of the doubtful rules of an applied rule.
-	isRival bool
 }
 
 // attribution is a list of rules with the origin of each.
 type attribution struct {
 	list    []proxmox.FirewallRule
 	origins []origin
+	// applied are the applied rules that the list has or may have in some form.
+	applied []proxmox.FirewallRule
 }
 
 // rulesOf returns the rules of some kinds, in their order.
@@ -50,7 +49,7 @@ func (a attribution) rulesOf(kinds ...originKind) (rules []proxmox.FirewallRule)
 }
 
 // own returns the rules that the resource manages.
-func (a attribution) own() []proxmox.FirewallRule { return a.rulesOf(ours, likelyOurs) }
+func (a attribution) own() []proxmox.FirewallRule { return a.rulesOf(ours, edited) }
 
 // attribute finds the applied rules in a list. A rule in others is never treated as an edit.
 func attribute(list, applied, others []proxmox.FirewallRule) attribution {
@@ -60,36 +59,38 @@ func attribute(list, applied, others []proxmox.FirewallRule) attribution {
 	intact := slices.Clone(m.places)
 	m.exclude(others)
 	m.matchAnywhere(withoutRemarks)
-	a := attribution{list, make([]origin, len(list))}
-	for i, at := range m.places {
-		if at != nowhere {
-			a.origins[at] = origin{kind: ours, applied: applied[i]}
-		}
+	gaps := m.gaps(intact)
+	for _, g := range gaps {
+		m.matchRecognized(g)
+		m.matchByPlace(g)
 	}
-	a.addEdits(m, m.possibleEdits(intact))
-	return a
-}
-
-// addEdits gives each missing rule the most similar of its possible edits, unless another one is left that is as similar.
-func (a attribution) addEdits(m *matching, edits []possibleEdit) {
-	distances := map[int]int{}
-	for _, edit := range edits {
-		if m.places[edit.of] != nowhere || m.isTaken[edit.at] {
+	a := attribution{list: list, origins: make([]origin, len(list))}
+	isInDoubt := make([]bool, len(applied))
+	for _, g := range gaps {
+		missing, strangers := m.unmatched(g)
+		if len(missing) == 0 || len(strangers) == 0 {
 			continue
 		}
-		m.match(edit.of, edit.at)
-		distances[edit.of] = edit.distance
-		a.origins[edit.at] = origin{kind: likelyOurs, applied: m.sought[edit.of]}
-		if was, now := m.sought[edit.of], a.list[edit.at]; serviceOf(was) == serviceOf(now) || sharesComment(was, now) {
-			a.origins[edit.at].kind = ours
+		for _, i := range missing {
+			isInDoubt[i] = true
+		}
+		for _, at := range strangers {
+			a.origins[at] = origin{doubtful, applied[missing[0]]}
 		}
 	}
-	for _, edit := range edits {
-		if !m.isTaken[edit.at] && edit.distance <= distances[edit.of] {
-			a.origins[m.places[edit.of]].kind = doubtful
-			a.origins[edit.at] = origin{kind: doubtful, applied: m.sought[edit.of], isRival: true}
+	for i, rule := range applied {
+		switch at := m.places[i]; {
+		case at == nowhere && !isInDoubt[i]:
+			continue
+		case at == nowhere:
+		case list[at] == rule || list[at] == switchedOff(rule):
+			a.origins[at] = origin{ours, rule}
+		default:
+			a.origins[at] = origin{edited, rule}
 		}
+		a.applied = append(a.applied, rule)
 	}
+	return a
 }
 
 // nowhere is the place of a rule that was not found.
@@ -168,12 +169,60 @@ func (m *matching) exclude(rules []proxmox.FirewallRule) {
 	}
 }
 
-// possibleEdit is a rule of the list that may be an edit of a sought one.
-type possibleEdit struct{ of, at, distance int }
+// gap is a place where sought rules are missing.
+type gap struct {
+	// below is the position of the intact rule above it.
+	below int
+	// missing are indexes of sought rules, and strangers are the positions of the unknown rules in their place.
+	missing, strangers []int
+}
 
-// possibleEdits returns the free rules that resemble a missing one and have one of its intact neighbors, the most
-// similar first. The argument intact has the places of the sought rules that are unchanged.
-func (m *matching) possibleEdits(intact []int) (edits []possibleEdit) {
+// unmatched returns the rules of a gap that have no match yet.
+func (m *matching) unmatched(g *gap) (missing, strangers []int) {
+	return slices.DeleteFunc(slices.Clone(g.missing), func(i int) bool { return m.places[i] != nowhere }),
+		slices.DeleteFunc(slices.Clone(g.strangers), func(at int) bool { return m.isTaken[at] })
+}
+
+// matchRecognized matches a missing rule with the only stranger that has its comment, or else with the only one that
+// resembles it, if that still matches all its traffic.
+func (m *matching) matchRecognized(g *gap) {
+	for _, i := range g.missing {
+		var named, similar []int
+		was := m.sought[i]
+		for _, at := range g.strangers {
+			switch now := m.list[at]; {
+			case m.isTaken[at]:
+			case was.Comment != "" && was.Comment == now.Comment:
+				named = append(named, at)
+			case serviceOf(was) == serviceOf(now) || plan.Widens(was, now):
+				similar = append(similar, at)
+			}
+		}
+		switch {
+		case len(named) == 1:
+			m.match(i, named[0])
+		case len(named) == 0 && len(similar) == 1 && m.list[similar[0]].Comment == was.Comment && plan.Widens(was, m.list[similar[0]]):
+			m.match(i, similar[0])
+		}
+	}
+}
+
+// matchByPlace matches the strangers that fill a gap exactly and have no comments of their own. The top of the list
+// proves nothing, because PVE adds a rule there.
+func (m *matching) matchByPlace(g *gap) {
+	missing, strangers := m.unmatched(g)
+	hasSameComment := func(i, at int) bool { return m.sought[i].Comment == m.list[at].Comment && at <= g.below+len(g.missing) }
+	if g.below == nowhere || !slices.EqualFunc(missing, strangers, hasSameComment) {
+		return
+	}
+	for n, i := range missing {
+		m.match(i, strangers[n])
+	}
+}
+
+// gaps returns the missing rules with the free ones that share an intact neighbor with them. The argument intact has
+// the places of the sought rules that are unchanged.
+func (m *matching) gaps(intact []int) (gaps []*gap) {
 	isIntact := make([]bool, len(m.list))
 	for _, at := range intact {
 		if at != nowhere {
@@ -190,18 +239,17 @@ func (m *matching) possibleEdits(intact []int) (edits []possibleEdit) {
 		if m.places[i] != nowhere {
 			continue
 		}
-		limit := maxDistance
-		if beside.previous == nowhere {
-			limit = maxDistanceOnTop
-		}
-		for _, at := range slices.Concat(below[beside.previous], above[beside.next]) {
-			if d := distance(m.sought[i], m.list[at]); d <= limit {
-				edits = append(edits, possibleEdit{i, at, d})
+		if len(gaps) == 0 || gaps[len(gaps)-1].below != beside.previous {
+			g := &gap{below: beside.previous, strangers: below[beside.previous]}
+			if len(g.strangers) == 0 { // The rule above was moved.
+				g.below, g.strangers = nowhere, above[beside.next]
 			}
+			gaps = append(gaps, g)
 		}
+		last := gaps[len(gaps)-1]
+		last.missing = append(last.missing, i)
 	}
-	slices.SortStableFunc(edits, func(a, b possibleEdit) int { return cmp.Compare(a.distance, b.distance) })
-	return edits
+	return gaps
 }
 
 // neighborhood has the places of the nearest intact rules.
@@ -222,40 +270,6 @@ func neighbors(length int, placeOf func(int) (place int, isIntact bool)) []neigh
 	}
 	return all
 }
-
-// What a difference adds to the distance between two rules.
-const (
-	otherService = 6
-	otherField   = 4
-	otherComment = 3
-
-	// maxDistance allows for the service and one more field.
-	maxDistance = otherService + otherField
-	// maxDistanceOnTop is lower, because that is where PVE adds a rule.
-	maxDistanceOnTop = 2 * otherField
-)
-
-// distance measures how unlike two rules are. A comment that they share halves it.
-func distance(a, b proxmox.FirewallRule) int {
-	sum := 0
-	for _, same := range []bool{a.Type == b.Type, a.Action == b.Action, a.Source == b.Source, a.Destination == b.Destination, a.Interface == b.Interface} {
-		if !same {
-			sum += otherField
-		}
-	}
-	if serviceOf(a) != serviceOf(b) {
-		sum += otherService
-	}
-	if a.Comment != b.Comment {
-		sum += otherComment
-	}
-	if sharesComment(a, b) {
-		sum /= 2
-	}
-	return sum
-}
-
-func sharesComment(a, b proxmox.FirewallRule) bool { return a.Comment != "" && a.Comment == b.Comment }
 
 // serviceOf returns the fields of a rule that select a kind of traffic. For a security group, that is its name.
 func serviceOf(r proxmox.FirewallRule) proxmox.FirewallRule {

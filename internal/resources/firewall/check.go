@@ -55,13 +55,13 @@ func (c *check) run(ctx context.Context, data *tfbase.ProviderData, creates bool
 	if data.Command.Destroys { // The CLI discards this plan, and an error would block the destroy.
 		return
 	}
+	c.takeover(ctx)
 	c.order()
 	c.lockout(ctx, runfacts.Of[plannedDefinitions](data.Facts), creates)
 	c.nodeLockout(ctx, runfacts.Of[plannedDefinitions](data.Facts))
 	c.forwardInterfaces(ctx)
 	c.logRateLimit(ctx)
 	c.betweenNodes(ctx, creates)
-	c.takeover(ctx)
 	if creates {
 		c.secondOwner(ctx)
 	}

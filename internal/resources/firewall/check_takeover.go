@@ -50,11 +50,27 @@ func (c *check) takeover(ctx context.Context) {
 	}
 	lost := t.lost(parts, has)
 	c.findsOwnRules = len(has.rules) > 0 && !hasUnknown(c.planned.Rules) && !slices.ContainsFunc(lost, entry.isRule)
+	if c.planned.Ownership.ValueString() != ownsAll && t.joins(ctx, parts, lost) {
+		c.join(ctx, t, has.rules)
+		lost = slices.DeleteFunc(lost, entry.isRule)
+	}
 	switch {
 	case !t.isAllowed(ctx, parts, lost):
 		c.diags.AddError(takeoverSummary, t.refusal(lost))
 	case len(lost) > 0:
 		c.diags.AddWarning("Existing firewall entries are deleted by this apply", t.describe(lost)+" To keep one, add it to the configuration.")
+	}
+}
+
+// join checks a list with the rules of others that the resource begins to write. The plan of a tainted resource lacks
+// its state, and cannot tell its old rules from those, so the apply decides.
+func (c *check) join(ctx context.Context, t takeover, list []proxmox.FirewallRule) {
+	if c.state.ID.IsNull() && handover.PlanOf(ctx).InState(thingOf(c.scope.String())) {
+		return
+	}
+	c.sharedRules = selected(list, ownedByContent(list, t.state.ruleset().rules, nil), false)
+	if detail := t.twinRefusal(c.sharedRules); detail != "" {
+		c.diags.AddError(twinSummary, detail)
 	}
 }
 

@@ -23,7 +23,8 @@ type job struct {
 	own   marker
 	// isAround is set if the job has no marker, and leaves the rules alone that are in neither want nor was.
 	isAround bool
-	// predecessor is set for a create that replaces a resource which has shared its list.
+	// predecessor is set for a create that replaces a resource which has shared its list, and for an update
+	// that restores all rules of such a list.
 	predecessor *predecessor
 	// want is the desired state and was the previous one. Anything that is only in was is removed.
 	want, was ruleset
@@ -133,6 +134,9 @@ func (j *job) attempt(ctx context.Context) error {
 		return err
 	}
 	if j.before == nil {
+		if err := j.joinList(ctx); err != nil {
+			return err
+		}
 		j.before = j.snapshot()
 	}
 	if err := sequence(ctx, j.recordPredecessor, j.keepUnplanned, j.checkTakeover, j.checkLateEntries, j.checkNames, j.ensureGroup); err != nil {

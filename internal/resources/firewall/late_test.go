@@ -119,7 +119,7 @@ func TestTakingOverTheRulesNamesThoseAddedAfterThePlan(t *testing.T) {
 			saved := wall.Save(t, protocol.Step{Config: of(20000, object{"rules": []any{port("443", nil)}})})
 			byHand(t, lab.Hand, http.MethodPost, at(20000)+"/rules", byhand.Params{"type": "in", "action": "DROP", "enable": 1, "source": "10.0.0.8"})
 			lab.NextRun(t)
-			saved.Apply(t).Errors().Single(t, wouldDelete, "in DROP from 10.0.0.8")
+			saved.Apply(t).Errors().Single(t, isAmbiguous, "in DROP from 10.0.0.8")
 		})
 	}
 }

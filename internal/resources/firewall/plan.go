@@ -97,6 +97,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	c := check{client: r.Data.Client, planned: d.wanted, state: d.before, want: want, diags: d.diags}
 	if c.hasOthers = shared != nil; d.mayShareRules() {
 		c.sharedRules = shared.seen()
+		if former := shared.placesOf(want.rules); former != nil {
+			c.sharedRules = former.list
+		}
 	}
 	c.run(ctx, r.Data, d.state == nil)
 	if d.state == nil {

@@ -108,6 +108,9 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	j.update = &update{planned: planned.without(j.inherited), state: j.managedPart(state)}
 	j.want, j.was = j.update.planned.ruleset(), j.update.state.ruleset()
 	j.isAround = j.update.state.hasUntaggedRules() && !j.isExclusive
+	if j.isAround {
+		j.predecessor = j.shared.placesOf(j.want.rules)
+	}
 	j.takeover = &takeover{client: j.client, planned: j.update.planned, state: j.update.state}
 	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, j.update.planned, j.update.state) {
 		return

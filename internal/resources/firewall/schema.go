@@ -43,8 +43,8 @@ func (r *Resource) Schema(_ context.Context, _ resource.SchemaRequest, resp *res
 				Optional: true, Computed: true,
 				Validators: []validator.String{stringvalidator.OneOf(ownsAll, ownsTagged)},
 				MarkdownDescription: "Which rules this resource manages. `exclusive` manages the whole list of rules and removes all others. `tagged` manages only the rules whose comment ends with the `tag`, and leaves the " +
-					"others and their order unchanged. If omitted, the resource manages the rules that it has applied, and those that somebody adds later stay. The plan then fails if it would delete " +
-					"rules, members of IP sets or addresses of aliases that existed before the resource managed them. Only a written `exclusive` deletes those.",
+					"others and their order unchanged. If omitted, the resource manages the rules that it has applied, and those of others stay. The plan then fails if it would delete " +
+					"members of IP sets or addresses of aliases that existed before the resource managed them. Only a written `exclusive` deletes those.",
 			},
 			"tag": schema.StringAttribute{
 				Optional: true, Validators: []validator.String{nameLike("a tag")},

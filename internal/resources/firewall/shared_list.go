@@ -32,6 +32,8 @@ type sharedList struct {
 	Seen storedRules `json:"seen"`
 	// Others are the positions in Seen of the rules that are known to be somebody else's.
 	Others []int `json:"others,omitempty"`
+	// Former is the list before the last of the resource's rules was deleted from it.
+	Former *sharedList `json:"former,omitempty"`
 }
 
 type storedRules []storedRule
@@ -113,18 +115,25 @@ func (a attribution) record() *sharedList {
 	if !slices.ContainsFunc(a.origins, func(each origin) bool { return each.kind != ours }) {
 		return nil
 	}
-	shared := &sharedList{Applied: storedRules{}, Seen: store(a.list)}
+	shared := &sharedList{Applied: store(a.applied), Seen: store(a.list)}
 	for at, each := range a.origins {
-		switch {
-		case each.kind == theirs:
+		if each.kind == theirs {
 			shared.Others = append(shared.Others, at)
-		case each.kind == ours:
-			shared.Applied = append(shared.Applied, shared.Seen[at])
-		case !each.isRival:
-			shared.Applied = append(shared.Applied, storedRule(each.applied))
 		}
 	}
 	return shared
+}
+
+// placesOf returns the list in which the wanted rules were last seen, if all were deleted and nothing else has changed.
+func (s *sharedList) placesOf(want []proxmox.FirewallRule) *predecessor {
+	if s == nil || s.Former == nil || !slices.Equal(s.Former.Applied.list(), want) {
+		return nil
+	}
+	former := &predecessor{s.Former.seen(), want}
+	if _, applies := former.layout(want, s.seen()); !applies {
+		return nil
+	}
+	return former
 }
 
 // observe records whose the rules are that a refresh has read, and returns those that belong into the state.
@@ -133,7 +142,13 @@ func (j *job) observe(state model, had, list []proxmox.FirewallRule) []proxmox.F
 		had = j.shared.Applied.list()
 	}
 	found := attribute(list, had, j.shared.others())
-	j.shared = found.record()
+	former := j.shared
+	if former != nil && len(had) == 0 {
+		former = former.Former
+	}
+	if j.shared = found.record(); j.shared != nil && len(found.applied) == 0 {
+		j.shared.Former = former
+	}
 	if state.Ownership.ValueString() == ownsAll {
 		return list
 	}

@@ -16,7 +16,8 @@ import (
 )
 
 // A resource takes over the list of rules, an IP set or an alias when it begins to manage it. The state has nothing of
-// it, so the diff does not show what is deleted. The plan checks that, and the apply again with what it reads.
+// it, so the diff does not show what is deleted. The plan checks that, and the apply again with what it reads. Without a
+// written ownership, it joins a list that has the rules of others, and deletes none.
 
 // entry is a rule, a member of an IP set, or an alias with its address.
 type entry struct {
@@ -175,6 +176,50 @@ func (t takeover) isAllowed(ctx context.Context, parts ruleset, lost []entry) bo
 	return len(lost) == 0 || t.planned.Ownership.ValueString() == ownsAll || t.isInherited(ctx, parts, lost)
 }
 
+// joins reports whether a resource without a written ownership leaves the rules among the lost entries in place.
+func (t takeover) joins(ctx context.Context, parts ruleset, lost []entry) bool {
+	return slices.ContainsFunc(lost, entry.isRule) && !t.isInherited(ctx, parts, lost)
+}
+
+const twinSummary = "Configured firewall rules already exist"
+
+// twinRefusal returns the detail of the error about a list to join that has configured rules, or "". Another
+// resource may manage those, and the destroy of one would delete them for both.
+func (t takeover) twinRefusal(list []proxmox.FirewallRule) string {
+	twins := selected(list, ownedByContent(list, nil, t.planned.ruleset().rules), true)
+	if len(twins) == 0 || hasUnknown(t.planned.Rules) {
+		return ""
+	}
+	return fmt.Sprintf("The firewall of %s has rules that are not configured, and also these, which another resource may manage: %s. ", t.scope, quoteRules(twins)) +
+		`If they are somebody else's, remove them from rules, or set ownership = "tagged" and a tag. If an interrupted apply has left them, ` +
+		"delete them in Proxmox VE. To manage the whole list, add the other rules to rules. " + orDeleteAll
+}
+
+// joinList makes a job that begins to manage a list write around the rules of others. It repeats the plan's checks.
+func (j *job) joinList(ctx context.Context) error {
+	if j.takeover == nil || j.isExclusive || j.isAround {
+		return nil
+	}
+	t, list := *j.takeover, j.cur.rules.Rules
+	t.scope = j.scope
+	if parts := t.parts(); !t.joins(ctx, parts, t.lost(parts, j.found())) {
+		return nil
+	}
+	if detail := t.twinRefusal(list); detail != "" {
+		j.diags.AddError(twinSummary, detail)
+		return errReported
+	}
+	if detail := unclearOrder(j.scope, list, nil, j.want.rules); detail != "" {
+		j.diags.AddError(orderSummary, detail)
+		return errReported
+	}
+	j.isAround, j.shared = true, attribute(list, nil, nil).record()
+	if !j.checkLockout(ctx, t.planned, t.state) {
+		return errReported
+	}
+	return nil
+}
+
 // isInherited reports whether one template has all of a guest's entries. An apply that ends between a clone and its
 // firewall leaves them, and PVE does not record a clone's template.
 func (t takeover) isInherited(ctx context.Context, parts ruleset, lost []entry) bool {
@@ -240,12 +285,7 @@ func (t takeover) refusal(lost []entry) string {
 	if t.state.ID.IsNull() {
 		ways = append(ways, fmt.Sprintf("To see them in the diff, import the firewall with the id %q.", t.planned.identifier(t.scope)))
 	}
-	if slices.ContainsFunc(lost, entry.isRule) {
-		ways = append(ways, `To keep the rules beside those of this resource, set ownership = "tagged" and a tag.`)
-	}
-	if !lost[len(lost)-1].isRule() {
-		ways = append(ways, "To leave an IP set or alias alone, give yours another name.")
-	}
+	ways = append(ways, "To leave an IP set or alias alone, give yours another name.")
 	if t.planned.marker() == "" {
 		ways = append(ways, `To delete them, set ownership = "exclusive".`)
 	} else {
@@ -262,6 +302,7 @@ func (j *job) checkTakeover(ctx context.Context) error {
 	t := *j.takeover
 	t.scope = j.scope
 	parts := t.parts()
+	parts.managed = parts.managed && !j.isAround
 	if lost := t.lost(parts, j.found()); !t.isAllowed(ctx, parts, lost) {
 		j.diags.AddError(takeoverSummary, t.refusal(lost))
 		return errReported

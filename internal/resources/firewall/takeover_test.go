@@ -12,6 +12,7 @@ import (
 
 const (
 	wouldDelete   = "Existing firewall entries would be deleted"
+	existsAlready = "Configured firewall rules already exist"
 	deletesAnyway = "Existing firewall entries are deleted by this apply"
 )
 
@@ -43,20 +44,22 @@ func TestEachWayOutOfARefusedTakeover(t *testing.T) {
 		want   []string
 	}{
 		"configure": {rulesFor("9100", "22"), []string{"in ACCEPT tcp 9100", "in ACCEPT tcp 22"}},
-		"tagged":    {object{"ownership": "tagged", "tag": "mine"}, []string{"in ACCEPT tcp 9100 # [terraform:mine]", "in ACCEPT tcp 22"}},
+		"remove":    {rulesFor("80"), []string{"in ACCEPT tcp 80", "in ACCEPT tcp 9100", "in ACCEPT tcp 22"}},
+		"delete":    {nil, []string{"in ACCEPT tcp 9100", "in ACCEPT tcp 22"}},
+		"tagged":    {object{"ownership": "tagged", "tag": "mine"}, []string{"in ACCEPT tcp 9100 # [terraform:mine]", "in ACCEPT tcp 9100", "in ACCEPT tcp 22"}},
 		"exclusive": {object{"ownership": "exclusive"}, []string{"in ACCEPT tcp 9100"}},
-		"import":    {nil, []string{"in ACCEPT tcp 9100"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := newLab(t)
 			addRuleByHand(t, lab, clusterFirewall, "22")
+			addRuleByHand(t, lab, clusterFirewall, "9100")
 			firewall := lab.Manage(t, "proxmox_firewall")
 			_, diagnostics := firewall.Plan(t, clusterWith(rulesFor("9100")))
-			diagnostics.Errors().Single(t, wouldDelete, "port 22", `import the firewall with the id "cluster"`, `ownership = "tagged"`, `ownership = "exclusive"`)
+			diagnostics.Errors().Single(t, existsAlready, "port 9100", `ownership = "tagged"`, `ownership = "exclusive"`)
 			lab.NextRun(t)
-			if name == "import" {
-				firewall, _ = lab.Import(t, "proxmox_firewall", "cluster", nil)
+			if name == "delete" {
+				byHand(t, lab.Hand, http.MethodDelete, clusterFirewall+"/rules/0", nil)
 			}
 			config := clusterWith(rulesFor("9100"), way.change)
 			if diagnostics = firewall.Apply(t, config); len(diagnostics.Errors()) > 0 {
@@ -85,7 +88,7 @@ func TestTakeoverOfNamesIsRefusedUnlessExclusive(t *testing.T) {
 	apply(t, firewall, clusterWith(object{"aliases": object{"other": "192.0.2.3"}}))
 	addRuleByHand(t, lab, clusterFirewall, "22")
 	lab.NextRun(t)
-	wantRefused(t, lab, firewall, clusterWith(set, alias, rulesFor("80")), wouldDelete, "3 entries")
+	wantRefused(t, lab, firewall, clusterWith(set, alias, rulesFor("80")), wouldDelete, "2 entries")
 
 	config := clusterWith(set, alias, object{"ownership": "exclusive"})
 	firewall.Apply(t, config).Warnings().WantContains(t, deletesAnyway)
@@ -97,19 +100,16 @@ func TestTakeoverWithUnknownValues(t *testing.T) {
 	t.Parallel()
 	lab := newLab(t)
 	addRuleByHand(t, lab, clusterFirewall, "22")
-	for name, test := range map[string]struct {
-		change    object
-		isRefused bool
-	}{
-		"scope":                     {change: object{"scope": protocol.Unknown}},
-		"ownership":                 {change: object{"ownership": protocol.Unknown}},
-		"rules":                     {change: object{"rules": protocol.Unknown}},
-		"a rule":                    {change: object{"rules": []any{protocol.Unknown}}},
-		"a port":                    {change: object{"rules": []any{port("", object{"destination_port": protocol.Unknown})}}},
-		"the source of another one": {change: object{"rules": []any{port("80", object{"source": protocol.Unknown})}}, isRefused: true},
+	for name, change := range map[string]object{
+		"scope":                     {"scope": protocol.Unknown},
+		"ownership":                 {"ownership": protocol.Unknown},
+		"rules":                     {"rules": protocol.Unknown},
+		"a rule":                    {"rules": []any{protocol.Unknown}},
+		"a port":                    {"rules": []any{port("", object{"destination_port": protocol.Unknown})}},
+		"the source of another one": {"rules": []any{port("80", object{"source": protocol.Unknown})}},
 	} {
-		if plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, clusterWith(rulesFor("80"), test.change)); (plan == nil) != test.isRefused {
-			t.Errorf("with unknown %s: got %s, want refused = %t", name, diagnostics, test.isRefused)
+		if plan, diagnostics := lab.Manage(t, "proxmox_firewall").Plan(t, clusterWith(rulesFor("80"), change)); plan == nil {
+			t.Errorf("with unknown %s: got %s, want a plan", name, diagnostics)
 		}
 	}
 }
@@ -120,16 +120,17 @@ func TestRulesThatThePlanDidNotFindAreKept(t *testing.T) {
 	firewall := lab.Manage(t, "proxmox_firewall")
 	saved := firewall.Save(t, protocol.Step{Config: clusterWith(rulesFor("80"))})
 	addRuleByHand(t, lab, clusterFirewall, "22")
+	addRuleByHand(t, lab, clusterFirewall, "80")
 	lab.Restart(t)
-	saved.Apply(t).Errors().Single(t, wouldDelete)
+	saved.Apply(t).Errors().Single(t, existsAlready)
 
 	lab.InjectFault(t, pvelab.Fault{Method: http.MethodGet, Path: clusterFirewall + "/rules", Status: http.StatusInternalServerError, Text: "no response", Times: 1})
 	plan, diagnostics := firewall.Plan(t, clusterWith(rulesFor("80")))
 	if plan == nil {
 		t.Fatal(diagnostics)
 	}
-	plan.Apply(t).Errors().Single(t, wouldDelete)
-	wantRules(t, lab.Hand, clusterFirewall, "in ACCEPT tcp 22")
+	plan.Apply(t).Errors().Single(t, existsAlready)
+	wantRules(t, lab.Hand, clusterFirewall, "in ACCEPT tcp 80", "in ACCEPT tcp 22")
 }
 
 func TestRepeatedCreateAcceptsWhatAKillLeft(t *testing.T) {
@@ -166,7 +167,8 @@ func TestInheritedRulesAreNoTakeover(t *testing.T) {
 			case test.hasOwnRule:
 				addRuleByHand(t, lab, ofClone, "23")
 				lab.Restart(t)
-				wantRefused(t, lab, firewall, config, wouldDelete, "port 23")
+				apply(t, firewall, config)
+				wantRules(t, lab.Hand, ofClone, "in ACCEPT tcp 80", "in ACCEPT tcp 23", "in ACCEPT tcp 22")
 				return
 			default:
 				lab.Restart(t)

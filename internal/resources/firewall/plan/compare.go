@@ -100,6 +100,11 @@ func covers(wide, narrow Rule) bool {
 	return coversProtocol && blankOr(wide.SourcePort, narrow.SourcePort, portsCover) && blankOr(wide.DestinationPort, narrow.DestinationPort, portsCover)
 }
 
+// Widens reports whether a rule matches all the traffic of an old one, and either decides it alike or matches no other.
+func Widens(old, now Rule) bool {
+	return covers(now, old) && (old.Action == now.Action || (old.Type != typeGroup && covers(old, now)))
+}
+
 func equal(a, b string) bool { return a == b }
 
 // blankOr reports whether one restriction covers another. An empty restriction covers everything.
