@@ -32,11 +32,9 @@ func PlanUndecided(ctx context.Context, r resource.ResourceWithModifyPlan, req r
 		return false
 	}
 	unchanged := req
-	var names []string
 	for _, at := range unknown {
 		prior := valueAt(req.State.Raw, at)
 		unchanged.Config.Raw, unchanged.Plan.Raw = withValueAt(unchanged.Config.Raw, at, prior), withValueAt(unchanged.Plan.Raw, at, prior)
-		names = append(names, strings.Join(at, "."))
 	}
 	resp.Plan, resp.RequiresReplace = unchanged.Plan, nil
 	r.ModifyPlan(ctx, unchanged, resp)
@@ -50,8 +48,26 @@ func PlanUndecided(ctx context.Context, r resource.ResourceWithModifyPlan, req r
 	resp.Plan.Raw, undecided.Is = planned, true
 	resp.Diagnostics.AddWarning("A value is unknown until apply, and may force replacement",
 		fmt.Sprintf("To see the outcome in the plan, first apply what %[1]s depends on, with -target. If %[1]s turns out unchanged, the resource stays. "+
-			"If it differs, this update destroys the resource and then creates it again, regardless of prevent_destroy and create_before_destroy.", strings.Join(names, " or ")))
+			"If it differs, this update destroys the resource and then creates it again, regardless of prevent_destroy and create_before_destroy.", anyOf(unknown)))
 	return true
+}
+
+// WarnOfUnknownReplacement takes the place of [PlanUndecided] for an object that keeps the replacement in resp. It warns if
+// only unknown values force it.
+func WarnOfUnknownReplacement(req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if unknown := undecidedPaths(req, resp); len(unknown) > 0 {
+		resp.Diagnostics.AddWarning("An unknown value forces replacement",
+			fmt.Sprintf("The value of %s is not known until the apply, so this resource is replaced even if it turns out unchanged. "+
+				"To avoid that, first apply what the value depends on, with -target, or set it to a value that is known in the plan.", anyOf(unknown)))
+	}
+}
+
+func anyOf(paths [][]string) string {
+	names := make([]string, len(paths))
+	for i, at := range paths {
+		names[i] = strings.Join(at, ".")
+	}
+	return strings.Join(names, " or ")
 }
 
 // undecidedPaths returns the unknown values that force replacement, or nil if a known value forces it too.

@@ -61,10 +61,10 @@ func ACLEntriesOf(ctx context.Context, c *objects.Change, what string, names fun
 }
 
 // entriesFor returns the ACL entries. During an apply it reads them only once for all deletions, although each deletion
-// invalidates the client's cached list.
+// invalidates the client's cached list. That list may have entries which an earlier deletion has taken.
 func entriesFor(ctx context.Context, c *objects.Change) ([]proxmox.Object, error) {
 	read := func(ctx context.Context) ([]proxmox.Object, error) { return ACLEntries(ctx, c.Client) }
-	if c.Rechecks {
+	if c.Rechecks && !c.Confirms {
 		return proxmox.Remember(ctx, c.Client.View, "ACL entries before deletions", read)
 	}
 	return read(ctx)

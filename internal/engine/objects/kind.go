@@ -55,8 +55,13 @@ type Kind struct {
 	// Recreatable is set if it is normal to delete such an object and create it again. One plan may then destroy the
 	// object at one resource address and create it at another. The object's secrets must be top-level settings.
 	Recreatable bool
+	// IsReplacedIfUnknown is set if an unknown value that may force replacement plans an ordinary one, in place of the
+	// update of [tfbase.PlanUndecided]. Set it if the object holds no data, and cannot be deleted under its dependents or
+	// is such a dependent: the CLI destroys or moves them first only for a replacement that it sees.
+	IsReplacedIfUnknown bool
 	// Owner returns the object whose replacement under the same name makes PVE delete this one, or "". The result is the
 	// name in messages, such as "token ann@pve!ci". The provider restores the object after that replacement. It needs Guests.
+	// A type with this function is also written again after a plan with unknown values, whatever they come from.
 	Owner func(settings.Document) string
 	// Staged is set if changes stay pending until another resource activates them. See [IsOwnChange].
 	Staged bool
@@ -246,6 +251,8 @@ type Change struct {
 	Deletes bool
 	// Rechecks is set if the apply is repeating a check of the deletion that already ran in the plan.
 	Rechecks bool
+	// Confirms is set if that check is about to fail, and so must not rely on what earlier deletions have read.
+	Confirms bool
 	// Displaced is the value that the last refresh found in PVE for the setting which [Kind.Displaced] names. It is ""
 	// if the state has a value for that setting.
 	Displaced string

@@ -95,7 +95,8 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 	d.users = &ShownUsers{Recreated: shown.Recreated, Loss: shown.Loss, isUpdate: shown.isUpdate}
 	slices.Sort(shown.Names)
 	blocked, late := d.findAgain(ctx, shown)
-	if AwaitBlockers(ctx, d.data, blocked.Users) {
+	d.Confirms = len(late) > 0 && isPlanned
+	if AwaitBlockers(ctx, d.data, blocked.Users) || d.Confirms {
 		blocked, late = d.findAgain(ctx, shown)
 	}
 	switch {

@@ -22,7 +22,7 @@ func (r *Resource) planReapply(ctx context.Context, req resource.ModifyPlanReque
 	}
 	r.AddDeferredWarnings(ctx, change.Diags)
 	unchanged := len(differing(change.Plan, change.State))+len(differing(change.State, change.Plan)) == 0
-	reapplies := unchanged && (r.goesAnyway(change.State) || r.mayHaveLostOwner(ctx, change.State))
+	reapplies := unchanged && (r.goesAnyway(change.State) || r.mayHaveLostOwner(ctx))
 	if reapplies || !req.Config.Raw.IsFullyKnown() {
 		change.Plan.SetUnknown(tfbase.Reapply)
 	}

@@ -41,18 +41,22 @@ func (r *Resource) goesAnyway(state settings.Document) bool {
 	return hasReplacedOwner || r.hasReplacedGuest(state)
 }
 
-// mayHaveLostOwner reports whether the values that were unknown may come from an owner that the apply has replaced. That
-// may have happened in the process of another provider block.
-func (r *Resource) mayHaveLostOwner(ctx context.Context, state settings.Document) bool {
-	return r.Kind.ownerOf(state) != "" && handover.UndecidedOf(ctx).Was()
+// mayHaveLostOwner reports whether the values that were unknown may come from something that the apply has replaced, and
+// that took the object along, such as a token or a pool. That may have happened in the process of another provider block.
+func (r *Resource) mayHaveLostOwner(ctx context.Context) bool {
+	return r.Kind.Owner != nil && handover.UndecidedOf(ctx).Was()
 }
 
 // planUndecided is [tfbase.PlanUndecided] for an object.
 func (r *Resource) planUndecided(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, state settings.Document) bool {
+	if r.Kind.IsReplacedIfUnknown {
+		tfbase.WarnOfUnknownReplacement(req, resp)
+		return false
+	}
 	if !tfbase.PlanUndecided(ctx, r, req, resp, r.goesAnyway(state)) {
 		return false
 	}
-	if r.Kind.ownerOf(state) != "" {
+	if r.Kind.Owner != nil {
 		handover.PlanOf(ctx).Promise = &handover.Promise{Thing: restored(run.ResourceID{Type: r.Kind.Name, ID: r.Kind.id(state)}), Content: []byte("true")}
 	}
 	return true
@@ -60,8 +64,8 @@ func (r *Resource) planUndecided(ctx context.Context, req resource.ModifyPlanReq
 
 func restored(id run.ResourceID) claim.Thing { return claim.Named("restored "+id.Type, id.ID) }
 
-// WillBeRestored reports whether the apply writes an object again after the replacement of its [Kind.Owner], so that its
-// deletion with that owner is no loss.
+// WillBeRestored reports whether the apply writes an object with a [Kind.Owner] again, or its successor, so that its
+// deletion with what it refers to is no loss.
 func WillBeRestored(ctx context.Context, id run.ResourceID) bool {
 	return handover.PromiseFor(ctx, restored(id)) != nil
 }

@@ -22,7 +22,7 @@ import (
 )
 
 var pool = objects.Kind{
-	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}",
+	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}", IsReplacedIfUnknown: true,
 	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
 		"A guest joins with its `pool` attribute, and leaves with `pool = \"\"`. A storage joins with `proxmox_pool_storage`, and a VNet with `proxmox_pool_vnet`. Only an empty pool can be destroyed.",
 	List: "/pools", Item: poolPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,

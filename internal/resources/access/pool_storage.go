@@ -15,7 +15,7 @@ import (
 )
 
 var poolStorage = objects.Kind{
-	Name: "pool_storage", Noun: "pool membership", ID: "{pool}:{storage}",
+	Name: "pool_storage", Noun: "pool membership", ID: "{pool}:{storage}", IsReplacedIfUnknown: true,
 	Doc: "Adds a storage to a resource pool, so that the permissions on the pool apply to it.\n\nA storage can be in several pools. " +
 		"Destroying the resource removes the storage from the pool, and changes nothing on the storage.",
 	Scopes: map[string]string{"pool": "pool", "storage": "storage"},

@@ -15,7 +15,7 @@ import (
 
 // A membership is not identified by the VNet's zone, because PVE moves it along with the VNet.
 var poolVNet = objects.Kind{
-	Name: "pool_vnet", Noun: "VNet pool membership", ID: "{pool}:{vnet}",
+	Name: "pool_vnet", Noun: "VNet pool membership", ID: "{pool}:{vnet}", IsReplacedIfUnknown: true,
 	Doc: "Adds an SDN VNet, or VLANs of it, to a resource pool, so that the permissions on the pool apply to it.\n\nIt needs Proxmox VE 9.3 or later. " +
 		"The VNet must be applied, so name its `proxmox_sdn_apply` in `depends_on`. It can be in several pools, and stays in them when it moves to another zone. " +
 		"Destroying the resource removes the VNet from the pool, and changes nothing on the VNet.",

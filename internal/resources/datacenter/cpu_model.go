@@ -25,7 +25,7 @@ import (
 )
 
 var cpuModel = objects.Kind{
-	Name: "cpu_model", Noun: "CPU model", ID: "{name}",
+	Name: "cpu_model", Noun: "CPU model", ID: "{name}", IsReplacedIfUnknown: true,
 	Doc: "Manages a custom CPU model: a built-in model with other flags, which VMs on all nodes can use.\n\nIt needs Proxmox VE 9.2 or later. " +
 		"A VM refers to it with `cpu = { type = proxmox_cpu_model.<name>.cpu_type }`, and gets a changed model at its next start.",
 	List: proxmox.CPUModelsPath, Item: proxmox.CPUModelPath, Updates: objects.WithDigest,

@@ -21,7 +21,7 @@ import (
 )
 
 var notificationTarget = objects.Kind{
-	Name: "notification_target", Noun: "notification target", ID: "{name}",
+	Name: "notification_target", Noun: "notification target", ID: "{name}", IsReplacedIfUnknown: true,
 	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, " +
 		"`smtp` and `webhook`. A `proxmox_notification_matcher` selects which notifications the target receives. A target " +
 		"cannot have the same name as a matcher.",

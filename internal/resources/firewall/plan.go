@@ -86,7 +86,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.state != nil && len(resp.RequiresReplace) == 0 {
 		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep(ctx, req))
 	}
-	if d.state != nil && tfbase.PlanUndecided(ctx, r, req, resp, guestReplaced) {
+	if d.isReplacedIfUnknown() {
+		tfbase.WarnOfUnknownReplacement(req, resp)
+	} else if d.state != nil && tfbase.PlanUndecided(ctx, r, req, resp, guestReplaced) {
 		return
 	}
 	if !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {
@@ -138,6 +140,14 @@ func fields(object tftypes.Value) map[string]tftypes.Value {
 // changes reports whether the plan differs from the state.
 func (d *draft) changes() bool {
 	return d.state == nil || !maps.EqualFunc(d.plan, d.state, tftypes.Value.Equal)
+}
+
+// isReplacedIfUnknown reports whether the firewall may leave a security group or a VNet. That needs a replacement which the
+// CLI sees: a group cannot be deleted until its users have left it, and a VNet's rules have to go before the VNet.
+func (d *draft) isReplacedIfUnknown() bool {
+	scope := fields(d.state["scope"])
+	isOfDefinition := !scope["security_group"].IsNull() || !scope["vnet"].IsNull()
+	return isOfDefinition && !d.plan["scope"].Equal(d.state["scope"])
 }
 
 // leaveOutOthers makes the draft compare the configuration with the resource's own rules, if the state has the whole list.

@@ -64,7 +64,7 @@ var ruleSettings = []settings.Setting{
 }
 
 var haGroup = objects.Kind{
-	Name: "ha_group", Noun: "HA group", Plural: "ha_groups", ID: "{name}",
+	Name: "ha_group", Noun: "HA group", Plural: "ha_groups", ID: "{name}", IsReplacedIfUnknown: true,
 	Doc:  "Manages an HA group of Proxmox VE 8: the nodes that HA-managed guests run on.\n\nA guest joins it with `ha = { group = … }`. Proxmox VE 9 converts groups to rules, and the plan then prints the `proxmox_ha_rule` that replaces this resource.",
 	List: "/cluster/ha/groups", Item: "/cluster/ha/groups/{group}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest,
 	Versions: groupVersions,

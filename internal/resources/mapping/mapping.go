@@ -22,7 +22,7 @@ const pciMappingsPath = "/cluster/mapping/pci"
 // nodes. PVE requires the whole device list in each update.
 var (
 	pciMapping = objects.Kind{
-		Name: "pci_mapping", Noun: "PCI mapping", Plural: "pci_mappings", ID: "{name}",
+		Name: "pci_mapping", Noun: "PCI mapping", Plural: "pci_mappings", ID: "{name}", IsReplacedIfUnknown: true,
 		Doc: "Manages a PCI resource mapping, which gives PCI devices on several nodes one name for passthrough.\n\nA VM refers to it " +
 			"with `pci = { hostpci0 = { mapping = … } }`, and gets a free device on its node. Proxmox VE starts a VM only " +
 			"if `id`, `subsystem_id`, `iommu_group` and `mediated` match the device exactly; the data source " +
@@ -47,7 +47,7 @@ var (
 		})},
 	}
 	usbMapping = objects.Kind{
-		Name: "usb_mapping", Noun: "USB mapping", Plural: "usb_mappings", ID: "{name}",
+		Name: "usb_mapping", Noun: "USB mapping", Plural: "usb_mappings", ID: "{name}", IsReplacedIfUnknown: true,
 		Doc:  "Manages a USB resource mapping, which gives USB devices on several nodes one name for passthrough.\n\nA VM refers to it with `usb = { usb0 = { mapping = … } }`.",
 		List: "/cluster/mapping/usb", Item: "/cluster/mapping/usb/{id}", Updates: objects.WithDigest,
 		Decode: decodeDevices, Reconcile: hideDeviceComments, Planned: objects.PlannedKeys("map"), Check: usbUse.check, Deletion: objects.Deletion{Loss: usbUse.loss, Users: usbUse.uses()},
@@ -58,7 +58,7 @@ var (
 		)},
 	}
 	directoryMapping = objects.Kind{
-		Name: "directory_mapping", Noun: "directory mapping", Plural: "directory_mappings", ID: "{name}",
+		Name: "directory_mapping", Noun: "directory mapping", Plural: "directory_mappings", ID: "{name}", IsReplacedIfUnknown: true,
 		Doc:  "Manages a directory mapping, which gives directories on several nodes one name for virtiofs.\n\nA VM refers to it with `virtiofs = { virtiofs0 = { mapping = … } }`.",
 		List: "/cluster/mapping/dir", Item: "/cluster/mapping/dir/{id}", Updates: objects.WithDigest,
 		Planned: objects.PlannedKeys("map"), Check: directoryUse.check, Deletion: objects.Deletion{Loss: directoryUse.loss, Users: directoryUse.uses()},

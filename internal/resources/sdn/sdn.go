@@ -29,7 +29,7 @@ const (
 // The SDN objects. PVE keeps their changes pending until all are applied at once.
 var (
 	sdnZone = objects.Kind{
-		Name: "sdn_zone", Noun: "SDN zone", Plural: "sdn_zones", ID: "{name}",
+		Name: "sdn_zone", Noun: "SDN zone", Plural: "sdn_zones", ID: "{name}", IsReplacedIfUnknown: true,
 		Doc:  "Manages an SDN zone of exactly one type: `simple`, `vlan`, `qinq`, `vxlan` or `evpn`." + pendingDoc,
 		List: inuse.ZonesPath, Item: zonePath, Lookup: objects.ItemOnChange, Updates: objects.WithDigest, Staged: true,
 		Decode: decodeZone, Encode: encodeZone, Validate: peersOrFabric("vxlan"), Planned: objects.PlannedKeys("nodes", "mtu", "bridge", "tag", "vlan-protocol"), Check: checkZone, Inspect: inspectZone, Deletion: zoneDeletion,
@@ -81,7 +81,7 @@ var (
 		},
 	}
 	sdnController = objects.Kind{
-		Name: "sdn_controller", Noun: "SDN controller", Plural: "sdn_controllers", ID: "{name}",
+		Name: "sdn_controller", Noun: "SDN controller", Plural: "sdn_controllers", ID: "{name}", IsReplacedIfUnknown: true,
 		Doc:  "Manages an SDN controller of exactly one type: `evpn`, `bgp` or `isis`." + pendingDoc,
 		List: controllersPath, Item: controllersPath + "/{controller}", Updates: objects.WithDigest, Staged: true, Deletion: controllerDeletion,
 		IsListedFor: seesController,
@@ -107,7 +107,7 @@ var (
 		},
 	}
 	sdnVNet = objects.Kind{
-		Name: "sdn_vnet", Noun: "VNet", Plural: "sdn_vnets", ID: "{name}",
+		Name: "sdn_vnet", Noun: "VNet", Plural: "sdn_vnets", ID: "{name}", IsReplacedIfUnknown: true,
 		Doc:  "Manages an SDN VNet, a virtual network in a zone. Guests attach to it by using its name as their bridge." + pendingDoc,
 		List: vnetsPath, Item: vnetsPath + "/{vnet}", Lookup: objects.ItemOnChange, Updates: objects.WithDigest, Staged: true,
 		Planned: objects.PlannedKeys("zone", "tag", "vlanaware"), Check: checkVNet, Deletion: vnetDeletion, UpdateRemedies: vnetRemedies,

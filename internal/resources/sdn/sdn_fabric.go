@@ -40,7 +40,7 @@ var (
 )
 
 var sdnFabric = objects.Kind{
-	Name: "sdn_fabric", Noun: fabricNoun, Plural: "sdn_fabrics", ID: "{name}", Versions: fabricVersions,
+	Name: "sdn_fabric", Noun: fabricNoun, Plural: "sdn_fabrics", ID: "{name}", Versions: fabricVersions, IsReplacedIfUnknown: true,
 	Doc: "Manages an SDN fabric, a routed network between nodes, of exactly one type: `openfabric` or `ospf`.\n\nA fabric can be a full mesh " +
 		"for Ceph, or the underlay of a VXLAN zone or an EVPN controller. `proxmox_sdn_fabric_node` adds its nodes. It needs Proxmox VE 9." + pendingDoc,
 	List: fabricsPath, Item: fabricPath, Updates: objects.WithDigest, Lookup: objects.ItemOnChange, Staged: true, // The list has no digest.

@@ -26,7 +26,7 @@ const (
 )
 
 var sdnFabricNode = objects.Kind{
-	Name: "sdn_fabric_node", Noun: "SDN fabric node", Plural: "sdn_fabric_nodes", ID: "{fabric}/{node}", Versions: fabricVersions,
+	Name: "sdn_fabric_node", Noun: "SDN fabric node", Plural: "sdn_fabric_nodes", ID: "{fabric}/{node}", Versions: fabricVersions, IsReplacedIfUnknown: true,
 	Doc: "Manages a node's membership in an SDN fabric, with its addresses and interfaces.\n\nThe node takes the protocol, OpenFabric or OSPF, " +
 		"from its `proxmox_sdn_fabric`. It needs Proxmox VE 9, with the packages `frr` and `frr-pythontools`." + pendingDoc,
 	List: fabricNodesPath, Item: fabricNodePath, Updates: objects.WithDigest, Staged: true, Scopes: map[string]string{"node": "node"},

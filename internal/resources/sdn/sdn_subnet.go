@@ -21,7 +21,7 @@ import (
 )
 
 var sdnSubnet = objects.Kind{
-	Name: "sdn_subnet", Noun: "SDN subnet", Plural: "sdn_subnets", ID: "{vnet}/{cidr}",
+	Name: "sdn_subnet", Noun: "SDN subnet", Plural: "sdn_subnets", ID: "{vnet}/{cidr}", IsReplacedIfUnknown: true,
 	Doc:  "Manages a subnet of an SDN VNet." + pendingDoc,
 	List: subnetsPath, Item: subnetPath, Updates: objects.WithDigest, Staged: true,
 	Calls:    &objects.Calls{Read: readSubnets, Write: writeSubnet, Delete: deleteSubnet},

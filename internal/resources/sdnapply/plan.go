@@ -38,6 +38,10 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		if !isTriggered && r.changesTriggers(ctx, plan.Triggers) {
 			plan.Applied, isTriggered = types.BoolUnknown(), true
 		}
+		// Triggers may turn out unchanged although the run has replaced their objects.
+		if triggers, err := plan.Triggers.ToTerraformValue(ctx); err == nil && !triggers.IsFullyKnown() {
+			plan.Applied = types.BoolUnknown()
+		}
 	}
 	diags.Append(resp.Plan.Set(ctx, &plan)...)
 	if !r.Ready() || resp.Plan.Raw.Equal(req.State.Raw) || !r.MayChange(ctx, req, resp) {

@@ -42,10 +42,26 @@ func (s *server) planReplacement(
 		return nil, err
 	}
 	resp.Diagnostics = append(first.Diagnostics, slices.DeleteFunc(resp.Diagnostics, func(d *tfprotov6.Diagnostic) bool { return !isError(d) })...)
-	forcing, _ := first.RequiresReplace[0].NextStep().(tftypes.AttributeName)
 	resp.RequiresReplace, resp.PlannedIdentity = nil, req.PriorIdentity
-	resp.PlannedPrivate = withKey(resp.PlannedPrivate, replacementKey, replacement{Forcing: forcing, Private: req.PriorPrivate})
+	resp.PlannedPrivate = withKey(resp.PlannedPrivate, replacementKey, replacement{Forcing: forcingIn(first), Private: req.PriorPrivate})
 	return resp, nil
+}
+
+// forcingIn returns a top-level attribute that forces the replacement in a plan.
+func forcingIn(plan *tfprotov6.PlanResourceChangeResponse) tftypes.AttributeName {
+	forcing, _ := plan.RequiresReplace[0].NextStep().(tftypes.AttributeName)
+	return forcing
+}
+
+// explainRefusal completes the errors that keep the old object. Their advice is written for a replacement that the CLI sees.
+func explainRefusal(diagnostics []*tfprotov6.Diagnostic, forcing tftypes.AttributeName) {
+	for _, each := range diagnostics {
+		if isError(each) {
+			each.Detail += "\n\nThis update has to replace the resource, because " + string(forcing) + " has turned out to differ. " +
+				"An update ignores create_before_destroy, and comes before the changes of dependent resources. So plan again first: " +
+				"once the value is known, the plan shows an ordinary replacement, which may need no other remedy."
+		}
+	}
 }
 
 // ApplyResourceChange destroys the old object and creates its successor, if the update's plan has decided that.
@@ -66,9 +82,8 @@ func (s *server) ApplyResourceChange(ctx context.Context, req *tfprotov6.ApplyRe
 	if err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(destroyed.Diagnostics, isError); i >= 0 {
-		destroyed.Diagnostics[i].Detail += "\n\nThis update has to replace the resource, because " + string(planned.Forcing) +
-			" has turned out to differ. Plan again: once the value is known, the plan shows the replacement, and create_before_destroy applies to it."
+	if hasError(destroyed.Diagnostics) {
+		explainRefusal(destroyed.Diagnostics, planned.Forcing)
 		return keepOld(destroyed.Diagnostics), nil
 	}
 

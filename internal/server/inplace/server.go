@@ -64,10 +64,14 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	current := s.run.Load()
 	undecided := &handover.Undecided{Was: sync.OnceValue(func() bool { return current.wasUndecided(req) })}
 	resp, err := s.Server.PlanResourceChange(handover.WithUndecided(ctx, undecided), req)
-	if err != nil || hasError(resp.Diagnostics) {
+	if err != nil {
 		return resp, err
 	}
 	switch {
+	case hasError(resp.Diagnostics):
+		if undecided.IsPossible && len(resp.RequiresReplace) > 0 && undecided.Was() {
+			explainRefusal(resp.Diagnostics, forcingIn(resp))
+		}
 	case planUnfinished(req, resp), !undecided.IsPossible:
 	case undecided.Is:
 		current.recordUndecided(req)

@@ -168,7 +168,7 @@ func TestObjectInUseIsNotReplaced(t *testing.T) {
 	if said := runUndecided(t, storage, config, "name"); len(said) != 0 {
 		t.Error(said)
 	}
-	runUndecided(t, storage, config.With(t, "name", "other"), "name").Errors().Single(t, "it is in use", "500")
+	runUndecided(t, storage, config.With(t, "name", "other"), "name").Errors().Single(t, "it is in use", "500", "plan again first")
 	storage.WantSettled(t, protocol.Step{Config: config})
 }
 

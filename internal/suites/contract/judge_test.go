@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/provider"
 )
 
 // round is what a plan and its apply did.
@@ -132,10 +134,17 @@ func (r *round) judge(a *attribute, c change) (faults []string) {
 	case c.how == ignored || c.how == drifted:
 		faults = append(faults, r.judgeIgnored(a)...)
 	case r.Verb == protocol.Replace:
-		if c.how == unknown && c.keepsValue() {
+		switch {
+		case c.how != unknown || !c.keepsValue():
+		case !r.isReplacedIfUnknown(a):
 			faults = append(faults, "an unknown value forces replacement, although it turns out unchanged")
+		case !r.warnsOf(a):
+			faults = append(faults, "an unknown value forces replacement, and no warning names it")
 		}
 	case c.how == unknown && !c.keepsValue() && r.warnsOf(a) && r.mayReplaceItself():
+		if r.isReplacedIfUnknown(a) {
+			faults = append(faults, "an update replaces it, so its dependents cannot go first")
+		}
 	case c.keepsValue() || r.Verb == protocol.NoOp:
 		if len(r.changed) != 0 {
 			faults = append(faults, fmt.Sprint("the value is the same, but PVE has changed: ", r.changed))
@@ -153,6 +162,14 @@ func (r *round) mayRefuse(a *attribute, c change) bool {
 	}
 	// A guest or an image is not replaced on a guess, and the CLI does not let an update become a replacement.
 	return c.how == unknown && !c.keepsValue() && r.Applying.Contains(protocol.BecameReplacement) && !r.mayReplaceItself()
+}
+
+// isReplacedIfUnknown reports whether the resource declares that an unknown value of the attribute plans a replacement.
+func (r *round) isReplacedIfUnknown(a *attribute) bool {
+	if within(a.key, "firewall.scope") {
+		return r.before["scope.security_group"].value != nil || r.before["scope.vnet"].value != nil
+	}
+	return slices.ContainsFunc(provider.ObjectKinds(), func(k *objects.Kind) bool { return k.Name == a.subject.kind && k.IsReplacedIfUnknown })
 }
 
 // mayReplaceItself reports whether the plan has warned that its update may destroy the object and create it again.
