@@ -138,6 +138,9 @@ resource "proxmox_vm" "erp_dc2" {
   # after the failover to dc2, a node failure loses at most five minutes of data.
   replication = { pve2 = { schedule = "*/5" } }
   ha          = {}
+
+  # The failback stops the VM through HA, which cuts its power if it does not shut down in time.
+  stop = { force = true, shutdown_timeout = "3m" }
 }
 
 # HA does not know where the replicas are. Without this rule it may choose a node that has none.
