@@ -104,7 +104,7 @@ func (p *Power) warnIfLeftDown(expired context.Context) {
 		return
 	}
 	mayStillStop := expired.Err() != nil && !p.Started && writes[len(writes)-1].Op == proxmox.OpStop
-	const remedy = "Fix the cause and apply again. If the guest is still stopped after that, start it in Proxmox VE."
+	const remedy = `Fix the cause and apply again, which starts the guest. If the token lacks VM.Config.Options, that needs power = "running".`
 	switch {
 	case err == nil && !status.Running():
 		p.Diags.AddWarning("The guest is left stopped",

@@ -340,7 +340,7 @@ func conflict(err error) (explanation, bool) {
 		return explanation{
 			cause: "the guest did not shut down in time",
 			remedy: "It keeps running: its operating system is slow, hangs or ignores the request. Increase stop.shutdown_timeout, or set stop.force = true to cut its power, and apply again. " +
-				"An action has shutdown_timeout and force_stop instead. If the guest still shuts down although it was to be restarted, start it in Proxmox VE.",
+				"If the guest powers off late although an update was to restart it, the next apply starts it. An action has shutdown_timeout and force_stop instead, and leaves such a guest stopped.",
 		}, true
 	case apierrors.IsPaused(err):
 		return explanation{cause: "the VM is paused", remedy: "Resume it in Proxmox VE, and apply again."}, true
