@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -94,6 +95,11 @@ func (p *PendingCloudInit) SortedKeys() []string {
 // BootedWith reports whether a key has a pending change, and the VM booted with the given value of that key.
 func (p *PendingCloudInit) BootedWith(key, value string) bool {
 	return p.Keys[key] == hashOfInput(key, value)
+}
+
+// BootedWithAddress reports whether a network device has a pending change of its addresses, and the VM booted with these.
+func (p *PendingCloudInit) BootedWithAddress(slot string, addressing guestnet.Addressing) bool {
+	return p.Addresses[slot] == hashOfInput(slot, fmt.Sprint(addressing))
 }
 
 // Add records changes as pending. A change back to the value that the VM booted with removes the pending entry.

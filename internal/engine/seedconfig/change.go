@@ -283,6 +283,11 @@ func (m Model) networkInputs() []attr.Value {
 	return append(m.networkConfigInputs(), m.Interfaces, m.DNS)
 }
 
+// MayChangeAddresses reports whether the new seed image may give a network device another address.
+func (c Change) MayChangeAddresses() bool {
+	return c.OtherContents && !sameValues(append(c.Config.networkConfigInputs(), c.Config.Interfaces), append(c.State.networkConfigInputs(), c.State.Interfaces))
+}
+
 func (c Change) changesNetwork() bool {
 	if c.OtherMAC {
 		return true

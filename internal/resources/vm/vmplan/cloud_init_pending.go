@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -54,14 +55,13 @@ func changesNetwork(c *guestplan.Change, slot string) bool {
 	})
 }
 
-// awaitsAddress reports whether cloud-init configures a network device differently at the next boot. Only Proxmox VE's
-// own drive tells that of an earlier apply's change.
+// awaitsAddress reports whether cloud-init may configure a network device differently at the next boot.
 func awaitsAddress(c *guestplan.Change, slot string) bool {
 	if vmmodel.HasSeedImage(c.Plan) {
-		prior, planned := c.State.Seed(), c.Plan.Seed()
-		return !settings.IsSame(settings.Entries(prior["interfaces"])[slot], settings.Entries(planned["interfaces"])[slot]) ||
-			!settings.IsSame(prior["network_config"], planned["network_config"]) ||
-			!settings.IsSame(prior["network_config_wo_version"], planned["network_config_wo_version"])
+		return awaitsSeededAddress(c, slot)
+	}
+	if mayAwaitSharedAddress(c) {
+		return true
 	}
 	key := vmsettings.InterfaceSlots.Key + strings.TrimPrefix(slot, "net")
 	planned := c.After().Wanted.Get(key)
@@ -70,6 +70,26 @@ func awaitsAddress(c *guestplan.Change, slot string) bool {
 	}
 	return c.Differs(vmsettings.CloudInitGroup.Name) && !planned.IsSame(c.Before().Wanted.Get(key))
 }
+
+// awaitsSeededAddress is [awaitsAddress] for a VM with its own seed. Nothing records whether an unread seed has
+// another network_config.
+func awaitsSeededAddress(c *guestplan.Change, slot string) bool {
+	prior, planned := c.State.Seed(), c.Plan.Seed()
+	hasNetworkConfig := !settings.IsNull(planned["network_config"]) || !settings.IsNull(c.Config.Seed()["network_config_wo"])
+	changesNetworkConfig := !settings.IsSame(prior["network_config"], planned["network_config"]) ||
+		!settings.IsSame(prior["network_config_wo_version"], planned["network_config_wo_version"])
+	if changesNetworkConfig || (hasNetworkConfig && hasUnreadSeed(c)) {
+		return true
+	}
+	device := settings.Entries(planned["interfaces"])[slot]
+	if c.PendingCloudInit.Addresses[slot] != "" {
+		return !c.PendingCloudInit.BootedWithAddress(slot, vmmodel.SeededAddressing(device))
+	}
+	return !settings.IsSame(settings.Entries(prior["interfaces"])[slot], device)
+}
+
+// hasUnreadSeed reports whether an earlier apply has given the running VM a seed that it has not booted with.
+func hasUnreadSeed(c *guestplan.Change) bool { return c.PendingCloudInit.Keys[guests.SeedKey] != "" }
 
 // changesBootData reports whether cloud-init reads something else at the next boot that no key of the configuration shows.
 func (v *vmFacts) changesBootData(c *guestplan.Change) bool {

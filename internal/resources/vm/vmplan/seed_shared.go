@@ -61,6 +61,19 @@ func insertsOtherSeed(c *guestplan.Change) bool {
 	})
 }
 
+// mayAwaitSharedAddress reports whether a shared seed may give the VM other addresses at its next boot. Only the plan of
+// a seed that this run updates can tell that they stay.
+func mayAwaitSharedAddress(c *guestplan.Change) bool {
+	return insertsOtherSeed(c) || slices.ContainsFunc(plannedDrives(c), func(slot string) bool {
+		if !expectsSeed(c, slot) && !slices.Contains(vmmodel.SharedSeedSlots(c.Plan), slot) {
+			return false
+		}
+		change, _ := sharedSeedPlan(c, slot)
+		wasUpdatedEarlier := guestplan.GetsKnownSeed(c.Plan, c.State, slot) && !change.Plan.VolumeID.IsUnknown()
+		return hasUnreadSeed(c) || wasUpdatedEarlier || change.MayChangeAddresses()
+	})
+}
+
 // warnSharedSeedMACs warns if the guest's shared seed would not follow a new MAC address.
 func warnSharedSeedMACs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	for _, slot := range plannedDrives(c) {
