@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
@@ -74,6 +75,9 @@ func (n *Notes) changes(writes proxmox.Writes) records.Changes {
 	// The plan had no refresh, so the state has yet to take over the found record.
 	own.Added, own.Withdrawn = settings.ExpandPaths(own.Added, found.Added).Abbreviated(), settings.ExpandPaths(own.Withdrawn, found.Withdrawn).Abbreviated()
 	maps.Copy(own.Replaced, found.Replaced)
+	for key, names := range found.Names {
+		own.Names[key] = strings.TrimSuffix(names+","+own.Names[key], ",")
+	}
 	maps.Copy(found.Detached, own.Detached)
 	maps.Copy(found.Undone, own.Undone)
 	own.Detached, own.Undone = found.Detached, found.Undone
@@ -95,14 +99,23 @@ func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
 		if change.before == change.after {
 			continue
 		}
-		if len(adds[key]) > 0 && n.canTellAdditions(key, change.before) {
+		switch list := n.Kind.Table.ByNameRow(key); {
+		case list != nil:
+			planned := n.Plan.Values[list.Name]
+			newlyListed := settings.UnlistedNames(planned, n.State.Values[list.Name])
+			names := slices.DeleteFunc(list.GainedNames(planned, change.before, change.after), func(name string) bool { return !slices.Contains(newlyListed, name) })
+			if len(names) > 0 {
+				changes.Names[key] = strings.Join(names, ",")
+			}
+		case key == passwordKey:
+			if added.Take(n.newPaths(), guests.PasswordPath.String()); change.before != "" {
+				changes.Replaced[key] = records.Withheld
+			}
+		case len(adds[key]) > 0:
 			maps.Copy(added, adds[key])
 			if change.before != "" {
 				changes.Replaced[key] = n.recordable(key, change.before)
 			}
-		}
-		if key == passwordKey && change.before == "" {
-			added.Take(n.newPaths(), guests.PasswordPath.String())
 		}
 		if len(removes[key]) > 0 && mayRestart {
 			changes.Removed[key] = removes[key].Abbreviated()
@@ -123,12 +136,6 @@ func (n *Notes) newPaths() settings.Applied {
 func (n *Notes) detaches(slot string, change keyChange) bool {
 	hasVolume := n.Kind.IsOwnVolume(n.Guest.VMID, slot, change.last) && !codec.RequestsVolume(change.last)
 	return hasVolume && change.after == "" && (n.givesUp(slot) || n.isRollingBack)
-}
-
-// canTellAdditions is false for a confidential list of NAME=value items that has some, because the record could not
-// distinguish them from the added ones.
-func (n *Notes) canTellAdditions(key, before string) bool {
-	return before == "" || !slices.ContainsFunc(n.Kind.Table.Settings, func(s settings.Setting) bool { return s.Key == key && s.ByName })
 }
 
 // recordable returns a value as the record may have it.

@@ -81,9 +81,23 @@ func (d *Draft) planPaths() {
 	isOrdinaryUpdate := !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""
 	decided := isOrdinaryUpdate && d.Config.IsFullyKnown()
 	keepsAppliedPaths := decided && !settings.IsNull(d.State.Values[settings.AppliedName]) && maps.Equal(applied, d.Applied)
-	if !keepsAppliedPaths || len(d.unrecordedVolumes()) > 0 {
+	if !keepsAppliedPaths || len(d.unrecordedVolumes()) > 0 || d.recordsChangeOfAppliedPath() {
 		d.Plan.SetUnknown(settings.AppliedName)
 	}
+}
+
+// recordsChangeOfAppliedPath reports whether the update changes a password, or lists a further NAME=value item. It
+// records that in the guest's notes, and the attribute "applied" gets the record's serial number.
+func (d *Draft) recordsChangeOfAppliedPath() bool {
+	version := func(of settings.Document) attr.Value {
+		return settings.Fields(of.Values["cloud_init"])["password_wo_version"]
+	}
+	if d.Applied.Has(guests.PasswordPath) && !settings.IsSame(version(d.Plan), version(d.State)) {
+		return true
+	}
+	return slices.ContainsFunc(d.Kind.Table.Settings, func(s settings.Setting) bool {
+		return s.ByName && len(settings.UnlistedNames(d.Plan.Values[s.Name], d.State.Values[s.Name])) > 0
+	})
 }
 
 // planDevices plans the attribute devices. The CLI displays an unknown map as if every entry were removed, and requires

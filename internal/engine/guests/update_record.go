@@ -39,7 +39,8 @@ func (f *Refresh) TakeOverUpdate(ctx context.Context) {
 	state := f.State.Clone()
 	if !f.Importing {
 		f.takeOverAdditions(ctx, state, changes)
-		f.takeOverPassword(state, settings.ExpandPaths(changes.Added))
+		f.takeOverNames(state, changes.Names)
+		f.takeOverPassword(state, changes)
 		f.takeOverServices(ctx, state, settings.ExpandPaths(changes.Added))
 		f.kind.ManageAgain(state, settings.ExpandPaths(changes.Withdrawn), f.Inspection.Config)
 		f.takeOverDetached(ctx, state, changes)
@@ -86,16 +87,34 @@ func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document
 	PrivateInheritance.Set(ctx, f.Private, &record, f.Diags)
 }
 
+// takeOverNames makes the state manage the NAME=value items that the update has added.
+func (f *Refresh) takeOverNames(state settings.Document, names map[string]string) {
+	for key, added := range names {
+		list := f.kind.Table.ByNameRow(key)
+		if list == nil {
+			continue
+		}
+		if items := list.WithNamed(state.Values[list.Name], f.Inspection.Config.Wanted(key), strings.Split(added, ",")); settings.IsKnown(items) {
+			b := settings.BookkeepingIn(state)
+			b.Applied.Take(settings.Applied{list.Name: true}, list.Name)
+			state.Values[list.Name], state.Values[settings.AppliedName] = items, b.Value()
+		}
+	}
+}
+
 // PasswordPath is the path of a VM's cloud-init password.
 var PasswordPath = settings.At("cloud_init").AtName("password_wo")
 
-// takeOverPassword makes the state manage a password that the update has added. It gets a version that no configuration
-// has, so that the next apply writes or deletes it.
-func (f *Refresh) takeOverPassword(state settings.Document, added settings.Applied) {
-	if added.Has(PasswordPath) && f.Inspection.Config.Wanted("cipassword") != "" {
-		b := settings.BookkeepingIn(state)
+// takeOverPassword makes the state manage a password that the update has added, changed or deleted. It gets a version
+// that no configuration has, so that the next apply writes or deletes it.
+func (f *Refresh) takeOverPassword(state settings.Document, changes records.Changes) {
+	b, added := settings.BookkeepingIn(state), settings.ExpandPaths(changes.Added)
+	switch {
+	case added.Has(PasswordPath) && f.Inspection.Config.Wanted("cipassword") != "":
 		b.Applied.Take(added, PasswordPath.String())
 		state.Values[settings.AppliedName] = b.Value()
+		SetPasswordVersion(state, types.Int64Value(-1))
+	case b.Applied.Has(PasswordPath) && changes.Replaced["cipassword"] != "":
 		SetPasswordVersion(state, types.Int64Value(-1))
 	}
 }

@@ -35,6 +35,32 @@ func onlyNamed(value attr.Value, names []string) attr.Value {
 	return TextSetOf(slices.DeleteFunc(ItemsOf(value), func(item string) bool { return !slices.Contains(names, itemName(item)) })...)
 }
 
+// GainedNames returns the names of planned that a set of NAME=value items gains between two values of its PVE key.
+func (s *Setting) GainedNames(planned attr.Value, before, after string) []string {
+	written := onlyNamed(s.Predicted(predict.Value{Text: after}), itemNames(planned))
+	return UnlistedNames(written, s.Predicted(predict.Value{Text: before}))
+}
+
+// WithNamed extends a set of NAME=value items by those in a value of its PVE key that have one of some names.
+func (s *Setting) WithNamed(prior attr.Value, value string, names []string) attr.Value {
+	named := onlyNamed(s.Predicted(predict.Value{Text: value}), names)
+	gained := ItemsOf(onlyNamed(named, UnlistedNames(named, prior)))
+	if len(gained) == 0 {
+		return prior
+	}
+	return TextSetOf(slices.Concat(ItemsOf(prior), gained)...)
+}
+
+// ByNameRow returns the [ForGuest.ByName] setting that a PVE key stores, or nil.
+func (g *Group) ByNameRow(key string) *Setting {
+	for i := range g.Settings {
+		if s := &g.Settings[i]; s.ByName && s.Key == key {
+			return s
+		}
+	}
+	return nil
+}
+
 // merge writes a set of NAME=value items. Configured items replace the guest's items with the same names, and names
 // that were removed from the configuration return to their baseline.
 func (w *Writer) merge(to target) {

@@ -46,8 +46,11 @@ type Changes struct {
 	Serial int
 	// Added has the attribute paths that the update has written for the first time.
 	Added string
-	// Replaced has the values that the keys of those paths had before, if any. A value may be [Withheld].
+	// Replaced has the values that the keys of those paths had before, if any. A value may be [Withheld]. So is that of
+	// a password that the update has changed or deleted.
 	Replaced map[string]string
+	// Names has the names that the update has added to a list of NAME=value items, separated by commas, by PVE's key.
+	Names map[string]string
 	// Removed has the attribute paths whose removal a rollback may yet withdraw, by PVE's key.
 	Removed map[string]string
 	// Withdrawn has the attribute paths whose removal a rollback has withdrawn.
@@ -69,12 +72,14 @@ func (m Marker) IsReopened() bool { return m.Progress == Reopened }
 
 // NoChanges returns empty changes, whose maps can be written to.
 func NoChanges() Changes {
-	return Changes{Replaced: map[string]string{}, Removed: map[string]string{}, Detached: map[string]string{}, Undone: map[string]string{}}
+	return Changes{
+		Replaced: map[string]string{}, Names: map[string]string{}, Removed: map[string]string{}, Detached: map[string]string{}, Undone: map[string]string{},
+	}
 }
 
 // IsEmpty reports whether nothing has changed that a state could lack.
 func (c Changes) IsEmpty() bool {
-	return c.Added+c.Withdrawn == "" && len(c.Replaced)+len(c.Removed)+len(c.Detached) == 0
+	return c.Added+c.Withdrawn == "" && len(c.Replaced)+len(c.Names)+len(c.Removed)+len(c.Detached) == 0
 }
 
 // IsOpen reports whether the update owes a start or a wait.
@@ -123,12 +128,14 @@ const (
 	addedField, withdrawnField, shutdownField, waitField     = "added", "withdrawn", "shutdown", "waits"
 	replacedField, removedField, detachedField, earlierField = "was", "removed", "detached", "ran"
 	unreadField, sinceField, seedField, undoneField          = "unread", "since", "seed", "undone"
+	namesField                                               = "names"
 )
 
 // byKey returns the fields that have a value for each of some keys.
 func (u *Update) byKey() map[string]map[string]string {
 	return map[string]map[string]string{
 		replacedField: u.Replaced, undoneField: u.Undone, removedField: u.Removed, detachedField: u.Detached, earlierField: u.Earlier, unreadField: u.Unread,
+		namesField: u.Names,
 	}
 }
 

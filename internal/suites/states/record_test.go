@@ -287,3 +287,65 @@ func TestRevertAfterAKillRemovesAnAddedPasswordAndSetting(t *testing.T) {
 		})
 	}
 }
+
+func TestRevertAfterAKillRemovesAnAddedVariable(t *testing.T) {
+	t.Parallel()
+	for name, listed := range map[string]any{"first": nil, "further": []any{"A=1"}} {
+		for _, reverts := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/reverts=%t", name, reverts), func(t *testing.T) {
+				t.Parallel()
+				inWorld(t, container, nil, func(w *world) {
+					w.do("PUT", w.path("config"), params{"env": "BY_HAND=1"})
+					w.set(o{"environment": listed})
+					w.apply()
+					earlier := w.config
+					w.set(o{"environment": []any{"A=1", "DEBUG=secret"}})
+					w.killAfterWrite()
+					if lines, notes := fmt.Sprint(w.lines()), w.current("description"); !strings.Contains(lines, "DEBUG=") || strings.Contains(notes, "secret") {
+						w.t.Fatalf("the container has %s, and the notes %s", lines, notes)
+					}
+					if reverts {
+						w.config = earlier
+					}
+					w.apply()
+					for item, want := range map[string]bool{"BY_HAND=1": true, "A=1": listed != nil || !reverts, "DEBUG=": !reverts} {
+						if strings.Contains(w.current("env"), item) != want {
+							w.t.Errorf("%s is wanted: %t, and the container has %q", item, want, w.current("env"))
+						}
+					}
+					w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+				})
+			})
+		}
+	}
+}
+
+func TestRevertAfterAKillWritesThePasswordAgain(t *testing.T) {
+	t.Parallel()
+	login := func(password, version any) o {
+		return o{"user": "ops", "password_wo": password, "password_wo_version": version}
+	}
+	for name, edit := range map[string]o{"changed": login("second-secret", 2), "deleted": login(nil, nil)} {
+		for _, power := range []string{"running", "stopped"} {
+			t.Run(name+"/"+power, func(t *testing.T) {
+				t.Parallel()
+				// Only for Windows does the user data have the password as it was given.
+				inWorld(t, vm, o{"os_type": "win11", "power": power, "reboot": "auto-cloud-init", "cloud_init": login("first-secret", 1)}, func(w *world) {
+					hasFirst := func() bool {
+						return strings.Contains(fmt.Sprint(w.do("GET", w.path("cloudinit/dump"), params{"type": "user"})), "first-secret")
+					}
+					earlier := w.config
+					w.set(o{"cloud_init": edit})
+					if w.killAfterWrite(); hasFirst() || strings.Contains(w.current("description"), "secret") {
+						w.t.Fatalf("the password is unchanged, or in the notes: %s", w.current("description"))
+					}
+					w.config = earlier
+					if w.apply(); !hasFirst() {
+						w.t.Error("the VM lacks the configured password")
+					}
+					w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+				})
+			})
+		}
+	}
+}
