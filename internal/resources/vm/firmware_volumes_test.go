@@ -84,6 +84,9 @@ func TestFirmwareVolumesAreDestroyedWithTheirGuest(t *testing.T) {
 			t.Run(resource+" "+name, func(t *testing.T) {
 				t.Parallel()
 				d, windows := bareWindows(t, resource)
+				if resource == "proxmox_template" {
+					windows["replace"] = "auto" // It has no source for its disk.
+				}
 				history(t, d, windows)
 				if diagnostics := d.Apply(t, nil).Errors(); len(diagnostics) != 0 {
 					t.Fatal(diagnostics)

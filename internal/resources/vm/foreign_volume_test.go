@@ -54,6 +54,7 @@ func TestForeignVolumeIsRejectedInThePlan(t *testing.T) {
 		t.Run(storage, func(t *testing.T) {
 			t.Parallel()
 			d, volid := withForeignDisk(t, storage)
+			d.apply(t, config(block{"disks": block{"scsi1": block{"attach": volid}}}))
 			for action, disk := range map[string]block{"grow": {"size_gib": 2}, "move": {"storage": "shared-nfs"}, "convert": {"format": "vmdk"}} {
 				d.wantPlanError(t, config(block{"disks": block{"scsi1": disk}}), "Cannot "+action+" scsi1 of VM 20000", volid+" belongs to VMID 100")
 			}

@@ -86,9 +86,9 @@ func TestLUNThatWasAttachedByHand(t *testing.T) {
 	described := func(size int, storage, trigger string) block {
 		return onLUN(block{"lun": nil, "size_gib": size, "storage": storage}, block{"reinstall": block{"trigger": trigger}})
 	}
-	d.wantPlanError(t, described(1, "san", "a"), "Cannot add scsi1", "only lun = ")
+	d.Run(t, protocol.Step{Config: described(1, "san", "a")}).Planning.Errors().Single(t, "Cannot add scsi1", "only lun = ")
 	d.settleWithLUN(t, protocol.Step{Config: onLUN(nil, block{"reinstall": block{"trigger": "a"}})}, firstLUN)
-	d.settleWithLUN(t, protocol.Step{Config: described(1, "san", "a")}, firstLUN)
+	mustRun(t, d.Resource, described(1, "san", "a"))
 	d.wantPlanError(t, described(2, "san", "a"), "Cannot grow", "iSCSI LUN")
 	d.wantPlanError(t, described(1, "local-lvm", "a"), "Cannot move", "iSCSI LUN")
 	d.settleWithLUN(t, protocol.Step{Config: described(1, "san", "b")}, firstLUN).WantContains(t, "scsi1: kept")

@@ -32,7 +32,7 @@ func TestHAIsNotAskedToStopALockedGuest(t *testing.T) {
 			if lock == "fstrim" {
 				kind = container
 			}
-			inWorld(t, kind, o{"ha": o{}, "power": nil}, func(w *world) {
+			inWorld(t, kind, o{"ha": o{}, "power": nil, "stop": o{"force": true}}, func(w *world) {
 				w.do("PUT", w.path("config"), params{"lock": lock})
 				time.AfterFunc(lasts, func() { w.Faults().Unlock(vmid) })
 				w.set(change)
