@@ -64,7 +64,7 @@ func (c interruptedCreation) wantAsNew(t *testing.T, lab *protocol.Lab, r *proto
 		converge(t, r, c.right)
 		values := map[string]string{}
 		for key, value := range configOf(t, lab, 20000) {
-			values[key] = generatedValues.ReplaceAllString(string(value), "")
+			values[key] = generatedValues.ReplaceAllString(byhand.WithoutRecord(strings.ReplaceAll(string(value), `\n`, "\n")), "")
 		}
 		if failed := r.Run(t, protocol.Step{}).Diagnostics().Errors(); len(failed) > 0 {
 			t.Errorf("the destroy fails: %s", failed)

@@ -47,13 +47,13 @@ func TestUserAddedAfterThePlanStopsTheDeletion(t *testing.T) {
 				saved := object.Save(t, step)
 				each.late.Send(t, lab)
 				lab.NextRun(t)
-				if name == "storage job" && step.Replace { // The job goes on with the new storage.
+				if each.kind == "storage" && step.Replace { // The user goes on with the new storage.
 					if failed := saved.Apply(t).Errors(); len(failed) > 0 {
 						t.Error(failed)
 					}
 					return
 				}
-				if name == "storage volume" && !step.Replace {
+				if each.kind == "storage" {
 					saved.Apply(t).Errors().Single(t, "it is in use", each.want)
 					return
 				}
