@@ -38,8 +38,8 @@ func (k KnownVolumes) WithSlots(slots ...string) KnownVolumes {
 
 // WithFingerprint returns the known volumes with another fingerprint for a volume.
 func (k KnownVolumes) WithFingerprint(volid, value string) KnownVolumes {
-	others := slices.DeleteFunc(slices.Clone(k.Fingerprints), func(f VolumeFingerprint) bool { return f.IsOf(volid) })
-	k.Fingerprints = append(others, VolumeFingerprint{IDDigest: records.Fingerprint(volid), Value: value})
+	k.Fingerprints = slices.DeleteFunc(slices.Clone(k.Fingerprints), func(f VolumeFingerprint) bool { return f.IsOf(volid) })
+	k.Fingerprints = append(k.Fingerprints, VolumeFingerprint{IDDigest: records.Fingerprint(volid), Value: value})
 	return k
 }
 

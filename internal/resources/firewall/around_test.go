@@ -351,8 +351,8 @@ func TestReplacementKeepsThePlacesOfOtherRules(t *testing.T) {
 	t.Parallel()
 	config := nodeWith("ACCEPT 80", "ACCEPT 443")
 	for mark, step := range map[string]protocol.Step{
-		"":                    {Config: config, Replace: true},
-		" # [terraform:mine]": {Config: config.With(t, "ownership", "tagged").With(t, "tag", "mine")},
+		"":                   {Config: config, Replace: true},
+		"# [terraform:mine]": {Config: config.With(t, "ownership", "tagged").With(t, "tag", "mine")},
 	} {
 		o, wall := withOperator(t, "ACCEPT 80", "ACCEPT 443")
 		o.add(1, "DROP 443 10.2.0.0/16")
@@ -360,7 +360,7 @@ func TestReplacementKeepsThePlacesOfOtherRules(t *testing.T) {
 		if saved := wall.Run(t, step); saved.Verb != protocol.Replace || len(saved.Diagnostics().Errors()) > 0 {
 			t.Fatalf("%s: %s", saved.Verb, saved.Diagnostics())
 		}
-		o.want("DROP 80 10.1.0.0/16", "ACCEPT 80"+mark, "DROP 443 10.2.0.0/16", "ACCEPT 443"+mark)
+		o.want("DROP 80 10.1.0.0/16", strings.TrimSpace("ACCEPT 80 "+mark), "DROP 443 10.2.0.0/16", strings.TrimSpace("ACCEPT 443 "+mark))
 		wantEmpty(t, o.lab, wall, step.Config)
 	}
 }

@@ -78,11 +78,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		return
 	}
 	resp.Plan.Raw = tftypes.NewValue(req.Config.Raw.Type(), d.plan)
-	for _, name := range []string{"scope", "tag"} {
-		if d.state != nil && !d.plan[name].Equal(d.state[name]) {
-			resp.RequiresReplace.Append(path.Root(name))
-		}
-	}
+	resp.RequiresReplace.Append(d.replacingPaths()...)
 	if d.state != nil && len(resp.RequiresReplace) == 0 {
 		handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, d.mayKeep(ctx, req))
 	}
@@ -107,6 +103,16 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if d.state == nil {
 		r.planNextOwner(ctx, &c, req.Private)
 	}
+}
+
+// replacingPaths returns the changed attributes that force replacement.
+func (d *draft) replacingPaths() (paths path.Paths) {
+	for _, name := range []string{"scope", "tag"} {
+		if d.state != nil && !d.plan[name].Equal(d.state[name]) {
+			paths.Append(path.Root(name))
+		}
+	}
+	return paths
 }
 
 // decision is what the plan of an update passes to the apply.

@@ -235,8 +235,13 @@ func checkBlockSize(ctx context.Context, c *objects.Change) {
 var storageDeletion = objects.Deletion{
 	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Options: storageOptions, Loss: lossOfStorage,
 	Users: []objects.Use{
-		{Find: ownersOfVolumes, FollowsLoss: true}, {Find: usersOfISOImages, FollowsLoss: true}, {Find: borrowersOfFiles, FollowsLoss: true},
-		{Find: aclEntriesOfStorage}, {Find: poolsOfStorage}, {Find: jobsOfStorage, FollowsLoss: true}, objects.GuardedByPVE(storagesOn),
+		{Find: ownersOfVolumes, FollowsLoss: true},
+		{Find: usersOfISOImages, FollowsLoss: true},
+		{Find: borrowersOfFiles, FollowsLoss: true},
+		{Find: aclEntriesOfStorage},
+		{Find: poolsOfStorage},
+		{Find: jobsOfStorage, FollowsLoss: true},
+		objects.GuardedByPVE(storagesOn),
 	},
 	Warn: func(ctx context.Context, c *objects.Change) {
 		warnOfErasedSecret(c)

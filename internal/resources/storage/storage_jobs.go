@@ -17,7 +17,8 @@ import (
 
 // A backup job refers to a storage by the content type that it needs there: backups, or the images of fleecing.
 
-func backupsOn(storage string) run.Reference  { return run.Reference{Device: "backup", Name: storage} }
+func backupsOn(storage string) run.Reference { return run.Reference{Device: "backup", Name: storage} }
+
 func fleecingOn(storage string) run.Reference { return run.Reference{Device: "images", Name: storage} }
 
 // referencesOfListed returns what a job of the cluster's list needs. A disabled one needs nothing.

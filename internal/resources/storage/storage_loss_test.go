@@ -207,7 +207,8 @@ func TestStorageLosesWhatNoUserNeeds(t *testing.T) {
 	eachStorageUser(t, func(t *testing.T, u storageUser) {
 		_, storage, _ := u.create(t)
 		steps := []protocol.Step{
-			{Config: wideStorage.With(t, "dir.path", "/srv/extra/")}, {Config: wideStorage, Replace: true},
+			{Config: wideStorage.With(t, "dir.path", "/srv/extra/")},
+			{Config: wideStorage, Replace: true},
 			{Config: wideStorage.With(t, "content", []any{u.content})},
 		}
 		if u.isJob() {

@@ -51,7 +51,7 @@ func TestPendingDiskGrowsOnlyWithARestart(t *testing.T) {
 	}{
 		"import":          {"scsi1", []any{}, []block{nil}, imported},
 		"import sata":     {"sata1", []any{"disk"}, []block{nil}, imported},
-		"import refilled": {"scsi1", []any{}, []block{small, nil}, imported},
+		"import refilled": {"scsi1", []any{}, []block{merged(small, block{"on_removal": "destroy"}), nil}, imported},
 		"grow":            {"scsi1", []any{}, []block{nil, small}, large},
 	} {
 		for attribute, value := range map[string]string{"reboot": "auto", "power": "stopped"} {

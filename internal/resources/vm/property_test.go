@@ -106,6 +106,10 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 			block["power"] = "stopped"
 		}
 		plan, diagnostics := guest.Plan(t, block)
+		if diagnostics.Errors().Contains("would be cut off until it restarts") {
+			block["reboot"] = "never"
+			plan, diagnostics = guest.Plan(t, block)
+		}
 		if diagnostics.Errors().Contains("First apply without both entries") {
 			had, _ := before["disks"].(map[string]any)
 			staying := maps.Clone(block.At(t, "disks"))

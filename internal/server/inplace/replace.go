@@ -41,7 +41,7 @@ func (s *server) planReplacement(
 	if err != nil {
 		return nil, err
 	}
-	resp.Diagnostics = append(first.Diagnostics, slices.DeleteFunc(resp.Diagnostics, func(d *tfprotov6.Diagnostic) bool { return !isError(d) })...)
+	resp.Diagnostics = slices.Concat(first.Diagnostics, slices.DeleteFunc(resp.Diagnostics, func(d *tfprotov6.Diagnostic) bool { return !isError(d) }))
 	resp.RequiresReplace, resp.PlannedIdentity = nil, req.PriorIdentity
 	resp.PlannedPrivate = withKey(resp.PlannedPrivate, replacementKey, replacement{Forcing: forcingIn(first), Private: req.PriorPrivate})
 	return resp, nil

@@ -249,6 +249,7 @@ func TestUpdateDoesNotMigrateAGuestThatMovedSinceThePlan(t *testing.T) {
 			if !strings.Contains(test.configOf(t, lab)["description"], "two") {
 				t.Error("the description was not written")
 			}
+			config = with(config, object{"reboot": "auto"}) // The migration restarts a container.
 			if next := planned(t, lab, r, step{Config: config}); next.Before["node"] != "pve2" || next.After["node"] != "pve1" {
 				t.Errorf("the next plan moves it from %v to %v", next.Before["node"], next.After["node"])
 			}

@@ -91,7 +91,7 @@ func TestGuestIsNotMigratedToTheNodeOfItsPartner(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{vm, container} {
 		onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
-			guest, config := c.Manage(t, kind), with(haGuest(kind, 1), o{"node": nil, "allowed_nodes": []any{"pve1", "pve2"}})
+			guest, config := c.Manage(t, kind), with(haGuest(kind, 1), o{"node": nil, "allowed_nodes": []any{"pve1", "pve2"}, "reboot": "auto"})
 			c.apply(c.Manage(t, kind), with(haGuest(kind, 0), o{"node": "pve1"}))
 			c.apply(guest, with(config, o{"node": "pve2"}))
 			c.apply(c.Manage(t, "proxmox_ha_rule"), o{"name": "apart", "guests": []any{20000, 20001}, "affinity": "negative"})

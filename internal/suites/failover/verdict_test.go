@@ -146,7 +146,7 @@ func TestCauseOfAFailureOnTheTarget(t *testing.T) {
 func TestCloudInitDriveOnZFSDelays(t *testing.T) {
 	t.Parallel()
 	onCluster(t, pvelab.Options{}, func(t *testing.T, c cluster) {
-		guest, config := c.Manage(t, vm), with(replicated(vm), o{"reboot": "auto"})
+		guest, config := c.Manage(t, vm), with(replicated(vm), o{"reboot": "auto", "stop": o{"force": true}})
 		c.plan(guest, with(config, underHA)).Planning.Single(t, delays, "cloud_init.drive_storage")
 		for _, remedy := range []o{{"cloud_init": o{"drive_storage": "shared-nfs"}}, {"seed": o{"storage": "shared-nfs", "user_data": "#cloud-config\n"}}, unchecked} {
 			wantNone(t, c.plan(guest, with(with(config, underHA), remedy)).Planning, delays)

@@ -11,7 +11,7 @@ import (
 
 // rejectCutOff fails an update that leaves a running container without its address or default route until a restart.
 func rejectCutOff(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	guestcheck.RejectCutOff(c, f, guestschema.RebootAuto, func() []string { //nolint:contextcheck // It makes no call.
+	guestcheck.RejectCutOff(c, f, guestschema.RebootAuto, func() []string {
 		return c.PendingCloudInit.Stale.CutOff(c.Before().Current.Texts(), c.After().Current.Texts(), ctmodel.GatewaysIn(c.Config))
 	})
 }

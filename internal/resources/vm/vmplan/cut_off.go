@@ -21,7 +21,7 @@ func rejectCutOff(_ context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if !settings.IsFullyKnown(c.Config.Values[vmsettings.CloudInitGroup.Name]) { //nolint:contextcheck // It makes no call.
 		return
 	}
-	guestcheck.RejectCutOff(c, f, guestschema.RebootCloudInit, func() (lost []string) { //nolint:contextcheck // It makes no call.
+	guestcheck.RejectCutOff(c, f, guestschema.RebootCloudInit, func() (lost []string) {
 		after := c.After()
 		for _, slot := range slices.Sorted(maps.Keys(after.Disconnected)) {
 			switch isDown, _ := after.Wanted.Get(slot).Property("link_down"); {
