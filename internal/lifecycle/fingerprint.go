@@ -12,7 +12,7 @@ import (
 )
 
 // Fingerprint returns a value that distinguishes an idle volume of a guest from a later volume with the same name. It
-// returns "" if the volume is missing, if its storage reports nothing suitable, or if another of the guest's volumes
+// returns "" if the volume is missing, if its storage reports nothing suitable, or if another of the guest's idle volumes
 // there has the same value, because the two may have swapped their names.
 //
 // The fingerprint consists of the volume's size and its ctime. LVM sets the ctime when it creates the volume, and a
@@ -23,18 +23,20 @@ func Fingerprint(ctx context.Context, c *proxmox.Client, config *guestconfig.Con
 	if err != nil || seen.Fingerprint == "" {
 		return "", err
 	}
-	if hasTwin, err := f.hasTwin(ctx, volid, seen); hasTwin || err != nil {
+	if hasTwin, err := f.hasTwin(ctx, config, volid, seen); hasTwin || err != nil {
 		return "", err
 	}
 	return seen.Fingerprint, nil
 }
 
-// hasTwin reports whether another of the guest's volumes on the same storage has the fingerprint of a volume.
-func (f *Fingerprinter) hasTwin(ctx context.Context, volid string, seen SeenVolume) (bool, error) {
+// hasTwin reports whether another of the guest's volumes on the same storage has the fingerprint of a volume. One
+// that is attached does not count: whoever attached it has told the two apart.
+func (f *Fingerprinter) hasTwin(ctx context.Context, config *guestconfig.Config, volid string, seen SeenVolume) (bool, error) {
 	list := f.listOf(ctx, volid)
 	for _, other := range list.volumes {
 		mayHaveSize := codec.Size(other.Size) == seen.Size || codec.Disk{Volume: volid}.IsQcow2OnBlockDevice()
-		if keyOf(other.VolID) == keyOf(volid) || !mayHaveSize {
+		isAttached := config.RefersTo(other.VolID) && len(UnusedSlotsOf(other.VolID)(config)) == 0
+		if keyOf(other.VolID) == keyOf(volid) || !mayHaveSize || isAttached {
 			continue
 		}
 		if twin, err := f.Read(ctx, other.VolID); err != nil || twin.Fingerprint == seen.Fingerprint {

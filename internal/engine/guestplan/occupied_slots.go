@@ -1,7 +1,9 @@
 package guestplan
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -19,7 +21,7 @@ func (d *Draft) checkOccupiedSlot(slot string, entry attr.Value) {
 	if !isNew || d.Restores || d.Kind.VolumeGroupOf(slot).Slots == nil || !d.Kind.IsVolume(slot, device) {
 		return
 	}
-	volid := codec.VolumeIn(device)
+	volid, _, _ := strings.Cut(cmp.Or(codec.VolumeIn(device), device), ",") // A path of the node is no volume.
 	var has, adoption string
 	switch otherPath := d.otherPath(slot, entry, device); {
 	case d.displacesForeign(slot, entry):

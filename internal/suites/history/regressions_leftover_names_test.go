@@ -70,7 +70,7 @@ func TestLeftoverOnTheFormerNodeIsNamedWithoutARefresh(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v1\n"}`}},
-			Troubles: []trouble{{Is: "a call fails", After: 2}},
+			Troubles: []trouble{{Is: "a call fails", After: 3}},
 			Want:     failed + "Cannot update VM: volumes are left on the storage",
 		},
 		{NoRefresh: true, Before: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve2"}}, Want: succeeded},
@@ -82,7 +82,7 @@ func TestLeftoverOnTheFormerNodeIsNamed(t *testing.T) {
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v1\n"}`}},
-			Troubles: []trouble{{Is: "a call fails", After: 2}},
+			Troubles: []trouble{{Is: "a call fails", After: 3}},
 			Want:     failed + "Cannot update VM: volumes are left on the storage",
 		},
 		{Before: []act{{Do: "migrate", On: "proxmox_vm.a", To: "pve2"}}, Want: succeeded},

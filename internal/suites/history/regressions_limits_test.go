@@ -163,7 +163,7 @@ func TestRevertTakesBackAPowerChangeThatHAFinishesLate(t *testing.T) {
 	for address, block := range map[string]string{"proxmox_vm.a": `{"name":"a","template":9000}`, "proxmox_container.c": container("c")} {
 		want := map[string]outcome{vmType: "VM", containerType: "container"}[typeOf(address)]
 		for from, to := range map[string]string{"running": "stopped", "stopped": "running"} {
-			first := []edit{{Of: address, Value: block}, {Of: address, Path: "ha", Value: "{}"}, set(address, "power", from)}
+			first := []edit{{Of: address, Value: block}, {Of: address, Path: "ha", Value: "{}"}, set(address, "stop.force", true), set(address, "power", from)}
 			replay(t, history{Version: "8.4", Storage: "ceph", Steps: []step{
 				{Edits: first, Want: succeeded},
 				{Edits: []edit{set(address, "power", to)}, Troubles: []trouble{{Is: taskHangs}}, Want: failed + "Cannot update " + want + ": timed out"},
@@ -196,5 +196,5 @@ func TestMountPointThatAKilledUpdateAddsAgainStays(t *testing.T) {
 			Want:     killed,
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "mount_points.mp0"}}, Want: succeeded},
-	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured", refused + "Cannot destroy container: it has disks that are not configured"}})
+	}, Obstacles: []outcome{refused + "Cannot destroy container: it has disks that are not configured"}})
 }

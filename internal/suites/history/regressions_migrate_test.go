@@ -93,6 +93,7 @@ func TestReinstallKeepsTrackOfReversedJob(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: container("c")},
+			{Of: "proxmox_container.c", Path: "reboot", Value: `"auto"`},
 			{Of: "proxmox_container.c", Path: "replication", Value: `{"pve3":{}}`},
 		}, Want: succeeded},
 		{
@@ -280,7 +281,7 @@ func TestAMissingUnusedDiskPreventsAMigration(t *testing.T) {
 				{Of: "proxmox_vm.a", Path: "disks.scsi1", Value: `{"on_removal":"destroy","size_gib":1}`},
 				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"seeds","user_data":"#cloud-config\nhostname: v1\n"}`},
 			},
-			Troubles: []trouble{{Is: "all calls fail after one", After: 2}},
+			Troubles: []trouble{{Is: "all calls fail after one", After: 3}},
 			Want:     failed + "Cannot update VM: volumes are left on the storage",
 		},
 		{

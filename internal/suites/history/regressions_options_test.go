@@ -5,10 +5,9 @@ import (
 	"testing"
 )
 
-// The revert leaves the option. Only the next update resets it, and only if it lists the disk.
 func TestOptionThatAFailedUpdateGaveToAnInheritedDisk(t *testing.T) {
 	const vm = "proxmox_vm.a"
-	for isReset, withRevert := range map[bool]edit{true: {Of: vm, Path: "tags"}, false: {Of: vm, Path: "tags", Value: `["one"]`}} {
+	for _, withRevert := range []edit{{Of: vm, Path: "tags"}, {Of: vm, Path: "tags", Value: `["one"]`}} {
 		r := replay(t, history{Version: "8.4", Storage: "local-dir", Steps: []step{
 			{Edits: []edit{{Of: vm, Value: `{"name":"a","template":9000,"reboot":"never"}`}}, Want: succeeded},
 			{
@@ -19,12 +18,8 @@ func TestOptionThatAFailedUpdateGaveToAnInheritedDisk(t *testing.T) {
 			{Edits: []edit{{Of: vm, Path: "disks.scsi0"}, withRevert}, Want: succeeded},
 			{Edits: []edit{{Of: vm, Path: "disks.scsi0.ssd", Value: "true"}}, Want: succeeded},
 		}})
-		diary := strings.Join(r.diary, "\n")
-		if !isReset && strings.Contains(diary, "reverted: <nil> -> map[disks.scsi0.cache") {
-			t.Errorf("a plan shows a revert that its apply does not make:\n%s", diary)
-		}
-		if !strings.Contains(diary, "that option returns to") || strings.Contains(diary, "disks.scsi0.cache: writeback -> <nil>") != isReset {
-			t.Errorf("want a warning, and a plan that resets the option = %v:\n%s", isReset, diary)
+		if diary := strings.Join(r.diary, "\n"); !strings.Contains(diary, "devices.scsi0: local-zfs:vm-20001-disk-0,size=3G -> ") {
+			t.Errorf("the revert has left the option:\n%s", diary)
 		}
 	}
 }
@@ -50,7 +45,7 @@ func TestDeviceStaysUnmanagedAfterTwoFailedUpdates(t *testing.T) {
 				{Of: "proxmox_vm.a", Path: "seed", Value: `{"storage":"shared-nfs","user_data":"#cloud-config\nhostname: v4\n"}`},
 				{Of: "proxmox_vm.a", Path: "disks.scsi0.discard", Value: "true"},
 			},
-			Troubles: []trouble{{Is: "a call fails", After: 4}},
+			Troubles: []trouble{{Is: "a call fails", After: 5}},
 			Want:     failed + "Cannot update VM",
 		},
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","power":"stopped","reboot":"auto","tags":["one"],"template":9000,"tpm":{"on_removal":"destroy"},"wait_for":"agent"}`}}, Want: succeeded},

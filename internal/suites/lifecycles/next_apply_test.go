@@ -145,7 +145,7 @@ func TestNextApplyFinishesMove(t *testing.T) {
 	// moved returns a VM whose move has left its source.
 	moved := func(t *testing.T, config func(object) object) (*cluster, *protocol.Resource, object) {
 		c := newCluster(t, setups[0], nil)
-		vm := config(c.newVM("vm")).With(t, `disks["scsi1"].size_gib`, 3) // Two unwritten disks of one size could not be told apart.
+		vm := config(c.newVM("vm"))
 		r := c.create(t, "proxmox_vm", vm)
 		vm = vm.With(t, `disks["scsi1"].storage`, otherStorage)
 		if vm["power"] == "running" { // Only then does the task itself delete the source.

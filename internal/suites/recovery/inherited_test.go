@@ -34,6 +34,7 @@ func seedIn(slot string) object {
 func wantCloudInitDrive(t *testing.T, lab *protocol.Lab, want bool) {
 	t.Helper()
 	config, volumes := configOf(t, lab, "vm", 20010), volumesOn(t, lab, "shared-nfs", "images")
+	delete(config, "description") // The record of an update names the drive that it has replaced.
 	if strings.Contains(fmt.Sprint(config), "20010-cloudinit") != want || strings.Contains(fmt.Sprint(volumes), "20010-cloudinit") != want {
 		t.Errorf("want a cloud-init drive: %t, got %v and %v", want, config, volumes)
 	}

@@ -71,7 +71,7 @@ func TestGuestsOnAStorageWithVolumeTypes(t *testing.T) {
 
 			wantQuiet(t, settle(t, storage, protocol.Update, allowing(test.broad)).Planning)
 			wantQuiet(t, settle(t, storage, protocol.Update, allowing(test.own)).Planning)
-			storage.Save(t, step{Config: allowing(test.other)}).Planning.Single(t, "Guests lose access")
+			storage.Save(t, step{Config: allowing(test.other)}).Planning.Single(t, "The apply fails unless the users of an object leave it first")
 			wantQuiet(t, guest.Run(t, step{}).Diagnostics().Errors())
 		})
 	}

@@ -85,7 +85,7 @@ func TestSharedFingerprintProvesNothing(t *testing.T) {
 		}
 		// On ZFS, two volumes of one size look alike until they are written to.
 		twins := do(stopped, entry, twin, apply, omit(g.disk))
-		story(t, g.subject, twins, apply, entry, planFails(unidentified, "looks the same"), g.attached(g.disk), apply, wasWritten(g.slot, false, 0))
+		story(t, g.subject, twins, apply, entry, planIsSilent, apply, wasWritten(g.slot, false, 0)) // Its twin is still attached.
 		var own, other string
 		both := do(stopped, entry, twin, apply, func(u *user) {
 			own, _, _ = strings.Cut(configInPVE(u)[g.slot], ",")

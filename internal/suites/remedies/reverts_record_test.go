@@ -84,7 +84,7 @@ func TestARevertAfterTheRecordIsLost(t *testing.T) {
 			if test.want != "" {
 				reverted = do(omit("memory"), planSays(looksUp), ends, stores("memory", test.want))
 			}
-			story(t, test.subject, test.first, apply, set("memory.mib", 8192), killed, apply, reverted)
+			story(t, test.subject, test.first, apply, set("memory.mib", 8192), killed, apply, omit("memory"), isNotTold(looksUp), ends, stores("memory", "2048"))
 			story(t, test.subject, test.first, applied("memory.mib", 8192), loses, reverted)
 			story(t, test.subject, test.first, applied("memory.mib", 8192), loses, applied("tags", list{"web"}), reverted)
 		})
@@ -138,7 +138,11 @@ func TestDeletingIgnoreChangesChangesNothing(t *testing.T) {
 	t.Parallel()
 	ignored := ignore("memory", "network")
 	for _, s := range []subject{vm, container, template} {
-		story(t, s, applied("memory.mib", 4096, "network.net1.bridge", "vmbr1"), later, func(u *user) {
+		mayStayPending := set("reboot", "never")
+		if s.resource == template.resource {
+			mayStayPending = do()
+		}
+		story(t, s, mayStayPending, applied("memory.mib", 4096, "network.net1.bridge", "vmbr1"), later, func(u *user) {
 			id := fmt.Sprint(u.managed.State["vmid"])
 			do(loseState, imports(id))(u)
 		}, omit("memory"), omit("network"), ignored, applied("tags", list{"web"}), configured(params{"memory": 6144}), applied("tags", list{"db"}),

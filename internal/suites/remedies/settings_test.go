@@ -136,7 +136,7 @@ func TestSlotsAndDevices(t *testing.T) {
 					_, err := u.lab.Do(http.MethodPut, u.path+"/config", map[string]string{"scsi1": "/dev/sdb"})
 					protocol.Must(u.t, err)
 				},
-				set("disks.scsi1.backup", false),
+				set("disks.scsi1.host_device", "/dev/sdb", "disks.scsi1.backup", false),
 			),
 			either(asRoot),
 		},

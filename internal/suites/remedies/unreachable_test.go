@@ -16,18 +16,18 @@ func TestANewNetworkWithAPendingAddress(t *testing.T) {
 	t.Parallel()
 	const cutOff = "cut off there until it is rebooted"
 	otherVLAN, restarts := set("network.net0.vlan", 30), set("reboot", "auto-cloud-init")
-	isBrief := do(planSays("for a moment"), isNotTold(cutOff))
+	isBrief, isChosen := do(planSays("for a moment"), isNotTold(cutOff)), set("reboot", "never")
 	for attribute, needs := range map[string]action{"cloud_init": do(), "seed": set("seed.storage", "seeds")} {
 		t.Run(attribute, func(t *testing.T) {
 			first := do(needs, addressIn(attribute, "10.20.0.10/24"), set("reboot", "auto", "wait_for", "addresses", "network.net0", object{"bridge": "vmbr0", "vlan": 20}))
 			otherAddress := addressIn(attribute, "10.30.0.10/24")
 			story(t, vm, first, apply, otherVLAN, isBrief, set(attribute+".user", "ann"), isBrief,
-				otherAddress, planSays(cutOff, `reboot = "auto-cloud-init"`), restarts, isNotTold(cutOff), ends, has("ipv4_address", "10.30.0.10"))
+				otherAddress, isChosen, planSays(cutOff, `reboot = "auto-cloud-init"`), restarts, isNotTold(cutOff), ends, has("ipv4_address", "10.30.0.10"))
 			story(t, vm, first, apply, otherAddress, isNotTold(cutOff), set("network.net0.firewall", true), isNotTold(cutOff),
-				set("network.net0.bridge", "vmbr1", "network.net0.vlan", 0), planSays(cutOff), apply, first, isBrief)
+				set("network.net0.bridge", "vmbr1", "network.net0.vlan", 0), isChosen, planSays(cutOff), apply, first, isBrief)
 		})
 	}
-	story(t, vm, addressIn("cloud_init", "10.20.0.10/24"), apply, addressIn("cloud_init", "10.30.0.10/24"), apply, otherVLAN, planSays(cutOff))
+	story(t, vm, addressIn("cloud_init", "10.20.0.10/24"), apply, addressIn("cloud_init", "10.30.0.10/24"), apply, otherVLAN, isChosen, planSays(cutOff))
 }
 
 func TestALoginWithoutAnAddress(t *testing.T) {

@@ -223,7 +223,8 @@ func TestVMAfterAnOperatorOrAFailure(t *testing.T) {
 		{"Choose another vmid, or omit it to get a free one", do(applied("vmid", 20000), loseState), either(omit("vmid"), set("vmid", 20001), imports("20000"))},
 		{
 			"To leave it as it is, remove this attribute",
-			do(apply, other, configured(params{"scsi1": "local-zfs:vm-500-disk-0"}), set("disks.scsi1.size_gib", 2)),
+			do(apply, other, configured(params{"scsi1": "local-zfs:vm-500-disk-0"}),
+				applied("disks.scsi1.attach", "local-zfs:vm-500-disk-0"), omit("disks.scsi1.attach"), set("disks.scsi1.size_gib", 2)),
 			either(omit("disks.scsi1.size_gib")),
 		},
 		{

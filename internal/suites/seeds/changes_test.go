@@ -133,7 +133,7 @@ func TestNewMACGetsALease(t *testing.T) {
 	if v.State["ipv4_address"] == nil {
 		t.Error("the guest has no address")
 	}
-	v.change(t, o{"network": o{"net0": device(firstMAC)}, "reboot": nil}).WantContains(t, "next start: seed")
+	v.change(t, o{"network": o{"net0": device(firstMAC)}, "reboot": "never"}).WantContains(t, "next start: seed")
 	v.State.Want(t, o{"ipv4_address": nil, "reboot_required": []any{"seed"}})
 }
 
@@ -214,7 +214,7 @@ func TestSharedSeedNeedsABoot(t *testing.T) {
 	run(t, image, o{"storage": "seeds", "user": "ops"})
 	v.change(t, inDrive("none").With(t, "power", "running"))
 	for _, changes := range []o{inDrive(image.State["volume_id"]), {"network": o{"net0": device(secondMAC)}}} {
-		v.change(t, changes.With(t, "reboot", nil)).WantContains(t, "next start: seed")
+		v.change(t, changes.With(t, "reboot", "never")).WantContains(t, "next start: seed")
 		v.State.Want(t, o{"reboot_required": []any{"seed"}})
 		v.change(t, o{"reboot": "auto-cloud-init"})
 		v.State.Want(t, o{"reboot_required": []any{}})

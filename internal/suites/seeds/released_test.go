@@ -3,6 +3,8 @@ package seeds
 import (
 	"fmt"
 	"io"
+	"net/http"
+	"net/url"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -71,6 +73,7 @@ func (v *vm) adopt(t *testing.T, files seed.Files) {
 	image, err := seed.NewImage(files)
 	protocol.Must(t, err)
 	name := v.swap(t, image)
+	protocol.Must(t, v.lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/storage/seeds/content/"+url.PathEscape(fmt.Sprint(v.State.At(t, "seed")["volume_id"])), nil))
 	v.State = with(t, v.State, o{"seed.volume_id": name.String(), "seed.sha256": name.Digest, "seed.size": image.Size()})
 	v.lab.NextRun(t)
 	v.Forget(t)
