@@ -34,7 +34,8 @@ func (v *Volumes) loadDetached(ctx context.Context) (err error) {
 // proveDetached returns the former slots of the detached volumes that the update may change, and that are proven to be
 // the same before it does. It fails if an unused volume that is to be taken back is not proven.
 func (v *Volumes) proveDetached(ctx context.Context, detached map[string]guests.Detached) (proven []string, _ error) {
-	guest, devices := &guestconfig.Config{Kind: v.Kind.Kind, VMID: v.Guest.VMID, Node: v.State.Node()}, guests.DevicesIn(v.State)
+	devices := guests.DevicesIn(v.State)
+	guest := &guestconfig.Config{Kind: v.Kind.Kind, VMID: v.Guest.VMID, Node: v.State.Node(), Current: devices}
 	for _, slot := range slices.Sorted(maps.Keys(detached)) {
 		former, isTakenBack := detached[slot], v.Decided.TakenBack[slot] != ""
 		isProven := codec.VolumeIn(devices[slot+guests.UntilReboot]) == former.Volume() // It has never left its slot.

@@ -183,7 +183,7 @@ func (n *Notes) findNewServices(ctx context.Context) {
 	n.services = settings.Applied{}
 	for at := range n.Decided.Applied {
 		service := guests.ServiceOf(at)
-		if created, isAbsent := isCreated[service]; created || service != "" && !isAbsent && !n.Applied[at] {
+		if created, isAbsent := isCreated[service]; created || (service != "" && !isAbsent && !n.Applied[at]) {
 			n.services[at] = true
 		}
 	}

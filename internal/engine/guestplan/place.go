@@ -22,7 +22,7 @@ import (
 // PlanLocation plans the guest's node and pool, which change in place, and its VMID.
 func (d *Draft) PlanLocation(ctx context.Context) {
 	nodePlan{d}.plan(ctx)
-	nodePlan{d}.planHome(ctx)
+	nodePlan{d}.planHome()
 	// Without a configured pool, a guest stays where it is. A template's pool is not computed, so the CLI accepts no
 	// prior value for it.
 	if config := d.Config.Values["pool"]; d.Creates() || d.Kind.OnlyTemplates || !settings.IsNull(config) {

@@ -40,10 +40,10 @@ func (n nodePlan) isPlaceEdited(ctx context.Context) bool {
 		return false
 	case home == nil:
 		return true
-	case home.IsAssumed && slices.Contains(n.Config.AllowedNodes(), home.Node):
+	case home.Node == "" && len(n.Config.AllowedNodes()) > 0: // Beside that list, any node may have been configured.
 		return false
 	}
-	return node != home.Node
+	return node != home.Node && !slices.Contains(home.Left, node)
 }
 
 // warnOfStay warns that a container stays on the node to which HA or an operator has moved it.
@@ -56,19 +56,11 @@ func (n nodePlan) warnOfStay() {
 			consequences.Capitalized(n.who()), n.State.Node(), guestschema.RebootAuto, n.HowToStay()))
 }
 
-// planHome decides what the apply records as a container's home. An edit of node that names the container's present
-// node needs an update for that, or the next move would look like that edit.
-func (n nodePlan) planHome(ctx context.Context) {
+// planHome decides what the apply records as a container's home, unless the container stays out of its place.
+func (n nodePlan) planHome() {
 	node := n.Config.Node()
-	isInPlace := n.Plan.Node() == node || slices.Contains(n.Config.AllowedNodes(), n.Plan.Node())
-	if n.Kind.Kind != guestconfig.KindContainer || (node != "" && !isInPlace) {
-		return
-	}
-	n.Decided.Home = &guests.Home{Node: node}
-	if n.Creates() || node == "" || len(n.Config.AllowedNodes()) > 0 {
-		return
-	}
-	if home := guests.PrivateHome.Get(ctx, n.Private, n.Diags); home != nil && !home.IsAssumed && home.Node != node {
-		n.Plan.SetUnknown(settings.AppliedName)
+	isInPlace := node == "" || n.Plan.Node() == node || slices.Contains(n.Config.AllowedNodes(), n.Plan.Node())
+	if n.Kind.Kind == guestconfig.KindContainer && isInPlace {
+		n.Decided.Home = &guests.Home{Node: node}
 	}
 }

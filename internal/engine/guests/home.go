@@ -1,7 +1,9 @@
 package guests
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
@@ -11,19 +13,23 @@ import (
 // because a refresh writes the actual node into it.
 const PrivateHome tfbase.PrivateKey[*Home] = "home"
 
-// Home is the node that a container's configuration named when an apply last left the container in its place.
+// Home has the values of a container's node that are no request to migrate it.
 type Home struct {
-	// Node is "" if the configuration named none.
+	// Node is the node that the configuration named when an apply last left the container in its place, or "".
 	Node string `json:"node,omitempty"`
-	// IsAssumed is set if no apply has recorded the node, as after an import. Node is then the one that the container
-	// was first seen to leave.
-	IsAssumed bool `json:"assumed,omitempty"`
+	// Left are the nodes that the container was seen to leave since. The configuration may have named one of them
+	// without an apply, because that causes no diff while the container is there.
+	Left []string `json:"left,omitempty"`
 }
 
-// assumeHome records the node that a container has left, unless an apply has recorded its home.
-func (f *Refresh) assumeHome(ctx context.Context) {
-	hasMoved := !f.Importing && f.State.Node() != f.Inspection.Node
-	if hasMoved && f.kind.Kind == guestconfig.KindContainer && PrivateHome.Get(ctx, f.Private, f.Diags) == nil {
-		PrivateHome.Set(ctx, f.Private, &Home{Node: f.State.Node(), IsAssumed: true}, f.Diags)
+// recordMove records the node from which HA or an operator has moved a container.
+func (f *Refresh) recordMove(ctx context.Context) {
+	if f.Importing || f.State.Node() == f.Inspection.Node || f.kind.Kind != guestconfig.KindContainer {
+		return
+	}
+	home := cmp.Or(PrivateHome.Get(ctx, f.Private, f.Diags), &Home{})
+	if !slices.Contains(home.Left, f.State.Node()) {
+		home.Left = append(home.Left, f.State.Node())
+		PrivateHome.Set(ctx, f.Private, home, f.Diags)
 	}
 }

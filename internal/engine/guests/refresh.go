@@ -210,7 +210,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	found.Node = f.Inspection.Node
 	f.readErr = errors.Join(r.Err(), ReadServices(ctx, f.Client, state, found, f.Importing))
 	f.recordJobs(ctx, state, found)
-	f.assumeHome(ctx)
+	f.recordMove(ctx)
 	state.SetNode(f.Inspection.Node)
 	status := f.power(ctx)
 	state.SetStatus(status)

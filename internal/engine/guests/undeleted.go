@@ -51,7 +51,7 @@ func (f *Refresh) warnOfUndeleted(ctx context.Context) {
 		if config.Wanted(slot) != "" {
 			cause = fmt.Sprintf("It was %s before an update that did not finish. If that has moved it, and the new storage has run full, the copy may be damaged.", slot)
 		}
-		f.Diags.AddWarning("A volume that was to be deleted is kept",
+		f.Diags.AddWarning("A volume that an update has given up is kept",
 			fmt.Sprintf("%s has %s as an unused disk. %s If nothing needs its data, remove %s in Proxmox VE.", f.kind.Describe(f.State), volid, cause, unused[0]))
 	}
 }

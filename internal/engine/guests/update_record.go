@@ -178,7 +178,6 @@ func UnreadInputs(before, after map[string]string, uid string) map[string]string
 // takeOverUnread adds the changes that wait for a boot to the private state, unless the guest has booted since.
 func (f *Refresh) takeOverUnread(ctx context.Context, update records.Update) {
 	if len(update.Unread) == 0 {
-		PrivateUnreadSince.Drop(ctx, f.Private, f.Diags)
 		return
 	}
 	status := f.Inspection.Status

@@ -207,17 +207,24 @@ func (m *matching) matchRecognized(g *gap) {
 	}
 }
 
-// matchByPlace matches the strangers that fill a gap exactly and have no comments of their own. The top of the list
-// proves nothing, because PVE adds a rule there.
+// matchByPlace matches the strangers that fill a gap exactly and have no comments of their own. PVE adds a rule at
+// the top of the list, so one that is there must also have the addresses and the direction of the missing one.
 func (m *matching) matchByPlace(g *gap) {
 	missing, strangers := m.unmatched(g)
 	hasSameComment := func(i, at int) bool { return m.sought[i].Comment == m.list[at].Comment && at <= g.below+len(g.missing) }
-	if g.below == nowhere || !slices.EqualFunc(missing, strangers, hasSameComment) {
+	hasSamePeers := func(i, at int) bool { return peersOf(m.sought[i]) == peersOf(m.list[at]) }
+	isProvenByPlace := g.below != nowhere || slices.EqualFunc(missing, strangers, hasSamePeers)
+	if !isProvenByPlace || !slices.EqualFunc(missing, strangers, hasSameComment) {
 		return
 	}
 	for n, i := range missing {
 		m.match(i, strangers[n])
 	}
+}
+
+// peersOf is the form of a rule that has only its direction and its addresses.
+func peersOf(rule proxmox.FirewallRule) proxmox.FirewallRule {
+	return proxmox.FirewallRule{Type: rule.Type, Source: rule.Source, Destination: rule.Destination}
 }
 
 // gaps returns the missing rules with the free ones that share an intact neighbor with them. The argument intact has

@@ -107,7 +107,6 @@ func TestJobThatHasLostItsTarget(t *testing.T) {
 		protocol.Must(t, c.Faults().MoveGuestConfig(20000, "pve2"))
 		time.Sleep(settling)
 		config = with(config, o{"node": "pve2"})
-		c.apply(guest, config) // A container records its new node.
 		c.wantNoChanges(guest, config).Single(t, "has lost its target", "pve3, which has left the cluster", "replace the key pve2")
 		config["replication"] = o{"pve1": o{}}
 		wantNone(t, c.apply(guest, config), "has lost its target")

@@ -359,7 +359,7 @@ func TestContainerIsDeletedAfterItsUndoWasPlanned(t *testing.T) {
 	}, Obstacles: []outcome{failed + "Cannot update container: the guest is not managed by this provider"}})
 }
 
-func TestJobOfKilledUpdateOutlivesRevert(t *testing.T) {
+func TestRevertRemovesTheJobOfAKilledUpdate(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_container.c", Value: container("c")},
@@ -372,7 +372,7 @@ func TestJobOfKilledUpdateOutlivesRevert(t *testing.T) {
 		},
 		{Troubles: []trouble{{Is: "killed after a call"}}, Want: killed},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "replication"}}, Want: succeeded},
-	}, Obstacles: []outcome{refused + "Cannot destroy container: it is under HA or replicated"}})
+	}})
 }
 
 func TestMemberIsReadyAfterItsReinstallIsUndone(t *testing.T) {

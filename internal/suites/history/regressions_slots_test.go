@@ -28,8 +28,8 @@ func TestKilledWhileARestartDeletesAMountPoint(t *testing.T) {
 	// After a kill between the detach and the deletion, nothing proves who has detached the volume, so it stays.
 	// The container is started in between.
 	stays := []outcome{refused + "Cannot destroy container: it has disks that are not configured"}
-	obstacles := map[int][]outcome{2: stays, 3: stays, 4: stays, 5: stays}
-	for calls := range 7 {
+	obstacles := map[int][]outcome{2: stays, 3: stays, 4: stays}
+	for calls := range 6 {
 		replay(t, history{Version: "9.2", Storage: "local-lvm", Steps: []step{
 			{Edits: []edit{{Of: ct, Value: container("c")}, set(ct, "reboot", "auto"), {Of: ct, Path: "mount_points.mp0", Value: mount}}, Want: succeeded},
 			{Edits: []edit{{Of: ct, Path: "mount_points.mp0"}}, Troubles: []trouble{{Is: killedAfter, After: calls}}, Want: killed},

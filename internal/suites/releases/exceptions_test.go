@@ -18,6 +18,7 @@ var exceptions = map[string]string{
 	"68653206 configurations/whole-guests.tf": "+ setup = null",
 	"fee506d5 configurations/whole-guests.tf": "+ replace = null",
 	"de96b4b3 configurations/whole-guests.tf": "+ replace = null",
+	"bf7e8249 configurations/whole-guests.tf": "+ on_ssh_key_removal = null",
 	// Its output no longer has cloud_init_effective.
 	"7bb6825 configurations/deprecated-attributes.tf": "- cloud_init = {",
 	// The outputs show the version of the upgraded lab.

@@ -70,16 +70,15 @@ func TestMovedContainerIsNotRestartedUnasked(t *testing.T) {
 	}
 }
 
-func TestAcceptedMoveOfContainerIsRecorded(t *testing.T) {
+func TestAcceptedMoveOfContainerIsNoLaterRequest(t *testing.T) {
 	t.Parallel()
 	inWorld(t, container, o{"reboot": nil, "allowed_nodes": nil}, func(w *world) {
 		w.migrateByHand(target)
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config, Ignore: []string{"node"}})
 		w.set(o{"node": target})
-		w.wantOn(target)
+		w.wantSilentPlan()
 		w.migrateByHand(spare)
 		w.wantStay(spare)
-		w.set(o{"node": home})
-		w.wantOn(home)
 	})
 }
 

@@ -76,6 +76,9 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 			writeSeed(c, values, before, isARM)
 			v.removeDisplacedDrive(c, values, before)
 		}
+		if mayWithdrawBootOrder(c, start) {
+			values.Set("boot", predict.Unknown)
+		}
 	}
 	own, isKnown := start.Current.Get(vmsettings.ArchitectureKey).Plain()
 	if !isKnown {
@@ -94,6 +97,13 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 		addNewDisks(c, steps)
 		steps.Destroys = append(steps.Destroys, v.extra.earlier...)
 	}
+}
+
+// mayWithdrawBootOrder reports whether the update removes a seed whose drive a failed update may have left in the
+// pending boot order.
+func mayWithdrawBootOrder(c *guestplan.Change, start predict.Guest) bool {
+	removesSeed := c.State.Seed() != nil && settings.IsNull(c.Plan.Values["seed"])
+	return removesSeed && start.Pending["boot"] != predict.No && settings.IsNull(c.Config.Values["boot_order"])
 }
 
 // addNewDisks marks the volumes that a reinstall replaces or copies. An old disk returns on the storage that it is on.
