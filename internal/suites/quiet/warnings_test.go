@@ -10,6 +10,7 @@ type warning struct {
 
 const (
 	pending      = "Changes are pending until the VM is rebooted"
+	stillPending = "Earlier changes are still pending until a guest is rebooted"
 	userDataRuns = "The next boot runs the user data again, and creates new SSH host keys"
 	lockout      = "The certificate change may lock the provider out of the node"
 )
@@ -33,7 +34,7 @@ var needed = map[string]map[warning]string{
 		{edit, `VM VMID "k8s-control-0" is restarted by this apply`}: goesDown,
 		{edit, `VM VMID "k8s-worker-0" is restarted by this apply`}:  goesDown,
 	},
-	"provider/provider.tf": {{edit, pending}: needsReboot},
+	"provider/provider.tf": {{edit, pending}: needsReboot, {plan, stillPending}: needsReboot},
 	"rolling-update/main.tf": {
 		{create, "Placement skips some of allowed_nodes"}:      "The servers are not spread as configured until the user puts the image on a shared storage.",
 		{edit, `VM VMID "web-1" is reinstalled by this apply`}: goesDown,
@@ -41,7 +42,7 @@ var needed = map[string]map[warning]string{
 		{create, filtersNothing}: unprotected, {edit, filtersNothing}: unprotected, {plan, filtersNothing}: unprotected,
 	},
 	"web-tier/main.tf": {{create, filtersNothing}: unprotected, {edit, filtersNothing}: unprotected, {plan, filtersNothing}: unprotected},
-	"windows/main.tf":  {{edit, pending}: needsReboot},
+	"windows/main.tf":  {{edit, pending}: needsReboot, {plan, stillPending}: needsReboot},
 
 	"actions/proxmox_snapshot/action.tf": {
 		{destroy, `VM VMID "db-1" has snapshots, which are deleted with it`}: "No resource manages the action's snapshots, so the diff does not show their loss.",
@@ -62,6 +63,7 @@ var needed = map[string]map[warning]string{
 	"resources/proxmox_seed_iso/import-by-string-id.tf": {{edit, userDataRuns}: newHostKeys},
 	"resources/proxmox_seed_iso/resource.tf": {
 		{edit, pending}:      needsReboot,
+		{plan, stillPending}: needsReboot,
 		{edit, userDataRuns}: newHostKeys,
 	},
 	"resources/proxmox_zfs_pool/resource.tf": {
