@@ -53,6 +53,8 @@ const lifecycleAfter = `
   features   = { nesting = true }
   on_destroy = { unknown_disks = "destroy" }
   reboot     = "never"
+
+  on_ssh_key_removal = "warn"
 `
 
 // TestAccContainer_lifecycle covers each operation on a running container once.
