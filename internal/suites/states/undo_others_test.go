@@ -109,3 +109,18 @@ func TestSeedIsUndone(t *testing.T) {
 		})
 	}
 }
+
+func TestChangeOfAStoppedContainerIsRecordedForAKill(t *testing.T) {
+	t.Parallel()
+	inWorld(t, container, nil, func(w *world) {
+		_, added := w.volumes(o{"size_gib": 1, "on_removal": "destroy"})
+		w.set(added)
+		w.apply()
+		_, removed := w.volumes(nil)
+		w.set(removed)
+		w.set(needsRestart(w))
+		if w.leaveStopped(); !strings.Contains(w.current("description"), "features=nesting") {
+			w.t.Errorf("the marker lacks the earlier values: %s", w.current("description"))
+		}
+	})
+}
