@@ -25,6 +25,8 @@ type Volume struct {
 	// Size is in bytes.
 	Size     int64
 	Contents VolumeContents
+	// OSTemplate is the volume id of what was unpacked into a container's root volume.
+	OSTemplate string
 	// Damaged is set for a copy that has lost data, because its storage ran full. The API does not show that.
 	Damaged bool
 }
@@ -47,7 +49,7 @@ func (l *Lab) listVolumes(replicas bool) (all []Volume) {
 					if l.isReplica(node, v) != replicas {
 						continue
 					}
-					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents, Damaged: v.isDamaged})
+					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents, OSTemplate: v.unpacked, Damaged: v.isDamaged})
 				}
 			}
 		}

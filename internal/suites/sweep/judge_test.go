@@ -16,6 +16,7 @@ func (w *world) tell(what string, run *protocol.Saved) {
 	if run.Verb == protocol.Update {
 		changes = protocol.Differences(run.Before, run.After)
 	}
+	w.rebuild.notePlan(run)
 	w.story = append(w.story, fmt.Sprintf("%s: %s %v %s", what, run.Verb, changes, run.Diagnostics()))
 }
 
@@ -40,7 +41,9 @@ func (w *world) wantUnharmed(now truth) {
 	}
 }
 
-func (w *world) givesUp(slot string) bool { return w.destroys || slices.Contains(w.deletes, slot) }
+func (w *world) givesUp(slot string) bool {
+	return w.destroys || slices.Contains(w.deletes, slot) || w.replacesAsPlanned(slot)
+}
 
 // wantRunning requires that a guest which ran, and is wanted running, runs.
 func (w *world) wantRunning(after string, now truth, config o) {

@@ -29,6 +29,10 @@ type operation struct {
 	lasting edits
 	// deletes has the slots whose contents the edit gives up.
 	deletes []string
+	// replaces has the slots that a reinstall or a restore in place gives other contents.
+	replaces []string
+	// hasFirewall gives the guest a firewall that Terraform does not manage.
+	hasFirewall bool
 	// breaks is set if the guest does not work with the edit, so that no apply of it may succeed.
 	breaks bool
 	// trouble is a state of the lab during the first apply, which may therefore fail. It returns what ends the state.
@@ -54,6 +58,14 @@ func operations(t *testing.T, k *kind) []operation {
 			return edits{"seed": o{"storage": "seeds", "user_data": "#cloud-config\nhostname: " + host + "\n"}}
 		}
 		eager = edits{"reboot": "auto-cloud-init"}
+
+		system, backedUp = []string{k.systemSlot}, []string{k.systemSlot, k.dataSlot}
+		reinstallable    = and(waits, edits{"reinstall": o{}})
+		rollsBack        = and(waits, edits{"reinstall": o{"rollback": true}})
+		reinstalls       = edits{"template": k.newTemplate}
+		hasExcluded      = and(waits, edits{newDisk: k.volume(k.newSlot).With(t, "backup", false)})
+		restores         = k.restores()
+		setting          = edits{"on_boot": true, "network.net0.mtu": 1400}
 	)
 	return []operation{
 		{name: "creation", creates: true, from: and(waits, edits{"pool": "terraform", disk + ".backup": true})},
@@ -96,6 +108,13 @@ func operations(t *testing.T, k *kind) []operation {
 		{name: "rollback of a seed", only: vm, breaks: true, from: and(waits, eager, seeded("one")), to: seeded(crashingHost)},
 		{name: "rollback after a wait", only: vm, breaks: true, from: and(waits, findsDisk, edits{"on_wait_timeout": "rollback"}), to: findsNoDisk},
 		{name: "failed wait", only: vm, breaks: true, from: and(waits, findsDisk), to: findsNoDisk},
+
+		{name: "reinstall", hasFirewall: true, from: reinstallable, to: reinstalls, replaces: system},
+		{name: "reinstall with a setting", withoutHA: true, from: reinstallable, to: and(reinstalls, setting), replaces: system},
+		{name: "reinstall of a broken system", only: vm, breaks: true, from: rollsBack, to: edits{"template": brokenTemplate}, replaces: system},
+		{name: "reinstall with a bad setting", only: vm, breaks: true, from: rollsBack, to: and(reinstalls, k.failsToStart), replaces: system},
+		{name: "restore", hasFirewall: true, from: hasExcluded, to: restores, replaces: backedUp},
+		{name: "restore with a setting", withoutHA: true, from: waits, to: and(restores, setting), replaces: backedUp},
 	}
 }
 
@@ -117,8 +136,12 @@ type kind struct {
 	// disks is the attribute with the data disks, and storage the path of the system's storage.
 	disks, storage string
 	// dataSlot has a disk from the beginning, and newSlot is free.
-	dataSlot, newSlot string
-	waitFor           string
+	systemSlot, dataSlot, newSlot string
+	waitFor                       string
+	// newTemplate has another system than the configured one.
+	newTemplate any
+	// backup is what a restore's guest was right after its creation.
+	backup string
 	// restarts changes a configured setting, and needs a restart. So does the removal of pending.
 	restarts, pending edits
 	failsToStart      edits
@@ -126,12 +149,14 @@ type kind struct {
 
 var (
 	vm = &kind{
-		name: "vm", disks: "disks", storage: "storage", dataSlot: "scsi1", newSlot: "scsi2", waitFor: "agent",
+		name: "vm", disks: "disks", storage: "storage", systemSlot: "scsi0", dataSlot: "scsi1", newSlot: "scsi2", waitFor: "agent",
+		newTemplate: newTemplate, backup: "backups:backup/vzdump-qemu-20000-1999_01_01-00_00_00.vma",
 		config:   o{"name": "app", "template": 9000, "storage": "shared-nfs", "cpu": o{"cores": 1}},
 		restarts: edits{"cpu.cores": 3}, pending: edits{"cpu.type": "host"}, failsToStart: edits{"memory.mib": 4000000},
 	}
 	container = &kind{
-		name: "container", disks: "mount_points", storage: "root_volume.storage", dataSlot: "mp0", newSlot: "mp1", waitFor: "addresses",
+		name: "container", disks: "mount_points", storage: "root_volume.storage", systemSlot: "rootfs", dataSlot: "mp0", newSlot: "mp1", waitFor: "addresses",
+		newTemplate: "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst", backup: "backups:backup/vzdump-lxc-20000-1999_01_01-00_00_00.tar",
 		config: o{
 			"hostname": "app", "template": "local:vztmpl/debian-13-standard_13.1-1_amd64.tar.zst", "console": o{"tty_count": 1},
 			"root_volume": o{"size_gib": 2, "storage": "shared-nfs"}, "network": o{"net0": o{"ipv4": o{"method": "dhcp"}}},
@@ -141,6 +166,9 @@ var (
 )
 
 func (k *kind) disk(slot string) string { return k.disks + "." + slot }
+
+// restores returns the edits that ask for a restore in place.
+func (k *kind) restores() edits { return edits{"restore_from": k.backup} }
 
 func (k *kind) volume(slot string) o {
 	if k == container {

@@ -59,7 +59,7 @@ type sweep struct {
 func (s *sweep) try(t *testing.T, f fault) {
 	s.once.Do(func() {
 		if s.inWorld(t, s.reverted, func(w *world) { s.freshReverted = w.look().guest }); !s.breaks {
-			s.inWorld(t, s.edited, func(w *world) { s.freshEdited = w.look().guest })
+			s.inWorld(t, edited(t, s.edited, without(s.kind.restores())), func(w *world) { s.freshEdited = w.look().guest })
 		}
 	})
 	needsRevert := true
@@ -100,8 +100,9 @@ func (w *world) wantSurvived(first *protocol.Saved, f fault) {
 		w.wantBroken("the first apply", first)
 	}
 	hasOneFault := !w.breaks || f.mishap == noMishap
-	if hasOneFault && f.mishap != killed && w.trouble == nil {
+	if hasOneFault && f.mishap != killed && w.trouble == nil && !w.mayStayDown(now, f) {
 		w.wantRunning("the first apply", now, w.edited)
+		w.wantOldOrRebuilt("the first apply", now)
 	}
 	if failed := first.Diagnostics().Errors(); len(failed) != 0 && f.isHarmless() && !w.breaks && w.trouble == nil {
 		w.fail("the first apply fails after "+string(f.mishap), "%s", failed)
@@ -112,23 +113,29 @@ func (s *sweep) applyAgain(w *world) {
 	const what = "the second apply"
 	if !w.breaks {
 		w.wantDone(what, w.edited, s.freshEdited)
+		w.wantRebuilt(what)
+		w.wantRebuiltOnce(what)
 		return
 	}
 	run, now := w.apply(what, w.edited), w.look()
 	w.wantUnharmed(now)
 	w.wantBroken(what, run)
 	w.wantRunning(what, now, w.edited)
+	w.wantOldOrRebuilt(what, now)
 	w.wantDone("a late revert", w.reverted, s.freshReverted)
+	w.wantOldBack("a late revert")
 }
 
 func (s *sweep) revert(w *world) {
-	hasUndoneDisk := w.breaks && w.look().hasNewUnused(w.start)
+	hasUndoneDisk := w.breaks && !w.rebuilds() && w.look().hasNewUnused(w.start)
 	w.wantDone("the revert", w.reverted, s.freshReverted)
+	w.wantOldBack("the revert")
 	switch {
 	case hasUndoneDisk: // A disk that a rollback has detached does not block a destroy.
 		w.destroys = true
 		w.wantDone("the destroy", nil, fields{})
 	case !w.breaks && !w.creates && !w.destroys:
 		w.wantDone("the edit after the revert", w.edited, s.freshEdited)
+		w.wantRebuilt("the edit after the revert")
 	}
 }

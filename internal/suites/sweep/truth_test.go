@@ -75,7 +75,8 @@ func (w *world) look() truth {
 		}
 	}
 	for _, v := range unclaimed {
-		if v.VMID == vmid || v.VMID > neighbor || strings.HasPrefix(v.ID, "seeds:") {
+		isOurs := v.VMID == vmid || v.VMID > neighbor || strings.HasPrefix(v.ID, "seeds:")
+		if isOurs && v.Content != "backup" {
 			now.guest["stray volumes"] += storageOf(v) + " "
 		} else {
 			now.others[v.Node+" "+v.ID] = fmt.Sprint(v.Size, v.Contents)
@@ -152,6 +153,12 @@ func (w *world) portray(now *truth, path string, listed fields) (unclaimed []pve
 		for _, option := range w.list(path+"/cloudinit", nil) {
 			now.guest["pending for cloud-init: "+option["key"]] = option["pending"] + option["delete"]
 		}
+	}
+	if now.guest["protection"] == "0" { // A container's restore spells out that default.
+		now.guest["protection"] = ""
+	}
+	if w.rebuilds() {
+		now.guest["system"], now.guest["firewall"] = w.systemOf(*now), w.firewallAt(path)
 	}
 	maps.DeleteFunc(now.guest, func(_, value string) bool { return value == "" })
 	return unclaimed

@@ -33,7 +33,8 @@ type world struct {
 	network  network
 	resource *protocol.Resource
 	// start is the lab before the operation.
-	start truth
+	start   truth
+	rebuild rebuildFacts
 	// story has the runs so far, for the message of a failure.
 	story []string
 }
@@ -55,7 +56,9 @@ func (s subject) inWorld(t *testing.T, config o, test func(*world)) {
 		w.do("POST", "/nodes/"+home+"/qemu/"+strconv.Itoa(neighbor)+"/status/start", nil)
 		w.do("POST", "/pools", params{"poolid": "other"})
 		w.resource = w.Manage(t, "proxmox_"+s.kind.name)
+		w.prepareSources()
 		w.prepare(config)
+		w.prepareRebuild()
 		test(w)
 	})
 }
@@ -78,7 +81,7 @@ func (w *world) disturb(f fault) (run *protocol.Saved, writes, tasks []string) {
 		w.prepare(w.before)
 	}
 	for _, v := range w.Volumes() {
-		if v.VMID >= vmid {
+		if v.VMID >= vmid && v.Content != "backup" {
 			protocol.Must(w.t, w.WriteVolume(v.Node, v.ID))
 		}
 	}
@@ -101,6 +104,7 @@ func (w *world) disturb(f fault) (run *protocol.Saved, writes, tasks []string) {
 	if f.mishap == killed { // A killed provider writes no notes.
 		w.Elsewhere(w.t)
 	}
+	w.useRebuilt(run)
 	for _, task := range w.tasks(params{"since": strconv.FormatInt(began.Unix(), 10), "limit": "1000"}) {
 		tasks = append(tasks, task["type"])
 	}
