@@ -63,7 +63,7 @@ func (n *NextBoot) RecordStale(ctx context.Context, configs ...map[string]string
 func (n *NextBoot) StaleSaver() WriteSaver {
 	isRecorded := n.Configured
 	return func(ctx context.Context, _ settings.Document, after *guestconfig.Config) {
-		if writes := n.writes(); !isRecorded && !n.Decided.RunsReinstall && !writes.Has(proxmox.OpStop) {
+		if writes := n.writes(); !isRecorded && !n.Decided.Rebuild.Runs() && !writes.Has(proxmox.OpStop) {
 			n.RecordStale(ctx, writes[0].Before.Current, after.Current)
 		}
 	}
@@ -77,7 +77,7 @@ func (n *NextBoot) observeRunningGuest(ctx context.Context, hasChanges bool) boo
 	if wasDown {
 		n.forget()
 	}
-	isPowerUntouched := n.Power.reached == "" && n.State.Provisioned() && !n.Decided.RunsReinstall
+	isPowerUntouched := n.Power.reached == "" && n.State.Provisioned() && !n.Decided.Rebuild.Runs()
 	// Somebody may have started the guest since the state was read.
 	mayRun := !wasDown || (isPowerUntouched && !n.Kind.IsTemplate(n.Plan))
 	hasPendingChanges := hasChanges || !n.cloudInit.IsEmpty()

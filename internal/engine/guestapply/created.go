@@ -53,7 +53,7 @@ func (c *Creation) load(ctx context.Context, private tfbase.PrivateReader) {
 		return
 	}
 	c.task, c.damagedOn = loadTask(ctx, private, c.Diags), privateDamaged.Get(ctx, private, c.Diags)
-	c.hasNamesake = privateNamesake.Get(ctx, private, c.Diags) && !c.Decided.RunsReinstall
+	c.hasNamesake = privateNamesake.Get(ctx, private, c.Diags) && !c.Decided.Rebuild.Runs()
 }
 
 // savePrivate writes what the next apply needs to finish the creation.

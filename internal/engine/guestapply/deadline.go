@@ -51,7 +51,7 @@ func (d *Deadline) onlyWarns() bool {
 // reinstall, the timeout can be suspended.
 func (d *Deadline) begin(ctx context.Context) (context.Context, context.CancelFunc) {
 	d.interrupted = ctx.Done()
-	if guests.PolicyOf(d.Plan).Group == "" && (!d.Decided.RunsReinstall || d.Kind.Kind != guestconfig.KindVM) {
+	if guests.PolicyOf(d.Plan).Group == "" && (!d.Decided.Rebuild.Runs() || d.Kind.Kind != guestconfig.KindVM) {
 		return context.WithTimeout(ctx, d.timeout)
 	}
 	deadline, cancel := rolling.WithTimeout(ctx, d.timeout)

@@ -59,7 +59,7 @@ func (v *Volumes) proveDetached(ctx context.Context, detached map[string]guests.
 // recreates reports whether the update destroys a container and creates it again. Its volumes return from a holder
 // container with other names.
 func (v *Volumes) recreates() bool {
-	return v.Kind.Kind == guestconfig.KindContainer && v.Decided.ReplacesVolumes
+	return v.Kind.Kind == guestconfig.KindContainer && v.Decided.Rebuild.Exchanges()
 }
 
 func (v *Volumes) renamesVolumes() bool { return v.Moves() || v.recreates() }

@@ -44,7 +44,7 @@ func (d *drift) compareWithPlan(ctx context.Context, hasCreationTask bool) error
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil
 	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.givesUp)
 	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
-	recreates := d.Decided.ReplacesVolumes && d.Kind.Kind == guestconfig.KindContainer
+	recreates := d.Decided.Rebuild.Exchanges() && d.Kind.Kind == guestconfig.KindContainer
 	wasConfigured := hasItsDevices && !recreates
 	if !d.State.Provisioned() && !wasConfigured {
 		return nil
@@ -128,9 +128,9 @@ func (d *drift) checkPower(ctx context.Context) error {
 func (d *drift) neededPower() string {
 	movesOrDeletes := d.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
 	switch {
-	case guests.Stops(d.Plan, d.State), d.Decided.Resumes, d.Unprovisioned && !d.Decided.UndoesReinstall:
+	case guests.Stops(d.Plan, d.State), d.Decided.Resumes, d.Unprovisioned && d.Decided.Rebuild.Step != guests.Aborts:
 		return ""
-	case d.Decided.StopsToMove, settings.BookkeepingIn(d.State).IsOpen && !d.Decided.RunsReinstall:
+	case d.Decided.StopsToMove, settings.BookkeepingIn(d.State).IsOpen && !d.Decided.Rebuild.Runs():
 		return guests.PowerRunning
 	case d.Kind.Kind == guestconfig.KindContainer && d.State.Status() == guests.PowerStopped && movesOrDeletes:
 		return guests.PowerStopped
@@ -154,7 +154,7 @@ func (d *drift) checkStopShown(ctx context.Context) error {
 // movesVolume reports whether the plan puts an existing volume on another storage.
 func (d *drift) movesVolume() bool {
 	prior := guests.DevicesIn(d.State)
-	return !d.Decided.ReplacesVolumes && slices.ContainsFunc(d.Decided.Touches, func(slot string) bool {
+	return !d.Decided.Rebuild.Exchanges() && slices.ContainsFunc(d.Decided.Touches, func(slot string) bool {
 		from := codec.Disk{Volume: codec.VolumeIn(prior[slot])}.Storage()
 		to := settings.TextOf(settings.Fields(d.Kind.DeviceIn(d.Plan, slot))["storage"])
 		return from != "" && to != "" && from != to

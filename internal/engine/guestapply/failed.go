@@ -208,12 +208,12 @@ func (f *failedState) recordBorrowed() {
 func (f *failedState) savePower() {
 	// HA carries out a start or stop only after the request's task has ended.
 	isLeftToHA := !settings.IsNull(f.State.Values[guestschema.HA.Name])
-	mayBeIncomplete := f.Deadline.stoppedWaiting || isLeftToHA || f.Decided.RunsReinstall
+	mayBeIncomplete := f.Deadline.stoppedWaiting || isLeftToHA || f.Decided.Rebuild.Runs()
 	isOpen := mayBeIncomplete && (f.writes().Has(proxmox.OpStart) || f.writes().Has(proxmox.OpStop))
 	hasJoined := groupsOf(f.before).Group != groupsOf(f.after).Group
 	switch {
 	case !f.changesOnly():
-	case f.Plan.Power() != "" && f.Power.reached == f.Plan.Power() && !f.Decided.RunsReinstall:
+	case f.Plan.Power() != "" && f.Power.reached == f.Plan.Power() && !f.Decided.Rebuild.Runs():
 		f.saved.Values["power"] = f.Plan.Values["power"]
 		f.saved.SetStatus(f.Power.reached)
 	case f.Plan.Power() != f.State.Power() && (isOpen || hasJoined):

@@ -89,7 +89,7 @@ func (j *Job) LeavesAttribute(name string) bool {
 // isReinstalled reports whether an attribute path belongs to the volumes of a guest that is reinstalled. The new
 // volumes get all of their configured values.
 func (j *Job) isReinstalled(at string) bool {
-	return j.Decided.RunsReinstall && slices.ContainsFunc(j.Kind.Table.Groups, func(g *settings.Group) bool {
+	return j.Decided.Rebuild.Runs() && slices.ContainsFunc(j.Kind.Table.Groups, func(g *settings.Group) bool {
 		isInGroup := at == g.Name || strings.HasPrefix(at, g.Name+".") || strings.HasPrefix(at, g.Name+"[")
 		return g.Volume != nil && isInGroup
 	})

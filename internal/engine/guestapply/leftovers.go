@@ -16,7 +16,7 @@ import (
 func (v *Volumes) freeLeftoversFirst(ctx context.Context) error {
 	v.unfreed = v.freeLeftovers(ctx)
 	// A container's reinstall destroys the container with all of its volumes.
-	mayDeleteUnproven := v.Decided.RunsReinstall && !errors.Is(v.unfreed, lifecycle.ErrProtected)
+	mayDeleteUnproven := v.Decided.Rebuild.Runs() && !errors.Is(v.unfreed, lifecycle.ErrProtected)
 	if ctx.Err() != nil || mayDeleteUnproven {
 		return v.unfreed
 	}

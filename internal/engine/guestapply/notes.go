@@ -69,8 +69,7 @@ func (n *Notes) inherited(config *guestconfig.Config) records.Update {
 // isOrdinaryUpdate reports whether the apply changes a finished guest, and keeps its system. A creation, a reinstall
 // and a restore have records of their own.
 func (n *Notes) isOrdinaryUpdate() bool {
-	getsNewSystem := n.Decided.RunsReinstall || n.Decided.Restores || n.Decided.UndoesReinstall
-	return n.State.Exists() && n.WasConfigured && !getsNewSystem
+	return n.State.Exists() && n.WasConfigured && n.Decided.Rebuild == guests.Rebuild{}
 }
 
 // recordRollback makes the following writes count as those of a rollback.

@@ -51,7 +51,7 @@ func (p *Power) start(ctx context.Context) error {
 		return nil
 	case want == "": // Without the attribute power, a new guest is started.
 		want = lifecycle.PowerRunning
-	case p.Decided.ReplacesVolumes && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State):
+	case p.Decided.Rebuild.Exchanges() && p.State.Provisioned() && !guests.ChangesPower(p.Plan, p.State):
 		// An unchanged power is not enforced, so a reinstalled guest returns to the state that it had. One that was
 		// stopped has ended in the first case, so this one was running.
 		want = lifecycle.PowerRunning
@@ -91,7 +91,7 @@ func (p *Power) warnIfLeftDown(expired context.Context) {
 	writes := slices.DeleteFunc(p.writes(), func(w proxmox.Write) bool { return w.Op != proxmox.OpStop && w.Op != proxmox.OpStart })
 	wasShutDown := writes.Has(proxmox.OpStop) && guests.WasSeenUp(p.State) && guests.ShouldRun(p.Plan)
 	wasDestroyed := p.writes().Has(proxmox.OpDestroy)
-	wasReinstalled := wasDestroyed && p.Decided.RunsReinstall
+	wasReinstalled := wasDestroyed && p.Decided.Rebuild.Runs()
 	if !wasShutDown && !wasReinstalled {
 		return
 	}
@@ -135,7 +135,7 @@ func (p *Power) restartsFor(key string) bool {
 	if !p.Decided.Restarts {
 		return false
 	}
-	return p.Decided.RunsReinstall || p.Kind.IsCloudInitKey(key) || slices.Contains(slices.Concat(p.Decided.RestartsFor, p.Decided.DeletedSlots), key)
+	return p.Decided.Rebuild.Runs() || p.Kind.IsCloudInitKey(key) || slices.Contains(slices.Concat(p.Decided.RestartsFor, p.Decided.DeletedSlots), key)
 }
 
 // warnOfPending warns of pending changes that neither the plan nor the prior state has shown.
@@ -183,7 +183,7 @@ func (p *Power) forceOff(ctx context.Context) error {
 // Options returns the planned options for power changes. Until a reinstall has started the new system, they are the
 // [Power.DiscardOptions].
 func (p *Power) Options(ctx context.Context) lifecycle.PowerOptions {
-	if p.Decided.ReplacesVolumes && !p.Started {
+	if p.Decided.Rebuild.Exchanges() && !p.Started {
 		return p.DiscardOptions(ctx)
 	}
 	return p.reporting(ctx, guests.StopOptions(p.Managed))

@@ -118,7 +118,7 @@ func (s *Services) hasDeletedVolume() bool {
 	switch {
 	case s.released: // A reinstall has removed the jobs and created them again.
 		return false
-	case s.Kind.Kind == guestconfig.KindVM && s.Decided.RunsReinstall && s.Power.reached != "":
+	case s.Kind.Kind == guestconfig.KindVM && s.Decided.Rebuild.Runs() && s.Power.reached != "":
 		return true // This is also true after a rollback, which deletes disks that no state has.
 	case s.Latest == nil:
 		return false

@@ -163,7 +163,7 @@ func (a *Apply) migrate(ctx context.Context, storage string) error {
 
 // isServing reports whether the apply changes a finished guest that is up, and keeps its system.
 func (a *Apply) isServing() bool {
-	return a.State.Provisioned() && !a.Decided.RunsReinstall && a.Power.Status() != guests.PowerStopped
+	return a.State.Provisioned() && !a.Decided.Rebuild.Runs() && a.Power.Status() != guests.PowerStopped
 }
 
 // RemoveVolumes removes the devices whose volumes the plan deletes, before the guest's settings are written. If the guest
@@ -245,7 +245,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}
-	hasItsTags := a.State.Exists() && !a.Unprovisioned && !a.Decided.Restores
+	hasItsTags := a.State.Exists() && !a.Unprovisioned && !a.Decided.Rebuild.Restores()
 	if hasItsTags && a.State.Values[guests.TagsName].Equal(a.Plan.Values[guests.TagsName]) {
 		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have converted the tags to lower case.
 	}

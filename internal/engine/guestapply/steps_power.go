@@ -127,7 +127,7 @@ func (a *Apply) rebootIfPending(ctx context.Context) (restarted bool, err error)
 func (a *Apply) restart(ctx context.Context) error {
 	mayStop := a.Power.Options(ctx).ForceStop || !a.Kind.IsForcedByHA(a.State)
 	growsWhileDown := len(a.Volumes.remainingSizes()) > 0 && mayStop
-	if !growsWhileDown || !a.State.Provisioned() || a.Decided.RunsReinstall {
+	if !growsWhileDown || !a.State.Provisioned() || a.Decided.Rebuild.Runs() {
 		return a.reboot(ctx)
 	}
 	return a.whileStopped(ctx, a.Volumes.growRemaining, a.Power.boot)

@@ -58,13 +58,13 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	// A VM that is stopped as configured stays stopped, even if an earlier attempt found it running.
 	isStoppedAsConfigured := s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped
 	swap.Stopped = swap.Stopped || isStoppedAsConfigured || s.mustStayStopped()
-	if !vmreinstall.HasStaged(config) && !s.Decided.RestoresOldDisks {
+	if !vmreinstall.HasStaged(config) && !s.Decided.Rebuild.Returns() {
 		return swap, nil
 	}
 	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
 		return swap, err
 	}
-	outgoing := s.readOutgoing(ctx, config, s.Decided.RestoresOldDisks)
+	outgoing := s.readOutgoing(ctx, config, s.Decided.Rebuild.Returns())
 	if err := s.Turn.takeIf(ctx, func() error { return s.reserveRoom(ctx, config) }); err != nil {
 		return swap, err
 	}
@@ -89,7 +89,7 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 
 // exchange gives the stopped VM its other disks.
 func (s *DiskSwap) exchange(ctx context.Context, config *guestconfig.Config, fingerprints map[string]string, additions vmreinstall.Additions, staying []string, stopped bool) error {
-	if s.Decided.RestoresOldDisks {
+	if s.Decided.Rebuild.Returns() {
 		if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, fingerprints, staying, stopped); err != nil {
 			return fmt.Errorf("attach the VM's old disks again: %w", err)
 		}

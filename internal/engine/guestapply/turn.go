@@ -163,11 +163,11 @@ func (t *Turn) join(ctx context.Context) {
 	}
 	policy.Name, policy.Hooks.Timeout, policy.Checks.ClientKey = t.Plan.Text(t.Kind.NameAttribute), t.Deadline.timeout, guests.ClientKeyOf(t.Managed)
 	restarts := t.Decided.NeedsRestart || t.Decided.StopsToMove || t.restartsToMigrate()
-	goesDown := t.Decided.ReplacesVolumes || t.Decided.Disconnects || restarts
+	goesDown := t.Decided.Rebuild.Exchanges() || t.Decided.Disconnects || restarts
 	policy.NeedsTurn = goesDown && !t.Unprovisioned
 	t.member = runfacts.Of[rolling.Run](t.facts).Join(t.Client, policy, t.Guest, t.Deadline.suspendable, func(line string) { tfbase.LogInfo(ctx, line) })
 	t.Deadline.watchNodeOf(t.member)
-	t.member.Source, t.member.Former = t.Decided.SourceDigest, guests.PolicyOf(t.State).Group
+	t.member.Source, t.member.Former = t.Decided.Rebuild.Digest, guests.PolicyOf(t.State).Group
 }
 
 // checkTurnIsPossible fails before the first change if the update needs a turn in the rolling update, and the member

@@ -74,7 +74,7 @@ func (u *Undo) begin(ctx context.Context) error {
 
 // resume takes over the restart that an earlier apply has begun, if the marker shows one.
 func (u *Undo) resume(marker records.Marker) {
-	if isShown := u.Unprovisioned || u.Notes.prior.IsOpen; isShown && marker.IsReopened() && !u.Decided.RunsReinstall {
+	if isShown := u.Unprovisioned || u.Notes.prior.IsOpen; isShown && marker.IsReopened() && !u.Decided.Rebuild.Runs() {
 		u.owesStart, u.isMarked = true, true
 		u.Power.expectUndo(true)
 	}

@@ -132,13 +132,13 @@ func spaceForExistingVolumes(c *guestplan.Change) []privileges.Need {
 		disk, want := codec.ParseMount(c.Device(slot)), given["size_gib"]
 		areSizesKnown := settings.IsKnown(want) && disk.Size != nil
 		grows := areSizesKnown && settings.BytesOf(want) > *disk.Size && !disk.Size.Satisfies(settings.BytesOf(want))
-		if grows && !c.RunsReinstall {
+		if grows && !c.Decided.Rebuild.Runs() {
 			needs = append(needs, needSpace(disk.Storage(), "grow "+slot))
 		}
 	}
 	for slot, effect := range settings.Entries(c.Plan.Values["reinstallation"]) {
 		recreated := slices.Contains([]string{"replaced", "rebuilt"}, settings.TextOf(effect))
-		if c.RunsReinstall && recreated && settings.IsNull(configuredVolumes(c)[slot]["storage"]) {
+		if c.Decided.Rebuild.Runs() && recreated && settings.IsNull(configuredVolumes(c)[slot]["storage"]) {
 			needs = append(needs, needSpace(codec.Disk{Volume: codec.VolumeIn(c.Device(slot))}.Storage(), "recreate "+slot))
 		}
 	}

@@ -56,7 +56,7 @@ func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Finding
 		return
 	}
 	warnOfReplacedISOs(c, f)
-	if c.RunsReinstall {
+	if c.Decided.Rebuild.Runs() {
 		return
 	}
 	warnReplacedSource(c, f, settings.At("template"), c.Config.Values["template"], c.State.Values["template"])

@@ -34,11 +34,11 @@ func RefilledSlots(_ context.Context, c *guestplan.Change, f *guestplan.Findings
 			"To get that volume back instead of a new one, first apply the entry with its former path, storage and size, without a reinstall or a migration. " +
 			"That works until the container stops or reboots."
 	// A stopped guest still has a pending deletion if that deletion has failed.
-	case c.State.Status() == guests.PowerStopped && !c.RunsReinstall && len(c.Decided.Deletes) == 0:
+	case c.State.Status() == guests.PowerStopped && !c.Decided.Rebuild.Runs() && len(c.Decided.Deletes) == 0:
 		detail = kept + "start the guest once before you apply."
 	case c.State.Status() == guests.PowerStopped: // The apply first sends another write, at which PVE applies pending changes.
 		mayDelete, detail = true, `Updating %s may finish the removal, which deletes %s (%s) if its on_removal was "destroy". `+revert
-	case !c.KeepsRunning() || c.RunsReinstall:
+	case !c.KeepsRunning() || c.Decided.Rebuild.Runs():
 		mayDelete, detail = true, `Stopping %s finishes the removal, which deletes %s (%s) if its on_removal was "destroy". `+revert
 	}
 	outgoing := c.Outgoing()
@@ -77,7 +77,7 @@ func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestpla
 		detail := fmt.Sprintf("At its next start, VM %d would get %s in place of %s, and fail. That happens when a disk is moved while it has pending options. "+
 			"Do not reboot the VM. Revert the pending change under Hardware, or with `qm set %[1]d --revert %[4]s`, remove the unused disk %[2]s, and apply again.",
 			config.VMID, volid, codec.VolumeIn(config.Get(slot)), slot)
-		staysUp := c.KeepsRunning() && !c.Decided.Restarts && !c.RunsReinstall
+		staysUp := c.KeepsRunning() && !c.Decided.Restarts && !c.Decided.Rebuild.Runs()
 		if staysUp && !slices.Contains(c.TouchedSlots(), slot) {
 			f.AddWarning("A VM cannot start again: a pending disk does not exist", detail)
 			continue
@@ -92,7 +92,7 @@ func rejectMissingIncoming(ctx context.Context, c *guestplan.Change, f *guestpla
 // volume to another format, and growing it unless the update may restart the guest. The checks of VMs and containers
 // cover moves to another storage.
 func rejectChangeOfIncoming(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	stopsForVolumes := c.Decided.ReplacesVolumes || c.Decided.StopsToMove
+	stopsForVolumes := c.Decided.Rebuild.Exchanges() || c.Decided.StopsToMove
 	if !c.KeepsRunning() || !c.UpdatesInPlace() || stopsForVolumes {
 		return
 	}

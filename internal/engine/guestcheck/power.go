@@ -18,7 +18,7 @@ func PowerDrift(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	power := c.Config.Power()
-	isPlainUpdate := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall
+	isPlainUpdate := c.UpdatesInPlace() && c.State.Provisioned() && !c.Decided.Rebuild.Runs()
 	keepsPower := isPlainUpdate && !c.MayChangePower()
 	if power == "" || !keepsPower || !settings.IsNull(c.Config.Values["enforce_power"]) {
 		return

@@ -84,7 +84,7 @@ func rejectFailingRun(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 	failing := slotsThatFailReplication(c, storages)
 	leaves := func(slot string) bool {
 		isDeleted := slices.Contains(c.Decided.DeletedSlots, slot)
-		return isDeleted || (movesVolume(c, slot) && !c.RunsReinstall)
+		return isDeleted || (movesVolume(c, slot) && !c.Decided.Rebuild.Runs())
 	}
 	staying := slices.DeleteFunc(slices.Clone(failing), leaves)
 	runsInBetween := slices.ContainsFunc(slices.Collect(maps.Keys(c.State.Devices())), leaves)

@@ -39,7 +39,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	for slot, device := range drivesOf(c) {
 		had := before.Wanted.Get(slot)
 		// A reinstall gives the slot another volume too, and PVE would reject one that cannot be replicated.
-		getsOtherVolume := c.Decided.ReplacesVolumes || had.Volume() == "" || had.Storage() != device.Storage()
+		getsOtherVolume := c.Decided.Rebuild.Exchanges() || had.Volume() == "" || had.Storage() != device.Storage()
 		enters := addsJob || getsOtherVolume || isExcluded(had) != predict.No
 		mayBeReplicated := isExcluded(device) != predict.Yes && !device.IsCDROM()
 		if (enters || device.HasOtherOptions(had)) && mayBeReplicated {
@@ -49,7 +49,7 @@ func ReplicatedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	unused := unusedVolumes(c, addsJob)
 	// PVE does not destroy a container that has a replication job, so a reinstall deletes the jobs and creates them
 	// again.
-	recreatesJobs := c.Recreates() && c.Decided.ReplacesVolumes
+	recreatesJobs := c.Recreates() && c.Decided.Rebuild.Exchanges()
 	hasNothingToCheck := len(entering)+len(unused) == 0 && !recreatesJobs
 	if !addsJob && (hasNothingToCheck || !staysReplicated(ctx, c, f)) {
 		return
@@ -223,7 +223,7 @@ func unusedVolumes(c *guestplan.Change, addsJob bool) (unused []unusedVolume) {
 // disk as an unused disk until the reinstall ends.
 func isOldDisk(c *guestplan.Change, slot string) bool {
 	volid := c.OwnVolume(slot)
-	return c.RunsReinstall && !slices.Contains(c.Known.Leftovers, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
+	return c.Decided.Rebuild.Runs() && !slices.Contains(c.Known.Leftovers, volid) && slices.ContainsFunc(c.Decided.Deletes, func(each proxmox.Deletion) bool {
 		isCertain := guests.IsDetached(slot) || each.When == ""
 		return each.Volume == volid && isCertain && !slices.Contains(c.Decided.DeletedSlots, slot)
 	})

@@ -29,7 +29,7 @@ import (
 // WarnOfUnusedSource warns if one of the named attributes, such as template, changes for a guest that was restored from
 // a backup. The change would replace any other guest, but has no effect on a restored guest.
 func WarnOfUnusedSource(c *guestplan.Change, f *guestplan.Findings, names ...string) {
-	if !c.UpdatesInPlace() || !guests.IsRestored(c.State) || c.RunsReinstall {
+	if !c.UpdatesInPlace() || !guests.IsRestored(c.State) || c.Decided.Rebuild.Runs() {
 		return
 	}
 	for _, name := range names {

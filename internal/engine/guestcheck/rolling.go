@@ -122,7 +122,7 @@ func mayGoDown(c *guestplan.Change) bool {
 	moves := c.Moves() || c.Plan.Values["provisioned"].IsUnknown()
 	stopsToMigrate := c.Kind.Kind == guestconfig.KindContainer && moves
 	stopsToMove := stopsToMigrate || c.Decided.StopsToMove
-	restarts := c.RunsReinstall || c.Decided.Restarts
+	restarts := c.Decided.Rebuild.Runs() || c.Decided.Restarts
 	goesDown := restarts || stopsToMove || c.Decided.Disconnects
 	return runs && goesDown
 }

@@ -126,7 +126,7 @@ func demandsOf(c *guestplan.Change) map[string]demand {
 		former := c.Before().Wanted.Get(slot)
 		size := guestconfig.SizeIn(volume.Text)
 		growth, isNew := size, predict.IsUnnamed(volume.Volume())
-		keepsGuest := !c.Creates() && !c.RunsReinstall
+		keepsGuest := !c.Creates() && !createsVolumesAgain(c)
 		isMoved := keepsGuest && isNew && c.OwnVolume(slot) != ""
 		switch {
 		case isLinked(c, slot):
@@ -134,7 +134,7 @@ func demandsOf(c *guestplan.Change) map[string]demand {
 			growth = size
 		case !c.Creates() && former.Storage() == storage && former.Knows("size"):
 			growth -= guestconfig.SizeIn(former.Text)
-			isNew = isNew && c.RunsReinstall
+			isNew = isNew && createsVolumesAgain(c)
 		case !isNew, !c.Creates() && former.Storage() == storage: // The volume exists, and its size is not known.
 			continue
 		}
@@ -161,7 +161,7 @@ func demandsOf(c *guestplan.Change) map[string]demand {
 func freedOn(ctx context.Context, c *guestplan.Change, storage proxmox.NodeStorage) (freed codec.Size) {
 	if !c.Creates() {
 		for _, volume := range c.Before().Wanted.All() {
-			if volume.Storage() == storage.Storage && c.After().Deleted[volume.Volume()] != predict.No && !c.RunsReinstall {
+			if volume.Storage() == storage.Storage && c.After().Deleted[volume.Volume()] != predict.No && !createsVolumesAgain(c) {
 				freed += guestconfig.SizeIn(volume.Text)
 			}
 		}
@@ -200,4 +200,10 @@ func pathOfVolume(c *guestplan.Change, slot string) path.Path {
 		}
 	}
 	return settings.At("storage")
+}
+
+// createsVolumesAgain reports whether a rebuild needs room for new volumes that the plan can foresee. What an unfinished
+// rebuild of a container still needs shows only in its apply.
+func createsVolumesAgain(c *guestplan.Change) bool {
+	return c.Recreates() || (c.Decided.Rebuild.Runs() && c.Kind.Kind == guestconfig.KindVM)
 }

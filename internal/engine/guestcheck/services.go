@@ -44,7 +44,7 @@ func checkExistingJobs(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	jobs, _ := c.Client.View.ReplicationJobs(ctx) // The refresh reports an error.
 	kept := keptJobs(c, jobs)
 	removesJob := len(kept) < len(managedJobs(c, jobs))
-	destroysGuest := c.Recreates() && !c.ResumesReinstall
+	destroysGuest := c.Recreates()
 	if removesJob || destroysGuest {
 		if config, err := c.Client.View.GuestConfig(ctx, c.Kind.Kind, c.State.Node(), c.State.VMID()); err == nil { // The apply checks again.
 			explain.AddAttributeError(&f.Diagnostics, here, "remove a replication job", lifecycle.CheckReplicasAreNotLastCopy(ctx, c.Client, config, c.Client.View.Files))

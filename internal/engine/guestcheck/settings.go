@@ -33,9 +33,8 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 // again is an example for the warning that shows how to configure an existing volume.
 func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
 	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
-	reinstalls := c.RunsReinstall || c.ResumesReinstall
 	addsAndRemoves := len(fresh) > 0 && len(removed) > 0
-	if !c.UpdatesInPlace() || reinstalls || !addsAndRemoves {
+	if !c.UpdatesInPlace() || c.Decided.Rebuild.Runs() || !addsAndRemoves {
 		return
 	}
 	prior, configured := settings.Entries(c.State.Values[name]), settings.Entries(c.Config.Values[name])

@@ -15,7 +15,7 @@ import (
 // guest's current node. The apply repeats this check before it shuts the guest down, because the guest could then
 // neither move nor start again.
 func SourceStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.UpdatesInPlace() || c.RunsReinstall || c.Kind.IsTemplate(c.State) {
+	if !c.UpdatesInPlace() || c.Decided.Rebuild.Runs() || c.Kind.IsTemplate(c.State) {
 		return
 	}
 	isMoved := func(v guestplan.StoredVolume) bool {

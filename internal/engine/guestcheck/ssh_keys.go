@@ -15,8 +15,8 @@ import (
 
 // KeepsLogins reports whether an update leaves a guest with the SSH keys that it has. A backup has them too.
 func KeepsLogins(c *guestplan.Change) bool {
-	getsNewSystem := c.RunsReinstall || c.ResumesReinstall || c.Decided.ReplacesVolumes
-	return c.UpdatesInPlace() && c.Changes() && (c.Restores || !getsNewSystem)
+	getsNewSystem := c.Decided.Rebuild.Runs() && !c.Decided.Rebuild.Restores()
+	return c.UpdatesInPlace() && c.Changes() && !getsNewSystem
 }
 
 // RejectKeyRemoval fails the plan for SSH keys that are removed from an attribute but would still log in, unless

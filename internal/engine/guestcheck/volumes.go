@@ -94,7 +94,7 @@ func recordChangedVolumes(c *guestplan.Change) {
 		}
 		configured := c.Kind.DeviceIn(c.Config, slot)
 		volume.Format = cmp.Or(volume.Format, settings.TextOf(settings.Field(configured, "format")))
-		if isAtMostRenamed := volume.Storage == before[slot].Storage && !c.RunsReinstall && settings.IsFullyKnown(configured); isAtMostRenamed {
+		if isAtMostRenamed := volume.Storage == before[slot].Storage && !c.Decided.Rebuild.Runs() && settings.IsFullyKnown(configured); isAtMostRenamed {
 			volume.Format = cmp.Or(volume.Format, before[slot].Format)
 		}
 		after[slot] = volume
@@ -193,7 +193,7 @@ func RejectShrinking(c *guestplan.Change, f *guestplan.Findings, at path.Path, s
 	switch {
 	case c.FollowsDestroy:
 		f.AddAttributeWarning(at, "A new guest gets a larger volume than configured", detail+" The next plan fails until you do.")
-	case c.Device(slot) == "" || c.RunsReinstall: // Replacing the guest would not help: it would get the same source.
+	case c.Device(slot) == "" || c.Decided.Rebuild.Runs(): // Replacing the guest would not help: it would get the same source.
 		f.AddAttributeError(at, summary, detail)
 	case isSystemSlot(c, slot), c.Kind.IsTemplate(c.State):
 		f.AddAttributeError(at, summary, detail+explain.TaintRemedy(c.Kind.String()))

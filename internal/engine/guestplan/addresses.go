@@ -50,9 +50,9 @@ func (d *Draft) planAddresses() {
 		case !d.newMAC(slot).IsNull():
 			fields["mac"] = types.StringUnknown()
 		case starts, a.mayChange(slot), changesAtBoot && !a.isNotRestarted():
-		case d.RunsReinstall && d.State.Status() != guests.PowerStopped:
+		case d.Decided.Rebuild.Runs() && d.State.Status() != guests.PowerStopped:
 			open = slices.DeleteFunc(slices.Clone(guestnet.Families), func(family string) bool { return a.isOnlyStatic(slot, fields[family]) })
-		case reconfigured, d.RunsReinstall:
+		case reconfigured, d.Decided.Rebuild.Runs():
 			open = nil
 		default:
 			continue
@@ -158,7 +158,7 @@ func (a addressPlan) isPending(slot string) bool {
 // isNotRestarted reports whether the guest is up, and the update is certain not to restart it.
 func (a addressPlan) isNotRestarted() bool {
 	mayStopToMove := a.Decided.StopsToMove || a.MayStopToMove
-	mayRestart := a.RunsReinstall || a.Decided.Restarts || mayStopToMove
+	mayRestart := a.Decided.Rebuild.Runs() || a.Decided.Restarts || mayStopToMove
 	return a.State.Status() != guests.PowerStopped && !mayRestart
 }
 

@@ -65,15 +65,11 @@ type Change struct {
 	Predecessor, Tainted int
 	// FollowsDestroy is set if this apply has already destroyed the guest that the new guest replaces.
 	FollowsDestroy bool
-	// Restores is set if the update restores an existing guest from the planned restore_from.
-	Restores bool
 	// Backup is the configuration in the backup that a container is restored from in place. It is nil if an earlier run
 	// has already created the container from it.
 	Backup *guestconfig.Config
-	// RunsReinstall is set if the update recreates the guest under the same VMID.
-	RunsReinstall bool
-	// ResumesReinstall is set if the update continues an unfinished reinstall by destroying the old container.
-	ResumesReinstall bool
+	// HasOldContainer is set if an unfinished rebuild has yet to destroy the old container.
+	HasOldContainer bool
 	// ResumesSetup is set if the update waits for the setup script of an unfinished container, and then shuts the
 	// container down.
 	ResumesSetup bool

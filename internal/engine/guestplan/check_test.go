@@ -41,11 +41,11 @@ func TestCheckCannotChangeThePlan(t *testing.T) {
 	d := checked(t, func(_ context.Context, c *Change, f *Findings) {
 		c.Plan.SetNode("pve2")
 		c.Config.SetNode("pve2")
-		c.Decided.Touches[0], c.Decided.Restarts, c.RunsReinstall = "net1", true, true
+		c.Decided.Touches[0], c.Decided.Restarts, c.Decided.Rebuild.Step = "net1", true, guests.Begins
 		c.Replaces.Append(settings.At("node"))
 		f.AddWarning("A warning", "")
 	})
-	if d.Plan.Node() != "pve1" || d.Config.Node() != "pve1" || d.Decided.Touches[0] != "net0" || d.Decided.Restarts || d.RunsReinstall || len(d.Replaces) > 0 {
+	if d.Plan.Node() != "pve1" || d.Config.Node() != "pve1" || d.Decided.Touches[0] != "net0" || d.Decided.Restarts || d.Decided.Rebuild.Runs() || len(d.Replaces) > 0 {
 		t.Errorf("the check has changed the draft: %+v", d.Change)
 	}
 	if len(*d.Diags) != 1 {

@@ -65,7 +65,7 @@ func (a announcement) statements(ctx context.Context) []consequences.Statement {
 	if cut := a.describePowerCut(consequences.Reinstall); cut != "" {
 		outages[0].Detail += "\n\n" + strings.TrimSpace(cut)
 	}
-	if a.Restores || a.Decided.Backup != "" {
+	if a.Decided.Rebuild.Restores() {
 		outages[0].Of, outages[0].At = consequences.Restore, settings.At(guestschema.RestoreFromName)
 	}
 	var others []consequences.Statement

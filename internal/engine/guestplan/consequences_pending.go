@@ -47,7 +47,7 @@ func (a announcement) pendingChanges() consequences.Statement {
 			isKnown = settings.IsFullyKnown(a.Config.Values["cdrom"]) || a.found.ChangesSharedSeed
 		}
 		// A reinstall that was killed may have attached a seed image that the state lacks.
-		mayHaveBootedWith := (a.RunsReinstall || a.found.MayHaveReadSeed) && name == guests.SeedKey
+		mayHaveBootedWith := (a.Decided.Rebuild.Runs() || a.found.MayHaveReadSeed) && name == guests.SeedKey
 		if isKnown && !mayHaveBootedWith && after.Restarts == predict.No {
 			certain = append(certain, name)
 		} else {
@@ -118,7 +118,7 @@ func (a announcement) describePending(names []string) consequences.Statement {
 // written. All guests share the summary, so that the CLI folds their warnings into one.
 func (a announcement) warnOfEarlierChanges(diags *diag.Diagnostics) {
 	isAccepted := a.Config.Text(guestschema.RebootName) == guestschema.RebootNever
-	if isAccepted || a.isInDestroy() || !a.KeepsRunning() || a.RunsReinstall {
+	if isAccepted || a.isInDestroy() || !a.KeepsRunning() || a.Decided.Rebuild.Runs() {
 		return
 	}
 	if after := a.After(); after.Up != predict.Yes || after.GoesDown != predict.No || a.Unfinished() {

@@ -102,7 +102,9 @@ func (d *Draft) fill(ctx context.Context, plannerOf PlannerOf) Planner {
 	planner := plannerOf(ctx, d)
 	d.predictor = planner
 	d.fillKeepingOutgrown(ctx, planner, d.Private)
-	d.Restores = d.Restores && !d.isReplaced()
+	if d.isReplaced() {
+		d.Decided.Rebuild = guests.Rebuild{}
+	}
 	return planner
 }
 
@@ -185,7 +187,7 @@ func checkReplacement(ctx context.Context, r *guests.Resource, d *Draft, req res
 func (d *Draft) planReadiness() {
 	isMember := d.Client != nil && settings.TextOf(guests.RollingFields(d.Config)["group"]) != ""
 	isDown := (d.State.Status() == guests.PowerStopped || d.Decided.Resumes) && settings.IsFalse(guests.RollingFields(d.State)["ready"])
-	mayStart := d.RunsReinstall || d.MayChangePower()
+	mayStart := d.Decided.Rebuild.Runs() || d.MayChangePower()
 	if isMember && isDown && mayStart {
 		guests.SetRolling(d.Plan, "ready", types.BoolUnknown())
 	}

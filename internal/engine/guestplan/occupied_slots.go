@@ -18,7 +18,7 @@ func (d *Draft) checkOccupiedSlot(slot string, entry attr.Value) {
 	at, device := d.Kind.VolumeGroupOf(slot).PathOf(slot), d.Device(slot)
 	isImported := d.Imported && !settings.IsNull(d.Kind.DeviceIn(d.State, slot))
 	isNew := !d.Applied.Has(at) && !isImported
-	if !isNew || d.Restores || d.Kind.VolumeGroupOf(slot).Slots == nil || !d.Kind.IsVolume(slot, device) {
+	if !isNew || d.Decided.Rebuild.Restores() || d.Kind.VolumeGroupOf(slot).Slots == nil || !d.Kind.IsVolume(slot, device) {
 		return
 	}
 	volid, _, _ := strings.Cut(cmp.Or(codec.VolumeIn(device), device), ",") // A path of the node is no volume.

@@ -27,7 +27,7 @@ func (d *Draft) planPredicted() {
 		after := applySteps{d.Change, before}.result(true)
 		d.planDevices(after)
 		// A guest that is reinstalled goes down anyway, so it may be rebooted for whatever stays pending.
-		d.Decided.Restarts = after.Reboots != predict.No || (d.RunsReinstall && d.mayReboot())
+		d.Decided.Restarts = after.Reboots != predict.No || (d.Decided.Rebuild.Runs() && d.mayReboot())
 		maps.DeleteFunc(after.Waited, func(_ string, waits predict.Fact) bool { return waits == predict.No })
 		d.Decided.RestartsFor = slices.Sorted(maps.Keys(after.Waited))
 		if d.mayTakeBack() {
@@ -78,7 +78,7 @@ func (d *Draft) planPaths() {
 	if d.State.Provisioned() && !d.replacesSettings {
 		d.unchanged = d.Kind.Unchanged(d.Config, d.Plan, d.State, d.Decided)
 	}
-	isOrdinaryUpdate := !d.RunsReinstall && !d.Unfinished() && d.AdoptedUID == ""
+	isOrdinaryUpdate := !d.Decided.Rebuild.Runs() && !d.Unfinished() && d.AdoptedUID == ""
 	decided := isOrdinaryUpdate && d.Config.IsFullyKnown()
 	keepsAppliedPaths := decided && !settings.IsNull(d.State.Values[settings.AppliedName]) && maps.Equal(applied, d.Applied)
 	if !keepsAppliedPaths || len(d.unrecordedVolumes()) > 0 || d.recordsChangeOfAppliedPath() {

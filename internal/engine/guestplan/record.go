@@ -25,8 +25,7 @@ func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 		return
 	}
 	d.announceForgotten()
-	d.Decided.Configured, d.Decided.Applied, d.Decided.RunsReinstall = settings.ShapeOf(d.Config), d.appliedAfter(), d.RunsReinstall
-	d.Decided.FollowsDestroy, d.Decided.Restores = d.FollowsDestroy, d.Restores
+	d.Decided.Configured, d.Decided.Applied, d.Decided.FollowsDestroy = settings.ShapeOf(d.Config), d.appliedAfter(), d.FollowsDestroy
 	d.Decided.Removed = d.removedPaths(d.Decided.Applied)
 	if d.UpdatesInPlace() {
 		d.Decided.Touches = d.TouchedSlots()

@@ -57,8 +57,10 @@ func (c *Change) Removals() (all []Removal) {
 	return all
 }
 
-// Recreates reports whether the update destroys the guest, and creates it again under its VMID.
-func (c *Change) Recreates() bool { return c.RunsReinstall && c.Kind.Kind == guestconfig.KindContainer }
+// Recreates reports whether the update destroys a finished container, and creates it again under its VMID.
+func (c *Change) Recreates() bool {
+	return c.Decided.Rebuild.IsNew() && c.Kind.Kind == guestconfig.KindContainer
+}
 
 // UpdatesInPlace reports whether the plan keeps an existing guest.
 func (c *Change) UpdatesInPlace() bool { return !c.Creates() && !c.IsGone() && len(c.Replaces) == 0 }
@@ -93,7 +95,7 @@ func (d *Draft) PlanUnusedDeletion(when string, volids ...string) {
 // happens to the volumes.
 func (c *Change) removedVolumes() []Removal {
 	wasDestroyedByReinstall := c.Unfinished() && c.IsLost()
-	if c.Recreates() || c.ResumesReinstall || wasDestroyedByReinstall {
+	if c.Recreates() || c.HasOldContainer || wasDestroyedByReinstall {
 		return nil
 	}
 	return slices.DeleteFunc(c.Removals(), func(r Removal) bool { return c.OwnVolume(r.Slot) == "" || c.IsVolumeInOtherSlot(r.Slot) })
@@ -241,7 +243,7 @@ func (c *Change) TouchedSlots() []string {
 		case !g.InDevices:
 		case g.Slots != nil:
 			slots = append(slots, c.Decided.Removed.Slots(settings.At(g.Name))...)
-			getsNewVolumes := c.Decided.ReplacesVolumes && g.Volume != nil
+			getsNewVolumes := c.Decided.Rebuild.Exchanges() && g.Volume != nil
 			writesAll := c.Unfinished() || getsNewVolumes
 			after, before := settings.Entries(planned), settings.Entries(prior)
 			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !writesAll && device.Equal(before[slot]) })

@@ -32,7 +32,7 @@ func (d *Draft) planInherited() {
 	}
 	if d.Changes() {
 		table := d.Kind.Table
-		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.RunsReinstall || d.Moves(), Replaced: d.replacesSettings}
+		reporting := settings.Reporting{Inherited: d.Defaults.ReportInherited, Relocated: d.Unfinished() || d.Decided.Rebuild.Runs() || d.Moves(), Replaced: d.replacesSettings}
 		d.Plan.Put(reporting.Object(table, d.Config.Object(), table.Own(d.Plan), d.State.Object()))
 	}
 }
@@ -70,7 +70,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 	if d.MayChangePower() {
 		d.Plan.SetUnknown("status", "reboot_required")
 	}
-	if d.RunsReinstall {
+	if d.Decided.Rebuild.Runs() {
 		d.planReinstalled()
 	}
 }
@@ -82,7 +82,7 @@ func (d *Draft) planStopToMove(moves predict.Fact) {
 	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway
 	runs := d.State.Status() == guests.PowerRunning && d.Plan.Power() != guests.PowerStopped
 	mayStop := isAllowed && runs
-	getsNewSystem := d.RunsReinstall || len(d.Replaces) > 0
+	getsNewSystem := d.Decided.Rebuild.Runs() || len(d.Replaces) > 0
 	if moves == predict.No || !mayStop || getsNewSystem {
 		return
 	}
@@ -129,7 +129,7 @@ func (c *Change) reinstallChangesPower() bool {
 	status := c.State.Status()
 	differs := func(power string) bool { return power != "" && power != status }
 	endsInOther := status == guests.PowerPaused || differs(c.Config.Power()) || differs(guests.HAPower(c.Plan))
-	return c.RunsReinstall && endsInOther
+	return c.Decided.Rebuild.Runs() && endsInOther
 }
 
 // nicsChange reports whether a network device is added or removed.

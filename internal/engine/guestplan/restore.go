@@ -73,7 +73,7 @@ func (d *Draft) planRequestedRestore(ctx context.Context) {
 	case d.hasNoData() || d.isInDestroy():
 		d.ReplaceAsAsked(here)
 	case d.isOwnBackup(ctx):
-		d.Restores = true
+		d.Decided.Rebuild.Source = guests.FromBackup
 	default:
 		d.Replaces.Append(here)
 	}
@@ -90,7 +90,7 @@ func (d *Draft) planFollowedBackup(ctx context.Context) {
 	case !d.isOwnBackup(ctx):
 		d.Replaces.Append(settings.At(name))
 	case isReinstallable:
-		d.Restores = true
+		d.Decided.Rebuild.Source = guests.FromBackup
 	default:
 		d.ReplaceAsAsked(settings.At(name))
 	}

@@ -39,7 +39,7 @@ func (d *Draft) PlanSource(ctx context.Context, at path.Path) {
 	}
 	switch {
 	case config.Equal(d.State.At(at)):
-	case d.Restores: // The guest gets its system from the backup, so the source is only recorded.
+	case d.Decided.Rebuild.Restores(): // The guest gets its system from the backup, so the source is only recorded.
 		d.Plan.SetAt(at, config)
 	case !d.followsNewSource():
 		if isNew {

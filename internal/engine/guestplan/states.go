@@ -30,7 +30,7 @@ func (d *Draft) planResume() {
 
 // stopOptions returns how the update shuts its guest down.
 func (c *Change) stopOptions() lifecycle.PowerOptions {
-	if c.RunsReinstall && c.Reinstall.Happens != predict.No {
+	if c.Decided.Rebuild.Runs() && c.Reinstall.Happens != predict.No {
 		return guests.DiscardOptions(c.Config)
 	}
 	return guests.StopOptions(c.Config)
@@ -90,7 +90,7 @@ func (c *Change) operations() []gueststate.Operation {
 	after := c.After()
 	add(c.Decided.Resumes, gueststate.Start)
 	add(guests.Stops(c.Plan, c.State) && !c.Recreates(), stop.StopOperation())
-	add(c.RunsReinstall && c.Reinstall.Happens == predict.Yes, gueststate.Reinstall)
+	add(c.Decided.Rebuild.Runs() && c.Reinstall.Happens == predict.Yes, gueststate.Reinstall)
 	add(c.isCertainToMove(), gueststate.Migrate)
 	add(slices.ContainsFunc(after.Wanted.Changed(c.Before().Wanted), func(key string) bool {
 		wanted := after.Wanted.Get(key)
@@ -151,7 +151,7 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	switch refused := judged.Refusal(); {
 	case refused != nil:
 		verb := map[gueststate.Operation]string{gueststate.Migrate: "migrate", gueststate.Reinstall: "reinstall"}[judged.Operation]
-		if c.Restores && judged.Operation == gueststate.Reinstall {
+		if c.Decided.Rebuild.Restores() && judged.Operation == gueststate.Reinstall {
 			verb = "restore"
 		}
 		f.AddError(fmt.Sprintf("Cannot %s %s: %s", cmp.Or(verb, "update"), c.who(), refused.Cause), refused.Remedy+" Then plan again.")

@@ -89,7 +89,7 @@ func (c applySteps) volumeSteps() map[string]predict.Volume {
 				if device.IsUnknown() {
 					return device
 				}
-				if !c.RunsReinstall && c.unchanged.Has(g.PathOf(slot).AtName(name)) {
+				if !c.Decided.Rebuild.Runs() && c.unchanged.Has(g.PathOf(slot).AtName(name)) {
 					return nil
 				}
 				return settings.Field(device, name)
@@ -157,7 +157,7 @@ func (c applySteps) addPowerSteps(steps *predict.Steps) {
 	case !isToRun:
 	case c.Creates(), guests.ChangesPower(plan, state), c.HAChangesPower():
 		steps.Starts = predict.Yes.Unless(c.HasUnknown("power"))
-	case hasUnknownPower, hasUnknownHA, c.Unfinished(), c.RunsReinstall && state.Status() == guests.PowerStopped:
+	case hasUnknownPower, hasUnknownHA, c.Unfinished(), c.Decided.Rebuild.Runs() && state.Status() == guests.PowerStopped:
 		steps.Starts = predict.Maybe // An earlier run may have stopped the guest for a change.
 	default:
 		steps.Starts = predict.Known(stopsToMove != predict.No)

@@ -197,7 +197,7 @@ func (t transfer) isShortcut(ctx context.Context, c *Change) bool {
 // them to their old storage, and moving them afterwards.
 func (t transfer) keepsResult(ctx context.Context, c *Change) bool {
 	stay := slices.ContainsFunc(t.volumes, func(v StoredVolume) bool { return !v.Leaves() })
-	isSettled := !c.RunsReinstall && !c.Unfinished() && len(c.State.RebootRequired()) == 0
+	isSettled := !c.Decided.Rebuild.Runs() && !c.Unfinished() && len(c.State.RebootRequired()) == 0
 	if stay || !isSettled || !t.to.Features().OpenedByPath {
 		return false
 	}

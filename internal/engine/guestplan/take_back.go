@@ -56,7 +56,7 @@ func (d *Draft) warnOfLargerVolume(slot string, wanted attr.Value) {
 
 // renamesLeavingVolumes reports whether a reinstall or a migration renames a volume before the update could cancel its
 // pending removal.
-func (c *Change) renamesLeavingVolumes() bool { return c.RunsReinstall || c.Moves() }
+func (c *Change) renamesLeavingVolumes() bool { return c.Decided.Rebuild.Runs() || c.Moves() }
 
 // leavingVolume returns the volume whose removal from a slot is pending, unless that deletes it, or another has its place.
 func (c *Change) leavingVolume(slot string) (guests.Detached, bool) {

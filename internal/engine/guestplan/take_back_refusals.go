@@ -93,7 +93,7 @@ func (d *Draft) checkVolumesWithoutSlot(ctx context.Context, slot string, entry 
 // reports whether it did. Unlike a blank disk, the new one would be mounted and used as if it had the data.
 func (d *Draft) rejectVanishedMountPoint(slot string) bool {
 	at := d.Kind.VolumeGroupOf(slot).PathOf(slot)
-	hasVanished := d.Applied.Has(at) && d.State.Provisioned() && !d.Restores
+	hasVanished := d.Applied.Has(at) && d.State.Provisioned() && !d.Decided.Rebuild.Restores()
 	if !hasVanished || !guestconfig.IsMount(slot) {
 		return false
 	}

@@ -78,7 +78,7 @@ func (c *Change) rebuildsVolume(slot string) bool {
 	if c.Recreates() {
 		return !slices.Contains(c.Decided.Keeps, slot)
 	}
-	return c.ReplacesDisk(slot) && !c.Restores
+	return c.ReplacesDisk(slot) && !c.Decided.Rebuild.Restores()
 }
 
 // planMissingVolumes makes the apply fail if it would create a volume on a storage where another of the guest's volumes
@@ -99,7 +99,7 @@ func (d *Draft) planMissingVolumes(ctx context.Context, planner Planner) {
 	d.Decided.Missing = lifecycle.MissingVolumesOn(ctx, d.Client, config, storages)
 	// A missing volume is harmless if the reinstall deletes it. But an old disk that is kept would share its name with
 	// the new disk, and a VM's restore keeps them all as its way back.
-	if restoresVM := d.Restores && !d.Recreates(); d.RunsReinstall && !restoresVM {
+	if restoresVM := d.Decided.Rebuild.Restores() && d.Kind.Kind == guestconfig.KindVM; d.Decided.Rebuild.Runs() && !restoresVM {
 		d.Decided.Missing = slices.DeleteFunc(d.Decided.Missing, func(volid string) bool {
 			return d.Decided.Deletes.Has(volid) && !slices.Contains(d.KeptVolumes, volid)
 		})
@@ -116,9 +116,9 @@ func (d *Draft) storagesOfNewVolumes(planner Planner) []string {
 	_, configured := planner.Needs(d.Change)
 	storages := slices.Collect(maps.Keys(configured))
 	switch {
-	case !d.RunsReinstall:
+	case !d.Decided.Rebuild.Runs():
 		return storages
-	case !d.Decided.ReplacesVolumes, d.Decided.RestoresOldDisks, !d.State.Provisioned():
+	case !d.Decided.Rebuild.Exchanges(), d.Decided.Rebuild.Returns(), !d.State.Provisioned():
 		return nil
 	}
 	// A new volume's storage defaults to the storage of the volume that it replaces.

@@ -39,20 +39,10 @@ type Decision struct {
 	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume could get one of
 	// their names. The update then fails before its first change.
 	Missing []string
-	// Restores is set if the update restores the guest from the planned restore_from.
-	Restores bool `json:",omitempty"`
-	// RunsReinstall is set if the update reinstalls the guest, or finishes an earlier reinstall.
-	RunsReinstall bool `json:"Rebuilds"`
-	// ReplacesVolumes is set if the reinstall of RunsReinstall replaces volumes.
-	ReplacesVolumes bool `json:"Reinstalls"`
-	// Backup is the backup that a container is restored from in place. Unlike Restores, it is also set if the apply
-	// finishes a restore that the configuration no longer asks for.
-	Backup string `json:",omitempty"`
+	// Rebuild is set if the update reinstalls or restores the guest.
+	Rebuild Rebuild `json:",omitzero"`
 	// Keeps lists the mount points that a container keeps while it is destroyed and created again.
 	Keeps []string `json:",omitempty"`
-	// UndoesReinstall is set if the apply restores a container as it was before an unfinished
-	// reinstall.
-	UndoesReinstall bool
 	// ChecksNewDisks is set if a running VM's reinstall has to see the VM ready on its new disks before it deletes the
 	// old disks, and the plan does not change power. The apply then fails if somebody has stopped the VM since the
 	// plan.
@@ -86,11 +76,6 @@ type Decision struct {
 	// Disconnects is set if the guest is in a rolling update group, and the update removes or reconnects a network
 	// device.
 	Disconnects bool
-	// SourceDigest identifies the template or images that a VM is reinstalled from.
-	SourceDigest string `json:"Source"`
-	// RestoresOldDisks is set if the VM gets its old disks back instead of new ones, because the old disks come from
-	// the source in SourceDigest.
-	RestoresOldDisks bool `json:"Returns"`
 	// OldDisks is the condition under which the apply finishes a VM's reinstall, and so deletes the old disks.
 	OldDisks OldDisks
 	// SparedDisks are the old disks that finishing the reinstall keeps as unused disks, instead of deleting them.

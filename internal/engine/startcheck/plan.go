@@ -23,7 +23,7 @@ func Check(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, fact
 	rules := vmRules
 	if c.Kind.Kind == guestconfig.KindContainer {
 		rules = containerRules
-		facts.Running = c.KeepsRunning() && !c.RunsReinstall
+		facts.Running = c.KeepsRunning() && !c.Decided.Rebuild.Runs()
 	}
 	// In a plan without a refresh, such as the second plan during an apply, the values that the guest has inherited are
 	// not available. The rules first run with PVE's defaults in their place, and the guest is read only if a rule then

@@ -178,10 +178,10 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 // checkRawLines refuses to destroy a container with raw lxc.* lines.
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
 	verb, source := "reinstall", ctmodel.SourceDigest(a.Plan)
-	if a.Decided.Backup != "" {
-		verb, source = "restore", records.ContainerRestore(a.Decided.Backup)
+	if a.Decided.Rebuild.Backup != "" {
+		verb, source = "restore", records.ContainerRestore(a.Decided.Rebuild.Backup)
 	}
-	getsLinesOfBackup := a.Decided.Backup != "" && a.Client.IsRoot()
+	getsLinesOfBackup := a.Decided.Rebuild.Backup != "" && a.Client.IsRoot()
 	if isNew := ctmodel.IsUnfinishedFrom(config, source); isNew || getsLinesOfBackup {
 		return nil
 	}

@@ -58,8 +58,8 @@ func (a *containerApply) replaceFromBackup(ctx context.Context, wasRunning bool)
 	}
 	spec := ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: a.Decided.Keeps, Power: a.Power.DiscardOptions(ctx), OldConfig: had, WasRunning: wasRunning,
-		Backup: ctreinstall.Backup{VolID: a.Decided.Backup, LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name)},
-		New:    lifecycle.ContainerSpec{Source: records.ContainerRestore(a.Decided.Backup), Progress: a.Progress(ctx)},
+		Backup: ctreinstall.Backup{VolID: a.Decided.Rebuild.Backup, LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name)},
+		New:    lifecycle.ContainerSpec{Source: records.ContainerRestore(a.Decided.Rebuild.Backup), Progress: a.Progress(ctx)},
 		Tag:    a.Turn.TagHolderOrNewContainer, Check: a.Volumes.CheckDeletions,
 	}
 	if spec.New.Pool, err = a.currentPool(ctx); err != nil {
@@ -123,7 +123,7 @@ func (a *containerApply) deleteUnwantedCopies(ctx context.Context, restored []st
 // undoOtherSource undoes an earlier run's attempt whose holder proves nothing about the source of this one, so that this
 // source is tried before the old container is destroyed.
 func (a *containerApply) undoOtherSource(ctx context.Context) error {
-	_, err := a.undoAttempts(ctx, func(holder ctreinstall.Holder) bool { return holder.Backup.VolID != a.Decided.Backup })
+	_, err := a.undoAttempts(ctx, func(holder ctreinstall.Holder) bool { return holder.Backup.VolID != a.Decided.Rebuild.Backup })
 	return err
 }
 

@@ -33,8 +33,8 @@ type setupWork struct {
 // allowTime gives an apply that may run a setup script the time for it. A timeout before the script has succeeded is an
 // error, because dependent resources would go on after a warning.
 func (s *setupWork) allowTime() {
-	isRestore := (!s.State.Exists() && guests.IsRestored(s.Plan)) || s.Decided.Backup != ""
-	hasNewSystem := s.Unprovisioned || s.Decided.ReplacesVolumes
+	isRestore := (!s.State.Exists() && guests.IsRestored(s.Plan)) || s.Decided.Rebuild.Backup != ""
+	hasNewSystem := s.Unprovisioned || s.Decided.Rebuild.Exchanges()
 	if ctmodel.HasSetup(s.Plan) && hasNewSystem && !isRestore {
 		s.Deadline.Extend(ctmodel.SetupTimeout(s.Plan))
 		s.Deadline.FailOnTimeout(true)

@@ -21,7 +21,7 @@ func (a *containerApply) recordInstalledKeys(ctx context.Context, planned tfbase
 		return // Proxmox VE does not report the keys, so the first configured ones count.
 	}
 	installed := ctmodel.InstalledKeys(ctx, a.State, planned, a.Diags)
-	if a.Unprovisioned && !a.Decided.UndoesReinstall { // A killed reinstall may have written the planned keys.
+	if a.Unprovisioned && !a.Decided.Rebuild.Returns() { // A killed reinstall may have written the planned keys.
 		installed = append(installed, ctmodel.SSHKeys(a.Plan)...)
 		slices.Sort(installed)
 	}

@@ -20,7 +20,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	a := newApply(begun)
 	a.setup.allowTime()
-	if a.Decided.ReplacesVolumes && a.Decided.Backup == "" {
+	if a.Decided.Rebuild.Exchanges() && a.Decided.Rebuild.Backup == "" {
 		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
 	a.recordInstalledKeys(ctx, req.Private)
@@ -35,15 +35,15 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 
 // update runs the operation that the plan has decided on.
 func (a *containerApply) update(ctx context.Context) error {
-	if a.Unprovisioned && (!settings.IsNull(a.Plan.Values["reinstall"]) || a.Decided.Backup != "") {
+	if a.Unprovisioned && (!settings.IsNull(a.Plan.Values["reinstall"]) || a.Decided.Rebuild.Backup != "") {
 		ctreinstall.RecordACLRestored(a.Client, a.Guest.VMID)
 	}
 	switch {
-	case a.Decided.Backup != "":
+	case a.Decided.Rebuild.Backup != "":
 		return a.restore(ctx)
 	case a.Unprovisioned:
 		return a.resume(ctx)
-	case a.Decided.ReplacesVolumes:
+	case a.Decided.Rebuild.Exchanges():
 		return a.reinstall(ctx)
 	}
 	return a.change(ctx)
@@ -55,13 +55,13 @@ func (a *containerApply) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if a.Decided.UndoesReinstall {
+	if a.Decided.Rebuild.Returns() {
 		return a.undoReinstall(ctx, holders)
 	}
-	if len(holders) > 0 && holders[0].Backup.VolID != "" && !a.Decided.ReplacesVolumes {
+	if len(holders) > 0 && holders[0].Backup.VolID != "" && !a.Decided.Rebuild.Exchanges() {
 		return guests.NewChangedError([]string{"it has an unfinished restore, which the plan did not show"})
 	}
-	if len(holders) > 0 || a.Decided.ReplacesVolumes {
+	if len(holders) > 0 || a.Decided.Rebuild.Exchanges() {
 		return a.reinstall(ctx)
 	}
 	return a.change(ctx)

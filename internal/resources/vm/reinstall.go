@@ -69,12 +69,12 @@ func (r *reinstallWork) finishSwap(ctx context.Context) error {
 
 // stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
 func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config) (vmreinstall.Additions, error) {
-	fresh := vmreinstall.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State), Stopped: r.isStopped()}
+	fresh := vmreinstall.Swap{Source: r.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(r.State), Stopped: r.isStopped()}
 	own, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), fresh.Source, r.slotsOfNewDisks()...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
-	if !r.Decided.ReplacesVolumes || r.Decided.RestoresOldDisks {
+	if !r.Decided.Rebuild.Exchanges() || r.Decided.Rebuild.Returns() {
 		return nil, nil
 	}
 	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", r.Guest.VMID))
@@ -119,7 +119,7 @@ func (r *reinstallWork) configuredSlots() []string {
 // slotsOfNewDisks returns the slots whose disks the plan replaces or adds.
 func (r *reinstallWork) slotsOfNewDisks() (slots []string) {
 	for slot, effect := range settings.Entries(r.Plan.Values[vmmodel.ReinstallationName]) {
-		if r.Decided.ReplacesVolumes && (vmmodel.IsReplaced(effect) || settings.TextOf(effect) == vmmodel.DiskAdded) {
+		if r.Decided.Rebuild.Exchanges() && (vmmodel.IsReplaced(effect) || settings.TextOf(effect) == vmmodel.DiskAdded) {
 			slots = append(slots, slot)
 		}
 	}

@@ -35,7 +35,7 @@ func (r *reinstallWork) settleOldDisks(ctx context.Context) error {
 
 // mayLeaveOldDisks reports whether the apply is a reinstall or restore whose old disks may be left for a later run.
 func (r *reinstallWork) mayLeaveOldDisks(finished bool) bool {
-	return r.Decided.RunsReinstall && (!finished || r.keepsOldDisks || r.Decided.OldDisks == guests.KeepOldDisks)
+	return r.Decided.Rebuild.Runs() && (!finished || r.keepsOldDisks || r.Decided.OldDisks == guests.KeepOldDisks)
 }
 
 // dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no
@@ -73,7 +73,7 @@ func (r *reinstallWork) proveOldDisks(ctx context.Context, swap *vmreinstall.Swa
 	swap.Forget(config, differing...)
 	r.unproven = swap.WithoutFingerprint(config)
 	for _, volid := range slices.Concat(differing, r.unproven) {
-		cannotRestore := r.Decided.RestoresOldDisks && !swap.CanUndo(config)
+		cannotRestore := r.Decided.Rebuild.Returns() && !swap.CanUndo(config)
 		if r.Volumes.Deletes.Has(volid) || cannotRestore {
 			return guests.NewChangedError([]string{volid + " is no longer proven to be the disk that a reinstall has replaced"})
 		}

@@ -51,7 +51,7 @@ func (a *vmApply) reinstallDisks(ctx context.Context) error {
 	if err := a.serveWithNewDisks(ctx, swap); err != nil {
 		return a.goBack(ctx, swap, err)
 	}
-	if !a.Decided.RestoresOldDisks {
+	if !a.Decided.Rebuild.Returns() {
 		a.Volumes.AddKnown(slices.AppendSeq(added, maps.Keys(additions))...)
 	}
 	return a.reinstall.settleOldDisks(ctx)
@@ -76,10 +76,10 @@ func (a *vmApply) beginReinstall(ctx context.Context) (*guestconfig.Config, erro
 		}
 		begun, _ = vmreinstall.SwapOf(config)
 	}
-	if a.Decided.RestoresOldDisks && !begun.CanUndo(config) {
+	if a.Decided.Rebuild.Returns() && !begun.CanUndo(config) {
 		return nil, guests.NewChangedError([]string{vmreinstall.ErrCannotUndo.Error()})
 	}
-	if a.Decided.Restores || (a.Decided.RestoresOldDisks && records.IsBackupSource(begun.Source)) {
+	if a.Decided.Rebuild.Restores() || (a.Decided.Rebuild.Returns() && records.IsBackupSource(begun.Source)) {
 		a.Config.RewriteAll()
 	}
 	if begun.Copies {
@@ -135,11 +135,11 @@ func (a *vmApply) bootWithNewDisks(ctx context.Context, swap vmreinstall.Swap) e
 func (a *vmApply) goBack(ctx context.Context, swap vmreinstall.Swap, cause error) error {
 	a.reinstall.keepOldDisks()
 	switch {
-	case a.Decided.RestoresOldDisks, swap.From == "": // Without From, the record does not name the old disks' slots.
+	case a.Decided.Rebuild.Returns(), swap.From == "": // Without From, the record does not name the old disks' slots.
 		a.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", a.Guest.VMID))
 		return cause
-	case !vmmodel.RollsBack(a.Plan), !a.Decided.ReplacesVolumes, swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
+	case !vmmodel.RollsBack(a.Plan), !a.Decided.Rebuild.Exchanges(), swap.Stopped, errors.Is(ctx.Err(), context.Canceled), rolling.Halts(cause):
 		summary, detail := describeKeptDisks(a.Guest.VMID, a.Latest)
 		a.Diags.AddWarning(summary, detail)
 		return cause
@@ -170,5 +170,5 @@ func (a *vmApply) rollBack(expired context.Context, result *guestapply.RolledBac
 	if err = a.reinstall.finishSwap(ctx); err == nil {
 		a.reinstall.warnOfKeptByRollback(before)
 	}
-	return errors.Join(err, a.Turn.TagReady(ctx, a.Decided.SourceDigest))
+	return errors.Join(err, a.Turn.TagReady(ctx, a.Decided.Rebuild.Digest))
 }

@@ -39,7 +39,7 @@ type restoreWork struct {
 func (r *restoreWork) prepare(ctx context.Context, config *guestconfig.Config) (*guestconfig.Config, error) {
 	begun, isResumed := vmreinstall.SwapOf(config)
 	r.wasLeftStopped = (isResumed && !begun.Stopped && begun.Phase != records.SwapKept) || !r.State.Provisioned()
-	hasOtherRecord := isResumed && begun.Source != r.Decided.SourceDigest
+	hasOtherRecord := isResumed && begun.Source != r.Decided.Rebuild.Digest
 	if !hasOtherRecord && (isResumed || !vmreinstall.HasStaged(config)) {
 		return config, nil
 	}
@@ -76,7 +76,7 @@ func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Confi
 	if err := r.checkRoom(ctx, route, config.Node); err != nil {
 		return err
 	}
-	fresh := vmreinstall.Swap{Source: r.Decided.SourceDigest, From: vmmodel.SourceDigest(r.State)}
+	fresh := vmreinstall.Swap{Source: r.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(r.State)}
 	fresh.Stopped = r.reinstall.isStopped() && (!r.wasLeftStopped || r.Plan.Power() == guests.PowerStopped)
 	disks := map[string]string{}
 	for slot := range restored.Disks() {

@@ -263,7 +263,7 @@ func (s *seedWork) saveTo(ctx context.Context, state settings.Document) {
 
 // unrevokedKeys returns the SSH keys that this update and earlier ones have removed, and that the seed's next boot revokes.
 func (s *seedWork) unrevokedKeys(ctx context.Context) []string {
-	if !s.State.Exists() || s.Decided.RunsReinstall || !vmmodel.HasSeedImage(s.Plan) {
+	if !s.State.Exists() || s.Decided.Rebuild.Runs() || !vmmodel.HasSeedImage(s.Plan) {
 		return nil
 	}
 	before := seedconfig.Login{Keys: s.State.Seed()["ssh_keys"]}.With(s.saved.Unrevoked)
@@ -278,7 +278,7 @@ func (s *seedWork) unrevokedKeys(ctx context.Context) []string {
 // of the seed like any other, whose plan tells that the user data runs again.
 func (s *seedWork) saveSwapped(ctx context.Context, state settings.Document, config *guestconfig.Config) {
 	wanted, prior := s.wanted, s.State.Seed()
-	keepsSystem := s.State.Provisioned() && !s.Decided.RunsReinstall
+	keepsSystem := s.State.Provisioned() && !s.Decided.Rebuild.Runs()
 	if wanted == nil || prior == nil || !keepsSystem {
 		return
 	}

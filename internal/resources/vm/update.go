@@ -23,7 +23,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a.seed.load(ctx, saved)
 	r.Data.Run().RecordApplying()
 
-	if a.Decided.RunsReinstall {
+	if a.Decided.Rebuild.Runs() {
 		a.Turn.OnHalt(a.reinstall.unstageEarlier)
 		a.SetUnprovisioned(false) // The end of the reinstall also marks the VM as finished.
 	}
@@ -36,7 +36,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		cleanUp, cancel := a.Deadline.Afterwards(ctx)
 		defer cancel()
 		a.seed.dropOutdated(cleanUp)
-	} else if !a.Unprovisioned && !a.Decided.RunsReinstall && !a.Deadline.HasLeftTask() {
+	} else if !a.Unprovisioned && !a.Decided.Rebuild.Runs() && !a.Deadline.HasLeftTask() {
 		a.seed.deleteRejected(ctx)
 	}
 	a.saveUpdate(ctx, finished)
@@ -48,9 +48,9 @@ func (a *vmApply) update(ctx context.Context) error {
 		return err
 	}
 	switch {
-	case a.Decided.RunsReinstall && a.Decided.Restores:
+	case a.Decided.Rebuild.Restores():
 		return a.restoreInPlace(ctx)
-	case a.Decided.RunsReinstall:
+	case a.Decided.Rebuild.Runs():
 		return a.reinstallDisks(ctx)
 	case a.Unprovisioned:
 		if err := a.Creation.Resume(ctx); err != nil {

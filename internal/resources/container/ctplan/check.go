@@ -195,7 +195,7 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 // renamedSlots returns the slots whose volumes do not keep their IDs in the update. A reinstall
 // renames even those that it keeps.
 func renamedSlots(c *guestplan.Change) []string {
-	if c.RunsReinstall {
+	if c.Recreates() {
 		return slices.Collect(maps.Keys(effectsOf(c)))
 	}
 	return slices.Collect(maps.Keys(movesOf(c)))

@@ -69,11 +69,11 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		}
 		return
 	}
-	if d.Restores && len(d.Replaces) == 0 {
+	if d.Decided.Rebuild.Restores() && len(d.Replaces) == 0 {
 		d.planRestore(ctx, d.Plan.Text(guestschema.RestoreFromName))
 	}
 	d.planFailedSetup()
-	if !d.Decided.ReplacesVolumes { // A reinstall renames the volume that the slot would get back.
+	if !d.Decided.Rebuild.Exchanges() { // A reinstall renames the volume that the slot would get back.
 		d.PlanTakenBack(ctx)
 	}
 	d.readVersion(ctx)
@@ -97,7 +97,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 
 // isRefilled reports whether a slot gets its volume from a reinstall, a backup or the holder of an unfinished reinstall.
 func (d *containerDraft) isRefilled(slot string) bool {
-	mayBeErased := d.RunsReinstall && isErased(d.Change, slot) != predict.No
+	mayBeErased := d.Recreates() && isErased(d.Change, slot) != predict.No
 	return mayBeErased || !isNewVolume(d.Change, slot) || d.IsLost()
 }
 
@@ -157,20 +157,22 @@ func (d *containerDraft) planTemplate(ctx context.Context) {
 // decideReinstall plans a reinstall that is wanted, or that an unknown value makes possible.
 func (d *containerDraft) decideReinstall(wanted, possible bool) {
 	switch {
-	case d.Restores:
+	case d.Decided.Rebuild.Restores():
 		if wanted {
 			d.warnOfSkippedReinstall()
 		}
 	case d.Unfinished():
-		d.Decided.ReplacesVolumes = wanted && d.State.Text("template") != ""
+		if wanted && d.State.Text("template") != "" {
+			d.Decided.Rebuild.Step = guests.Resumes
+		}
 	case wanted:
-		d.RunsReinstall, d.Decided.ReplacesVolumes = true, true
+		d.Decided.Rebuild.Step = guests.Begins
 		d.planReinstall(predict.Yes)
 		if !knowsKeptVolumes(d.Change) {
 			d.Plan.SetUnknown("reinstallation")
 		}
 	case possible:
-		d.RunsReinstall = true
+		d.Decided.Rebuild.Step = guests.MayBegin
 		d.planReinstall(predict.Maybe)
 		d.Plan.SetUnknown("reinstallation")
 	default:
@@ -218,7 +220,7 @@ func (d *containerDraft) planVolumes() {
 	case d.Unfinished():
 		d.Plan.SetUnknown("reinstallation")
 		d.setVolumesUnknown(func(string) bool { return true })
-	case !d.RunsReinstall:
+	case !d.Recreates():
 		storages := ctmodel.VolumeValues(d.Config, "storage")
 		d.setVolumesUnknown(func(slot string) bool {
 			return changesStorage(d.Change, slot) || isUnknown(storages[slot])
@@ -239,7 +241,7 @@ func scopeOf(c *guestplan.Change) privileges.Scope {
 func storagesOf(c *guestplan.Change) map[string]path.Path {
 	wanted := map[string]path.Path{}
 	want := func(at path.Path, slot string, volume map[string]attr.Value) {
-		stays := !isNewVolume(c, slot) && !c.RunsReinstall && !changesStorage(c, slot)
+		stays := !isNewVolume(c, slot) && !c.Recreates() && !changesStorage(c, slot)
 		if stays || settings.IsKnown(volume["volume"]) || isUnknown(volume["storage"]) {
 			return
 		}
@@ -264,14 +266,14 @@ func usesOf(ctx context.Context, c *guestplan.Change) []tfbase.Use {
 	switch {
 	case c.Creates() && guests.IsRestored(c.Config):
 		return usesOfRestore(ctx, c, c.Source)
-	case c.RunsReinstall && restores(c):
+	case c.Recreates() && restores(c):
 		return append(usesOfReinstall(ctx, c), usesOfRestore(ctx, c, c.Backup)...)
 	case c.Creates() && ctmodel.IsClone(c.Config):
 		return usesOfClone(c)
-	case c.RunsReinstall:
+	case c.Recreates():
 		uses = usesOfReinstall(ctx, c)
 	}
-	unpacks := c.Creates() || c.RunsReinstall
+	unpacks := c.Creates() || c.Recreates()
 	if !unpacks || c.Plan.Values["unprivileged"].IsUnknown() || ctmodel.IsUnprivileged(c.Plan) {
 		return uses
 	}

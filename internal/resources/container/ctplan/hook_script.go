@@ -13,7 +13,7 @@ import (
 func checkHookScript(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	volid, _ := c.After().Wanted.Get("hookscript").Plain()
 	had, _ := c.Before().Wanted.Get("hookscript").Plain()
-	isWritten := volid != had || c.RunsReinstall
+	isWritten := volid != had || c.Recreates()
 	isFirstStart := c.Creates() && c.After().Up != predict.No
 	if isWritten || isFirstStart {
 		guestcheck.WarnOfMissingHookScript(ctx, c, f, volid)

@@ -40,7 +40,7 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (guestcheck.Rou
 		var volids []string
 		effects := effectsOf(c)
 		for slot, mount := range mounts {
-			if !c.RunsReinstall || isCarriedOver(c, slot, effects[slot]) { // The reinstall runs first.
+			if !c.Recreates() || isCarriedOver(c, slot, effects[slot]) { // The reinstall runs first.
 				volids = append(volids, mount.Volume)
 			}
 		}
@@ -53,7 +53,7 @@ func describeMigration(ctx context.Context, c *guestplan.Change) (guestcheck.Rou
 func outdatedTarget(ctx context.Context, c *guestplan.Change) (*proxmox.OutdatedNodeError, error) {
 	source, target := c.State.Node(), c.Plan.Node()
 	outdated := c.Client.View.OutdatedTarget(ctx, source, target)
-	if outdated == nil || c.RunsReinstall { // The reinstall runs first, and its new container has an identity.
+	if outdated == nil || c.Recreates() { // The reinstall runs first, and its new container has an identity.
 		return outdated, nil
 	}
 	return c.Client.Containers.OutdatedTarget(ctx, source, c.State.VMID(), target)

@@ -32,7 +32,7 @@ func (d *containerDraft) planHolder() {
 				d.Held[slot] = holder.Volumes[slot]
 			}
 		}
-		finishesWithOnlyHolder := len(d.holders) == 1 && !d.Decided.UndoesReinstall
+		finishesWithOnlyHolder := len(d.holders) == 1 && !d.Decided.Rebuild.Returns()
 		isNeeded := len(holder.Slots) > 0 || finishesWithOnlyHolder
 		if isNeeded && holder.Guest.Node != d.State.Node() {
 			d.FetchedHolder = &holder.Guest

@@ -38,7 +38,7 @@ func movesOf(c *guestplan.Change) map[string]path.Path {
 // planProtectedMoves records the moves that protection prevents from PVE 9.3 on. It does not prevent those of a migration.
 func (d *containerDraft) planProtectedMoves(ctx context.Context) {
 	isUnconfigured := d.Unfinished() && d.IsAsCopied()
-	isNew := d.RunsReinstall || isUnconfigured // The apply protects it after the moves.
+	isNew := d.Recreates() || isUnconfigured // The apply protects it after the moves.
 	if d.Client == nil || !d.UpdatesInPlace() || isNew {
 		return
 	}
@@ -54,7 +54,7 @@ func (d *containerDraft) planProtectedMoves(ctx context.Context) {
 
 // keepsVolume reports whether a slot has the same volume after the update.
 func keepsVolume(c *guestplan.Change, slot string) bool {
-	return !c.RunsReinstall || keepsData(effectsOf(c)[slot])
+	return !c.Recreates() || keepsData(effectsOf(c)[slot])
 }
 
 // needsStop tells whether the update moves or deletes a volume, which PVE cannot do while the container runs.
@@ -81,7 +81,7 @@ func checkMoves(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		staysHostPath := ctmodel.IsHostPath(actual.Volume) && ctmodel.IsHostPath(settings.TextOf(given))
 		asksForOwnVolume := settings.IsNull(given) && settings.IsKnown(storage)
 		switch {
-		case ctmodel.IsElsewhere(actual, storage) && keepsVolume(c, slot) && guestcheck.RejectForeign(c, f, here.AtName("storage"), slot, "move"), c.RunsReinstall:
+		case ctmodel.IsElsewhere(actual, storage) && keepsVolume(c, slot) && guestcheck.RejectForeign(c, f, here.AtName("storage"), slot, "move"), c.Recreates():
 		case staysHostPath:
 		case settings.IsKnown(given) && actual.Volume != "" && settings.TextOf(given) != ctmodel.RawLine.Decode(actual.Volume):
 			f.AddAttributeError(here.AtName("volume"), slot+" already has another volume",

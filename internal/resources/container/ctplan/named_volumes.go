@@ -16,7 +16,7 @@ import (
 
 // checkNamedVolumes reports a mount point of a new or reinstalled container whose existing volume is gone.
 func checkNamedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	createsContainer := c.Creates() || c.RunsReinstall
+	createsContainer := c.Creates() || c.Recreates()
 	if !createsContainer || f.HasError() || handover.IsRepeated(ctx) {
 		return
 	}

@@ -88,8 +88,8 @@ func writeNewValues(c *guestplan.Change, values *predict.Values) {
 // AddSteps adds what a container gets from its OS template, and a reinstall.
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && (!settings.IsNull(c.Config.Values["reinstall"]) || restores(c))
-	mayReinstall := c.RunsReinstall && !c.Decided.ReplacesVolumes
-	steps.Recreate = predict.Recreate{Happens: predict.Known(c.RunsReinstall).Unless(mayReinstall || mayResume), Held: slices.Collect(maps.Values(c.Held))}
+	mayReinstall := c.Recreates() && !c.Decided.Rebuild.Exchanges()
+	steps.Recreate = predict.Recreate{Happens: predict.Known(c.Recreates()).Unless(mayReinstall || mayResume), Held: slices.Collect(maps.Values(c.Held))}
 	addSetupSteps(c, steps)
 	steps.Gateways = ctmodel.GatewaysIn(c.Config)
 	isUnpacked := createsFromOSTemplate(c) || steps.Recreate.Happens != predict.No

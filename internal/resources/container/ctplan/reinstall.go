@@ -70,7 +70,7 @@ func describeEffects(c *guestplan.Change, effects map[string]string) string {
 // planReinstallDeletions adds the volumes that are destroyed with the old container to the deletions.
 func (d *containerDraft) planReinstallDeletions() {
 	when := ""
-	if !d.Decided.ReplacesVolumes && !d.Unfinished() {
+	if !d.Decided.Rebuild.Exchanges() && !d.Unfinished() {
 		when = "if the container is reinstalled"
 	}
 	effects := effectsOf(d.Change)
@@ -135,7 +135,7 @@ func reject(c *guestplan.Change, f *guestplan.Findings, at path.Path, cause, det
 
 // checkReinstall rejects, before anything is changed, a container with anything that its reinstall or restore would lose.
 func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if restoresUnfinished := c.Backup != nil && !c.IsLost(); !c.RunsReinstall && !restoresUnfinished {
+	if restoresUnfinished := c.Backup != nil && !c.IsLost(); !c.Recreates() && !restoresUnfinished {
 		return
 	}
 	if !guestcheck.CanCreate(ctx, c, f) {
@@ -174,7 +174,7 @@ func checkReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 
 // checkReinstallVMIDs rejects a reinstall for which the cluster forbids the container's VMID, or has none for the holder.
 func checkReinstallVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.RunsReinstall && !c.ResumesReinstall {
+	if !c.Recreates() && !c.HasOldContainer {
 		return
 	}
 	verb, here := verbOf(c)
@@ -264,7 +264,7 @@ func withoutTheCause(c *guestplan.Change) string {
 // checkReplicationTargets rejects a reinstall while the target of a replication job is absent. PVE would keep the job
 // marked for removal, and delete it with its replicas when the node returns, even after a revert.
 func checkReplicationTargets(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Decided.ReplacesVolumes {
+	if !c.Decided.Rebuild.Exchanges() {
 		return // The repeated plan knows whether the container is reinstalled.
 	}
 	jobs, jobsErr := c.Client.View.ReplicationJobs(ctx)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
@@ -59,7 +60,7 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, "check whether the "+operation+" of "+ctmodel.Kind.Describe(d.State)+" can be undone", err)
 	case intact:
-		d.Decided.UndoesReinstall, d.Decided.ReplacesVolumes = true, false
+		d.Decided.Rebuild = guests.Rebuild{Source: guests.FromOldVolumes, Step: guests.Aborts}
 		d.Plan.Values["reinstallation"] = d.State.Values["reinstallation"]
 		d.Diags.AddAttributeWarning(here, "An unfinished "+operation+" is undone by this apply",
 			fmt.Sprintf("The configuration no longer asks for the %s of container %d, which keeps all of its data. "+
@@ -116,11 +117,11 @@ func heldMountPoints(holders []ctreinstall.Holder) (slots []string) {
 // checkResumedKeep rejects the edits of reinstall and mount_points that an unfinished reinstall cannot
 // follow. The state lacks a held volume, so no plan can show that it is removed or rebuilt.
 func (d *containerDraft) checkResumedKeep() {
-	hasUnfinishedReinstall := d.HasHolder || d.ResumesReinstall
+	hasUnfinishedReinstall := d.HasHolder || d.HasOldContainer
 	if !hasUnfinishedReinstall || !knowsKeptVolumes(d.Change) || d.Diags.HasError() {
 		return
 	}
-	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.UndoesReinstall
+	kept, configured, goesOn := ctmodel.KeptSlots(d.Plan), d.Config.MountPoints(), !d.Decided.Rebuild.Returns()
 	held := heldMountPoints(d.holders)
 	for _, slot := range held {
 		const cause = "An earlier apply has moved this volume of container %d to a temporary container, and it has to move back first. "
@@ -145,7 +146,7 @@ func (d *containerDraft) checkResumedKeep() {
 // destroy.
 func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 	mayResume := d.continuesUnfinished() && !settings.IsNull(d.Plan.Values["reinstall"])
-	if !mayResume || d.Decided.UndoesReinstall || restores(d.Change) {
+	if !mayResume || d.Decided.Rebuild.Returns() || restores(d.Change) {
 		return
 	}
 	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
@@ -153,8 +154,8 @@ func (d *containerDraft) planResumedDeletions(ctx context.Context) {
 		return // It is gone, or the apply reports the error.
 	}
 	isNew := ctmodel.IsUnfinishedFrom(config, ctmodel.SourceDigest(d.Plan))
-	if !isNew && (d.Decided.ReplacesVolumes || d.HasHolder) {
-		d.ResumesReinstall = true
+	if !isNew && (d.Decided.Rebuild.Exchanges() || d.HasHolder) {
+		d.Decided.Rebuild.Step, d.HasOldContainer = guests.Resumes, true
 		d.Reinstall.Happens = predict.Yes
 		d.Reinstall.How = cmp.Or(d.Reinstall.How, "An unfinished reinstall goes on. The container is stopped, destroyed and created again under its VMID, with its kept volumes.")
 		d.planReinstallDeletions()
@@ -177,7 +178,7 @@ func (d *containerDraft) checkVolumesInState(config *guestconfig.Config) {
 // planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
 // from a source that the configuration no longer asks for. The state still has the old one.
 func (d *containerDraft) planReturn(ctx context.Context) {
-	if d.Decided.ReplacesVolumes || restores(d.Change) || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
+	if d.Decided.Rebuild.Exchanges() || restores(d.Change) || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
 		return
 	}
 	vmid := d.State.VMID()
@@ -188,7 +189,7 @@ func (d *containerDraft) planReturn(ctx context.Context) {
 	marker, _ := config.Marker()
 	namesSource := marker.Creating && !marker.IsRestoredContainer() && !marker.IsReopened()
 	if namesSource && !slices.Contains([]string{"", ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
-		d.Decided.ReplacesVolumes = true
+		d.Decided.Rebuild.Step = guests.Resumes
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "An unfinished reinstall has created it from another template or trigger. " +
 			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}
 	}
@@ -201,7 +202,7 @@ func isReverted(c *guestplan.Change, holder ctreinstall.Holder) bool {
 	case restores(c):
 		return false
 	case holder.Backup.VolID != "":
-		return !c.Decided.ReplacesVolumes
+		return !c.Decided.Rebuild.Exchanges()
 	case settings.IsNull(c.Plan.Values["reinstall"]):
 		return true
 	case holder.OldSource != "":

@@ -138,10 +138,10 @@ func keepsVolumes(c *guestplan.Change) bool {
 // planKeeps decides which mount points a reinstall carries over to the new container. A removed one is among them,
 // because the write that follows detaches it.
 func (d *containerDraft) planKeeps() {
-	if !d.RunsReinstall && !d.Unfinished() {
+	if !d.Recreates() && !d.Unfinished() {
 		return
 	}
-	if resumes := d.HasHolder && !d.Decided.UndoesReinstall; resumes || d.Decided.ReplacesVolumes {
+	if resumes := d.HasHolder && !d.Decided.Rebuild.Returns(); resumes || d.Decided.Rebuild.Exchanges() {
 		d.Decided.TakenBack = nil
 	}
 	keeps := slices.DeleteFunc(ctmodel.KeptSlots(d.Plan), func(slot string) bool {
@@ -168,7 +168,7 @@ func (d *containerDraft) planKeeps() {
 // missingKeeps returns the configured mount points whose volumes an unfinished reinstall should keep, but that are
 // neither among those that were found nor replaced.
 func (d *containerDraft) missingKeeps(found []string) (missing []string) {
-	if len(d.holders) != 1 || d.Decided.UndoesReinstall {
+	if len(d.holders) != 1 || d.Decided.Rebuild.Returns() {
 		return nil
 	}
 	for slot := range d.Elements("mount_points") {

@@ -31,10 +31,10 @@ import (
 // A restore in place is planned as a reinstall whose source is a backup.
 
 // restores reports whether the update restores the container in place, or finishes such a restore.
-func restores(c *guestplan.Change) bool { return c.Decided.Backup != "" }
+func restores(c *guestplan.Change) bool { return c.Decided.Rebuild.Backup != "" }
 
 // reinstalls reports whether the update may unpack an OS template into a provisioned container.
-func reinstalls(c *guestplan.Change) bool { return c.RunsReinstall && !restores(c) }
+func reinstalls(c *guestplan.Change) bool { return c.Recreates() && !restores(c) }
 
 // recallBackup offers what the holder of a destroyed container has recorded of its backup, to a token that has lost the
 // privilege to read that backup with the container.
@@ -61,7 +61,7 @@ func guestOf(c *guestplan.Change) proxmox.Guest {
 // planRestore plans the restore from a backup. If an earlier run has already created the container from it, the apply
 // only finishes that.
 func (d *containerDraft) planRestore(ctx context.Context, volid string) {
-	d.Decided.Backup = volid
+	d.Decided.Rebuild = guests.Rebuild{Source: guests.FromBackup, Step: guests.Finishes, Backup: volid}
 	if d.Unfinished() && !d.IsLost() {
 		config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
 		if err == nil && ctmodel.IsUnfinishedFrom(config, records.ContainerRestore(volid)) {
@@ -77,8 +77,10 @@ func (d *containerDraft) planRestore(ctx context.Context, volid string) {
 			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups.")
 		return
 	}
-	d.Backup, d.Decided.ReplacesVolumes, d.Reinstall.Happens = backup, true, predict.Yes
-	d.RunsReinstall, d.ResumesReinstall = !d.Unfinished(), d.Unfinished()
+	d.Backup, d.Decided.Rebuild.Step, d.Reinstall.Happens = backup, guests.Begins, predict.Yes
+	if d.Unfinished() {
+		d.Decided.Rebuild.Step, d.HasOldContainer = guests.Resumes, true
+	}
 }
 
 // showRestore plans the values that come from the backup, and what happens to each volume.
@@ -116,7 +118,7 @@ func (d *containerDraft) showRestore() {
 		"The container is then stopped, destroyed and restored under the same VMID. " +
 		"The apply keeps its MAC addresses, its firewall, its ACL entries, and the volumes that are listed as kept."
 	if d.IsLost() {
-		d.Reinstall.How = "It does not exist at the moment. The apply restores it from " + d.Decided.Backup + ", and gives it the volumes that are listed as kept."
+		d.Reinstall.How = "It does not exist at the moment. The apply restores it from " + d.Decided.Rebuild.Backup + ", and gives it the volumes that are listed as kept."
 	}
 	d.Reinstall.How += "\n\n" + describeEffects(d.Change, effects)
 }
@@ -156,7 +158,7 @@ func checkRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		reject(c, f, here, "the container: its backup has another value of unprivileged", "The files on the kept volumes would get other owners. Choose another backup.")
 	}
 	values, err := ctmodel.RestoreSettings(c.Config, c.Backup, c.State.VMID(), guests.DevicesIn(c.State))
-	if explain.AddAttributeError(&f.Diagnostics, here, "restore "+c.Decided.Backup, err); err != nil {
+	if explain.AddAttributeError(&f.Diagnostics, here, "restore "+c.Decided.Rebuild.Backup, err); err != nil {
 		return
 	}
 	guestcheck.WarnOfDroppedRawLines(c, c.Backup, &f.Diagnostics)
@@ -167,11 +169,11 @@ func checkRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 					slot, ctmodel.Kind.Describe(c.State), cmp.Or(settings.TextOf(mount["volume"]), "the configured volume")))
 		}
 	}
-	if c.IsLost() || !guestcheck.CanRestore(ctx, c, f, c.Decided.Backup) || c.HasHolder || handover.IsRepeated(ctx) {
+	if c.IsLost() || !guestcheck.CanRestore(ctx, c, f, c.Decided.Rebuild.Backup) || c.HasHolder || handover.IsRepeated(ctx) {
 		return
 	}
 	// An error would also block -replace, for which the CLI first plans this update.
-	if shortage := ctreinstall.TrialShortage(ctx, c.Client, c.State.Node(), c.Decided.Backup, values); shortage != "" {
+	if shortage := ctreinstall.TrialShortage(ctx, c.Client, c.State.Node(), c.Decided.Rebuild.Backup, values); shortage != "" {
 		f.AddAttributeWarning(here, "A storage has no room for a restore in place",
 			fmt.Sprintf("%s. Otherwise the apply fails before it changes %s, because %s.", ctreinstall.RoomRemedy, ctmodel.Kind.Describe(c.State), shortage))
 	}

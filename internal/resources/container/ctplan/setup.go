@@ -32,7 +32,7 @@ func (d *containerDraft) planFailedSetup() {
 		d.ReplaceAsAsked(d.Replaces[0])
 	case len(d.Replaces) > 0:
 	case !settings.IsNull(d.Plan.Values["reinstall"]) && !settings.IsNull(d.Config.Values["template"]):
-		d.Decided.ReplacesVolumes = true
+		d.Decided.Rebuild.Step = guests.Resumes
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "Its setup script has failed, so it starts again from a new root volume. " +
 			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}
 	case d.setupStage == ctmodel.SetupFailedWithData:
@@ -93,7 +93,7 @@ func (d *containerDraft) getsRootVolume() bool {
 	case d.Unfinished() && (d.IsLost() || d.setupStage.HasFailed()):
 		return true
 	}
-	return (d.RunsReinstall || d.ResumesReinstall) && !restores(d.Change)
+	return (d.Recreates() || d.HasOldContainer) && !restores(d.Change)
 }
 
 // awaitsScript reports whether an unfinished container has yet to be given its script. A write-only script is on its
@@ -126,8 +126,8 @@ func mayRunSetup(c *guestplan.Change) bool {
 	if restores(c) {
 		return false
 	}
-	finishesNewSystem := c.Unfinished() && (c.Decided.ReplacesVolumes || !guests.IsRestored(c.State))
-	return c.RunsReinstall || finishesNewSystem
+	finishesNewSystem := c.Unfinished() && (c.Decided.Rebuild.Exchanges() || !guests.IsRestored(c.State))
+	return c.Recreates() || finishesNewSystem
 }
 
 // checkSetup rejects a setup script for a container that does not boot with its own init.
@@ -164,7 +164,7 @@ func checkPrivateScript(_ context.Context, c *guestplan.Change, f *guestplan.Fin
 	switch {
 	case c.Creates() && ctmodel.IsClone(c.Config):
 		reject("in a clone", "set template instead of clone_from", "which Proxmox VE does not write for a clone")
-	case !unpacksTemplate(c) && !c.Decided.ReplacesVolumes: // The script is on the root volume already.
+	case !unpacksTemplate(c) && !c.Decided.Rebuild.Exchanges(): // The script is on the root volume already.
 	case c.Config.Text("os_type") == ctmodel.UnmanagedOS:
 		reject(`with os_type = "unmanaged"`, "remove os_type", "which Proxmox VE does not write for this OS type")
 	default:

@@ -43,7 +43,7 @@ func createsFromOSTemplate(c *guestplan.Change) bool {
 }
 
 // keepsTemplate reports whether a reinstall unpacks the template that the container already has.
-func keepsTemplate(c *guestplan.Change) bool { return c.RunsReinstall && !c.Differs("template") }
+func keepsTemplate(c *guestplan.Change) bool { return c.Recreates() && !c.Differs("template") }
 
 // unpackFactors estimate how many times the size of its file a template takes in a root volume, by its extension.
 var unpackFactors = map[string]float64{".gz": 3, ".bz2": 4, ".xz": 5, ".zst": 5}
@@ -115,7 +115,7 @@ func checkOCIImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	report := func(wasSo bool, at path.Path, summary, detail string) {
 		switch {
 		case wasSo && keepsTemplate(c):
-		case wasSo && !c.RunsReinstall:
+		case wasSo && !c.Recreates():
 			f.AddAttributeWarning(at, summary, detail)
 		default:
 			f.WillNotRun(forecast.Settings.Finds(at, summary, detail))

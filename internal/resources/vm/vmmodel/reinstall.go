@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
@@ -244,6 +245,33 @@ func (r *ReinstallDecision) Decide(config, plan, state settings.Document) {
 	swappedToOther := r.Saved.Swapped && !r.HasSwapped(plan)
 	awaitsSecondSwap := r.Saved.Again && !r.Saved.Swapped
 	r.Wanted = r.Wanted || swappedToOther || awaitsSecondSwap
+}
+
+// Step returns how much of a rebuild is left to the update, or 0 if none is due.
+func (r *ReinstallDecision) Step() guests.RebuildStep {
+	switch {
+	case r.Wanted && r.Unfinished:
+		return guests.Resumes
+	case r.Wanted:
+		return guests.Begins
+	case r.Possible:
+		return guests.MayBegin
+	case r.Unfinished:
+		return guests.Finishes
+	}
+	return 0
+}
+
+// Rebuild returns the result of [ReinstallDecision.Decide].
+func (r *ReinstallDecision) Rebuild(plan settings.Document) guests.Rebuild {
+	rebuild := guests.Rebuild{Step: r.Step()}
+	if r.Wanted {
+		rebuild.Digest = r.SourceOf(plan)
+	}
+	if r.Wanted && r.Reverts(plan) {
+		rebuild.Source = guests.FromOldVolumes
+	}
+	return rebuild
 }
 
 // HasUnfinishedRestore reports whether the unfinished reinstall is a restore.

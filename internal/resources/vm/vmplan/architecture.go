@@ -42,9 +42,9 @@ func (v *vmFacts) checkArchitecture(ctx context.Context, c *guestplan.Change, f 
 	switch {
 	case c.Creates() && c.Source != nil && !guests.IsRestored(c.Plan):
 		checkTemplateArchitecture(ctx, c, f, c.Source, c.Source.Get(vmsettings.ArchitectureKey))
-	case c.RunsReinstall && v.reinstallFrom != nil && v.reinstalled != nil:
+	case c.Decided.Rebuild.Runs() && v.reinstallFrom != nil && v.reinstalled != nil:
 		checkTemplateArchitecture(ctx, c, f, v.reinstallFrom, v.reinstalled.Wanted(vmsettings.ArchitectureKey))
-	case c.Creates() && !inherits(c.Plan), c.RunsReinstall:
+	case c.Creates() && !inherits(c.Plan), c.Decided.Rebuild.Runs():
 		warnOfForeignImage(ctx, c, f)
 	}
 }

@@ -30,7 +30,7 @@ func (d *vmDraft) isReinstalledFromTemplate() predict.Fact {
 	})
 	wasReinstalled := !settings.IsNull(effects) && !wasRestored
 	mayBeReinstalled := wasReinstalled || inPlace(d.Change)
-	if d.Restores || !mayBeReinstalled || !vmmodel.IsClone(d.Plan) || vmmodel.HasUnknownSource(d.Plan) {
+	if d.Decided.Rebuild.Restores() || !mayBeReinstalled || !vmmodel.IsClone(d.Plan) || vmmodel.HasUnknownSource(d.Plan) {
 		return predict.No
 	}
 	r := d.reinstalls // The reinstall itself is planned later, because it depends on the disks that stay.
@@ -59,7 +59,7 @@ func (v *vmFacts) plannedText(c *guestplan.Change, name string) string {
 // warnOfChangedFirmware warns if a VM keeps its disks and gets another firmware. guestcheck.Reverts warns of a removed line.
 func warnOfChangedFirmware(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	const bios = vmmodel.FirmwareKey
-	keepsSystem := c.UpdatesInPlace() && c.State.Provisioned() && !c.RunsReinstall
+	keepsSystem := c.UpdatesInPlace() && c.State.Provisioned() && !c.Decided.Rebuild.Runs()
 	planned := c.Config.Text(bios)
 	if !keepsSystem || planned == "" || !c.Differs(bios) {
 		return
@@ -104,7 +104,7 @@ func (v *vmFacts) warnOfOtherFirmware(ctx context.Context, c *guestplan.Change, 
 func (v *vmFacts) warnOfRollbackHardware(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	staysStopped := c.State.Status() == guests.PowerStopped && !v.reinstalls.StartsAgain()
 	staysOnNewDisks := !vmmodel.RollsBack(c.Plan) || staysStopped
-	if v.reinstalled == nil || c.Decided.RestoresOldDisks || c.Restores || staysOnNewDisks {
+	if v.reinstalled == nil || c.Decided.Rebuild.Returns() || c.Decided.Rebuild.Restores() || staysOnNewDisks {
 		return
 	}
 	var former []string

@@ -40,7 +40,7 @@ func warnOfNewBootDisk(c *guestplan.Change, f *guestplan.Findings, fresh []strin
 		return c.Device(slot) == "" || c.Config.Disks()[slot] != nil
 	})
 	exchangesDisks := len(fresh) > 0 && len(deleted) > 0
-	if !c.UpdatesInPlace() || c.RunsReinstall || !exchangesDisks {
+	if !c.UpdatesInPlace() || c.Decided.Rebuild.Runs() || !exchangesDisks {
 		return
 	}
 	disks, order := disksAfter(c, nil), settings.ItemsOf(c.Predicted("boot_order"))

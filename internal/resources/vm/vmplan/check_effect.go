@@ -29,7 +29,7 @@ func warnOfEditsWithoutEffect(_ context.Context, c *guestplan.Change, f *guestpl
 	if settings.IsKnown(c.Plan.Values["storage"]) && c.Differs("storage") && !migratesToStorage {
 		warnOfUnmovedVolumes(c, f)
 	}
-	if !c.State.Provisioned() || c.Imported || c.RunsReinstall {
+	if !c.State.Provisioned() || c.Imported || c.Decided.Rebuild.Runs() {
 		return
 	}
 	for slot, disk := range c.Elements("disks") {

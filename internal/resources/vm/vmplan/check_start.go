@@ -19,7 +19,7 @@ import (
 
 // changesRunning reports whether the update is certain to write to a running VM.
 func changesRunning(c *guestplan.Change) bool {
-	mayStop := c.Plan.Power() == guests.PowerStopped || settings.IsUnknown(c.Plan.Values["power"]) || c.RunsReinstall
+	mayStop := c.Plan.Power() == guests.PowerStopped || settings.IsUnknown(c.Plan.Values["power"]) || c.Decided.Rebuild.Runs()
 	mayStop = mayStop || c.Decided.StopsToMove || c.MayStopToMove
 	return !c.Creates() && c.State.Status() == guests.PowerRunning && !mayStop
 }

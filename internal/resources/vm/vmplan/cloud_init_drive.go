@@ -43,7 +43,7 @@ func (d *vmDraft) warnOfUnmovedDrive() {
 // warnOfKeptDriveSlot warns that the drive stays in a slot that the configuration no longer names, unless that is the default.
 func (d *vmDraft) warnOfKeptDriveSlot() {
 	updatesFinishedVM := d.State.Exists() && d.State.Provisioned() && d.UpdatesInPlace()
-	if !updatesFinishedVM || d.Imported || d.RunsReinstall {
+	if !updatesFinishedVM || d.Imported || d.Decided.Rebuild.Runs() {
 		return
 	}
 	at, slot := settings.At(vmsettings.CloudInitGroup.Name).AtName(vmsettings.DriveSlotName), vmmodel.DriveInState(d.State).Slot

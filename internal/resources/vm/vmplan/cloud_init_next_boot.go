@@ -19,7 +19,7 @@ import (
 // warnNextBoot reports what cloud-init does with the update at the next boot of the VM's present system.
 func (v *vmFacts) warnNextBoot(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	v.rejectKeyRemoval(ctx, c, f)
-	updatesPresentSystem := c.Changes() && c.State.Provisioned() && !c.RunsReinstall
+	updatesPresentSystem := c.Changes() && c.State.Provisioned() && !c.Decided.Rebuild.Runs()
 	if !updatesPresentSystem || f.HasError() || v.undoesCloudInitChanges(c, c.Before()) {
 		return
 	}

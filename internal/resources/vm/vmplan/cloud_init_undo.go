@@ -18,7 +18,7 @@ import (
 func (v *vmFacts) undoesCloudInitChanges(c *guestplan.Change, before predict.Guest) bool {
 	pending := slices.DeleteFunc(c.PendingCloudInit.SortedKeys(), func(key string) bool { return !c.Kind.IsCloudInitKey(key) })
 	hasOtherPassword := v.changesPassword(c) || slices.Contains(pending, vmmodel.PasswordKey) // No state has a password to compare.
-	if len(pending) == 0 || c.RunsReinstall {
+	if len(pending) == 0 || c.Decided.Rebuild.Runs() {
 		return false
 	}
 	if hasOtherPassword || changesSharedSeed(c) || c.MACsChange() {

@@ -60,7 +60,7 @@ func usesOfNew(c *guestplan.Change) []tfbase.Use {
 		uses = append(uses, tfbase.Use{Capability: "vm.create-without-template", Action: "set the new VM's CPU type, memory and SCSI controller"})
 	}
 	for _, image := range slices.Concat(slices.Collect(maps.Values(freshImages(c))), slices.Collect(maps.Values(c.NewDisks))) {
-		isOldDisk := c.Decided.RestoresOldDisks && codec.VolumeOwner(image) == c.State.VMID()
+		isOldDisk := c.Decided.Rebuild.Returns() && codec.VolumeOwner(image) == c.State.VMID()
 		if image == "" || isOldDisk {
 			continue
 		}

@@ -36,7 +36,7 @@ func (d *vmDraft) planDiskStorages(ctx context.Context, recorded map[string]sett
 		}
 		source := volume.Storage()
 		storage := settings.DiskStorage{Name: cmp.Or(volume.Wanted, d.Decided.StorageMap.Of(source)), PriorType: typeOf(volume.Slot, source)}
-		if !d.RunsReinstall { // That writes all options of the disks.
+		if !d.Decided.Rebuild.Runs() { // That writes all options of the disks.
 			storage.Type = typeOf(volume.Slot, storage.Name)
 		}
 		if hasUnknownTarget := storage.Name != source && storage.Type == ""; hasUnknownTarget || settings.IsUnknown(disk["cache"]) {

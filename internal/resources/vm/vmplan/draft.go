@@ -46,7 +46,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.planReinstall(ctx)
 	d.PlanReported(ctx)
 	d.planDueSeeds()
-	if d.RunsReinstall && d.reinstalls.Unfinished {
+	if d.Decided.Rebuild.Runs() && d.reinstalls.Unfinished {
 		d.PlanUnfinished()
 	}
 	d.planSwap()

@@ -87,7 +87,7 @@ func (p vmPlanner) Fill(ctx context.Context) {
 
 func (p vmPlanner) Resolve(ctx context.Context) {
 	if p.Client != nil {
-		p.Data.Run().RecordChanging(p.Plan.VMID(), p.RunsReinstall)
+		p.Data.Run().RecordChanging(p.Plan.VMID(), p.Decided.Rebuild.Runs())
 	}
 	p.LoadARMNodes(ctx)
 	p.planImportedPassword()

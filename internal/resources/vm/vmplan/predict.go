@@ -93,7 +93,7 @@ func (v *vmFacts) AddSteps(c *guestplan.Change, start predict.Guest, steps *pred
 	case v.changesBootData(c):
 		steps.AwaitsBoot = max(steps.AwaitsBoot, predict.Yes.Unless(!c.Config.IsFullyKnown()))
 	}
-	if c.RunsReinstall {
+	if c.Decided.Rebuild.Runs() {
 		addNewDisks(c, steps)
 		steps.Destroys = append(steps.Destroys, v.extra.earlier...)
 	}

@@ -34,30 +34,26 @@ func inPlace(c *guestplan.Change) bool {
 
 // planReinstall plans a reinstall, and reports what it does to each disk.
 func (d *vmDraft) planReinstall(ctx context.Context) {
-	if d.Restores {
+	if d.Decided.Rebuild.Restores() {
 		d.planRestore(ctx)
 		return
 	}
 	r := &d.reinstalls
 	r.Decide(d.Config, d.Plan, d.State)
 	d.warnTriggerOfUnfinished()
-	isDue := r.Wanted || r.Possible || r.Unfinished
-	d.RunsReinstall = len(d.Replaces) == 0 && isDue && d.State.Status() != guests.StatusGone
-	d.Decided.ReplacesVolumes = d.RunsReinstall && r.Wanted
-	if d.Decided.ReplacesVolumes {
-		d.Decided.SourceDigest = r.SourceOf(d.Plan)
-		d.Decided.RestoresOldDisks = r.Reverts(d.Plan)
+	if len(d.Replaces) == 0 && d.State.Status() != guests.StatusGone {
+		d.Decided.Rebuild = r.Rebuild(d.Plan)
 	}
-	if !d.RunsReinstall || (r.HasUnfinishedRestore() && !d.planAbandonedRestore()) {
+	if !d.Decided.Rebuild.Runs() || (r.HasUnfinishedRestore() && !d.planAbandonedRestore()) {
 		return
 	}
 	d.Decided.OldDisks = d.decideOldDisks(d.Change)
 	stillKeepsOldDisks := r.Saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks
 	if stillKeepsOldDisks && !r.Wanted && !r.Possible {
-		d.RunsReinstall = false // This is an update like any other.
+		d.Decided.Rebuild = guests.Rebuild{} // This is an update like any other.
 		return
 	}
-	deletesCurrentDisks := d.Decided.OldDisks == guests.DeleteOldDisks && !d.Decided.RestoresOldDisks
+	deletesCurrentDisks := d.Decided.OldDisks == guests.DeleteOldDisks && !d.Decided.Rebuild.Returns()
 	keepsRunning := d.State.Status() == guests.PowerRunning && !guests.ChangesPower(d.Plan, d.State)
 	d.Decided.ChecksNewDisks = deletesCurrentDisks && keepsRunning && awaitsReadiness(d.Change, false)
 	d.spareOldDisks()
@@ -109,7 +105,7 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		effects[slot], lines = types.StringValue(effect), append(lines, "  "+slot+": "+effect+detail)
 	}
 	lines = slices.Concat(lines, d.planExtraDisks(effects), d.planUndoneImports(effects), d.describeUnlisted(effects))
-	d.Decided.CopiesEFIDisk = !d.Decided.RestoresOldDisks && d.canCopyEFIDisk(ctx, d.Change)
+	d.Decided.CopiesEFIDisk = !d.Decided.Rebuild.Returns() && d.canCopyEFIDisk(ctx, d.Change)
 	if d.Decided.CopiesEFIDisk {
 		d.PlanDeletion(vmreinstall.EFISlot, "after its data is copied")
 		d.KeptVolumes = append(d.KeptVolumes, d.OwnVolume(vmreinstall.EFISlot))
@@ -127,11 +123,11 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 	source, replaced := c.NewDisks[slot]
 	getsNewDisk := replaced || slot == v.systemDisk(c)
 	switch {
-	case c.Decided.RestoresOldDisks && slices.Contains(v.extra.earlier, slot):
+	case c.Decided.Rebuild.Returns() && slices.Contains(v.extra.earlier, slot):
 		return vmmodel.DiskRemoved, ", because the unfinished reinstall has added it"
-	case c.Decided.RestoresOldDisks && slices.Contains(v.reinstalls.Saved.Unproven, source):
+	case c.Decided.Rebuild.Returns() && slices.Contains(v.reinstalls.Saved.Unproven, source):
 		return vmmodel.DiskReplaced, " by its old disk, " + source + ". It has no fingerprint, and is recognized only by its name and, if that is known, its size"
-	case source != "" && c.Decided.RestoresOldDisks:
+	case source != "" && c.Decided.Rebuild.Returns():
 		return vmmodel.DiskReplaced, " by its old disk, " + source
 	case replaced && slices.Contains(v.choice.possible, slot):
 		return vmmodel.DiskReplaced, " if its import_from changes, or reinstall.erase names it"
@@ -173,7 +169,7 @@ func (d *vmDraft) findSources(ctx context.Context) bool {
 	d.Known.Slots = slices.Concat(d.Known.Slots, swap.AddedSlots(d.reinstalled))
 	listed := vmmodel.ListedDisks(d.Config, d.Applied)
 	d.extra = extraDisks{earlier: swap.AddedSlots(d.reinstalled, listed...), unproven: swap.UnprovenSlots(d.reinstalled, listed...)}
-	if d.Decided.RestoresOldDisks {
+	if d.Decided.Rebuild.Returns() {
 		d.NewDisks, d.sourcesKnown = maps.Clone(swap.Originals), true
 		maps.DeleteFunc(d.NewDisks, func(slot, volid string) bool { return d.reinstalled.Volumes()[slot] == volid })
 		canUndo := len(d.NewDisks) > 0 || swap.CanUndo(d.reinstalled)
@@ -218,11 +214,11 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	v.checkOldDisksDeletable(c, f)
 	checkRevertedRemovals(c, f)
 	checkRevertedSizes(ctx, c, f)
-	if c.Restores {
+	if c.Decided.Rebuild.Restores() {
 		v.checkRestore(ctx, c, f)
 		return
 	}
-	if v.reinstalled == nil || c.Decided.RestoresOldDisks {
+	if v.reinstalled == nil || c.Decided.Rebuild.Returns() {
 		v.checkDiscardedDisks(ctx, c, f) // A new reinstall is rejected for any snapshot.
 		return
 	}

@@ -46,7 +46,7 @@ func (d *vmDraft) planExtraDisks(effects map[string]attr.Value) (lines []string)
 	for _, slot := range d.extra.leftOut {
 		lines = append(lines, "  The template's disk "+slot+" is left out, because the VM has another drive in that slot. To get it, free the slot first.")
 	}
-	if d.Decided.RestoresOldDisks {
+	if d.Decided.Rebuild.Returns() {
 		for _, slot := range d.extra.unproven {
 			lines = append(lines, "  "+slot+" is not proven to be the disk that the unfinished reinstall has added. If nothing needs its data, remove it in Proxmox VE.")
 		}
@@ -56,7 +56,7 @@ func (d *vmDraft) planExtraDisks(effects map[string]attr.Value) (lines []string)
 	}
 	for _, slot := range d.extra.earlier {
 		switch {
-		case d.Decided.RestoresOldDisks:
+		case d.Decided.Rebuild.Returns():
 			d.PlanDeletion(slot, "which the unfinished reinstall has added")
 		case d.mayRestoreOldDisks():
 			d.PlanDeletion(slot, "if the VM gets its old disks back")
@@ -83,7 +83,7 @@ func (v *vmFacts) writeExtraDisks(c *guestplan.Change, values *predict.Values) {
 		}
 	}
 	for _, slot := range v.extra.earlier {
-		if c.Decided.RestoresOldDisks {
+		if c.Decided.Rebuild.Returns() {
 			values.Set(slot, predict.Value{})
 		} else if v.mayRestoreOldDisks() {
 			values.Set(slot, predict.Unknown)

@@ -22,7 +22,7 @@ func warnBlindRollback(c *guestplan.Change, f *guestplan.Findings) {
 // checkRevertedSizes rejects a size that is too small for the old disk that a slot gets back. Only its storage
 // has the size of an unused disk.
 func checkRevertedSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !c.Decided.RestoresOldDisks {
+	if !c.Decided.Rebuild.Returns() {
 		return
 	}
 	for slot, disk := range c.Elements("disks") {
@@ -46,10 +46,10 @@ func awaitsReadiness(c *guestplan.Change, resumes bool) bool {
 
 // describeSwap tells how the VM gets its other disks.
 func (v *vmFacts) describeSwap(c *guestplan.Change) string {
-	if c.Decided.RestoresOldDisks && v.reinstalls.HasUnfinishedRestore() {
+	if c.Decided.Rebuild.Returns() && v.reinstalls.HasUnfinishedRestore() {
 		return "The VM gets back the disks and settings that it had before its unfinished restore. A running VM is shut down, and started with them."
 	}
-	if c.Decided.RestoresOldDisks {
+	if c.Decided.Rebuild.Returns() {
 		return "The VM gets back the disks that it had before its last reinstall. A running VM is shut down, and started with them."
 	}
 	return "The new disks are created first; a running VM is then shut down, and started with them. " + v.wayBack(c)

@@ -71,7 +71,7 @@ func (d *vmDraft) describeUnlisted(effects map[string]attr.Value) []string {
 		isKept := settings.TextOf(effects[slot]) == vmmodel.DiskKept
 		return !isKept || !vmmodel.HasOwnDisk(d.Config, d.reinstalled, slot) || slices.Contains(vmmodel.KeptDisks(d.Plan), slot)
 	})
-	if len(unlisted) == 0 || d.Decided.RestoresOldDisks || d.reinstalls.HasSwapped(d.Plan) {
+	if len(unlisted) == 0 || d.Decided.Rebuild.Returns() || d.reinstalls.HasSwapped(d.Plan) {
 		return nil
 	}
 	line := "  The new system finds the old data on " + strings.Join(unlisted, ", ") + ". To have a disk replaced too, add it to reinstall.erase."

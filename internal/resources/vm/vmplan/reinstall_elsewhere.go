@@ -30,7 +30,7 @@ func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Chang
 // checkRoomForCopy rejects a reinstall whose temporary clone is migrated through a storage that has no room.
 func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	template := v.reinstallFrom
-	copiesTemplate := template != nil && v.reinstalled != nil && !c.Decided.RestoresOldDisks
+	copiesTemplate := template != nil && v.reinstalled != nil && !c.Decided.Rebuild.Returns()
 	if !copiesTemplate || template.Node == c.Node {
 		return
 	}

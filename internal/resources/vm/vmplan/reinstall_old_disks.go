@@ -43,7 +43,7 @@ func (v *vmFacts) decideOldDisks(c *guestplan.Change) guests.OldDisks {
 		return guests.DeleteOldDisks
 	}
 	staysRolledBack := r.Saved.Returned && !r.ReplacesDisks(c.Plan)
-	if c.Decided.RestoresOldDisks || staysRolledBack {
+	if c.Decided.Rebuild.Returns() || staysRolledBack {
 		return guests.DeleteOldDisks
 	}
 	resumes := r.StartsAgain()
@@ -73,13 +73,13 @@ func (v *vmFacts) mayDecideOldDisksAgain(c *guestplan.Change, hasUnknownSource b
 
 // usesStagedDisk reports whether the new disk that an unfinished reinstall has left in a spare slot is swapped in.
 func (v *vmFacts) usesStagedDisk(c *guestplan.Change, spare string) bool {
-	resumes := c.Decided.ReplacesVolumes && !c.Restores && c.Decided.SourceDigest == v.reinstalls.Saved.Source
+	resumes := c.Decided.Rebuild.Exchanges() && !c.Decided.Rebuild.Restores() && c.Decided.Rebuild.Digest == v.reinstalls.Saved.Source
 	return resumes && c.ReplacesDisk(vmreinstall.StagedFor(c.Device(spare)))
 }
 
 // discardedSlots returns the spare slots with a new disk of an unfinished reinstall that the update deletes.
 func (v *vmFacts) discardedSlots(c *guestplan.Change) []string {
-	if !c.RunsReinstall {
+	if !c.Decided.Rebuild.Runs() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.State.Devices())), func(slot string) bool {
@@ -96,7 +96,7 @@ func (v *vmFacts) checkDiscardedDisks(ctx context.Context, c *guestplan.Change, 
 // disk there, but the apply would remove the old one.
 func checkRevertedRemovals(c *guestplan.Change, f *guestplan.Findings) {
 	for _, slot := range c.Removed("disks") {
-		if c.Decided.RestoresOldDisks && c.ReplacesDisk(slot) {
+		if c.Decided.Rebuild.Returns() && c.ReplacesDisk(slot) {
 			f.AddAttributeError(settings.At("disks"), fmt.Sprintf("Cannot remove %s of %s: this plan gives the slot its old disk back", slot, vmmodel.Kind.Describe(c.State)),
 				"The plan reverts an unfinished reinstall. Keep "+slot+" in disks for this apply, and remove it in the next one.")
 		}
@@ -166,8 +166,8 @@ func (d *vmDraft) planUnfinishedDeletions() {
 // checkOldDisksDeletable rejects a reinstall that ends on a protected VM. Its last call deletes the old
 // disks, which PVE does not allow then.
 func (v *vmFacts) checkOldDisksDeletable(c *guestplan.Change, f *guestplan.Findings) {
-	isRejected := v.reinstalled != nil && !c.Decided.RestoresOldDisks && v.reinstalled.Get("protection") == "1" // By checkReinstall.
-	deletesOldDisks := c.RunsReinstall && len(c.Decided.Deletes) > 0
+	isRejected := v.reinstalled != nil && !c.Decided.Rebuild.Returns() && v.reinstalled.Get("protection") == "1" // By checkReinstall.
+	deletesOldDisks := c.Decided.Rebuild.Runs() && len(c.Decided.Deletes) > 0
 	if deletesOldDisks && !isRejected && settings.IsTrue(c.Predicted("protection")) {
 		f.AddAttributeError(settings.At("protection"), fmt.Sprintf("Cannot reinstall VM %d: it would be protected", c.State.VMID()),
 			"The old disks are deleted last, which Proxmox VE does not allow for a protected VM. Set protection = false, and turn it on in a later apply.")
@@ -176,7 +176,7 @@ func (v *vmFacts) checkOldDisksDeletable(c *guestplan.Change, f *guestplan.Findi
 
 // planSwap records what a reinstall does with the VM's old and new disks.
 func (d *vmDraft) planSwap() {
-	if !d.RunsReinstall {
+	if !d.Decided.Rebuild.Runs() {
 		return
 	}
 	r, effects := d.reinstalls, d.Plan.Values[vmmodel.ReinstallationName]
@@ -198,7 +198,7 @@ func (d *vmDraft) planSwap() {
 	if d.restore.replacesSettings && r.ReplacesDisks(d.Plan) { // The VM is stopped even if it only gets or loses disks.
 		swap.Least, swap.Most = max(1, swap.Least), max(1, swap.Most)
 	}
-	swap.Restores = predict.Known(d.Decided.RestoresOldDisks).Unless(isOpen && len(swap.Originals) > 0)
+	swap.Restores = predict.Known(d.Decided.Rebuild.Returns()).Unless(isOpen && len(swap.Originals) > 0)
 	swap.CopiesEFIDisk = predict.Known(d.Decided.CopiesEFIDisk).Unless(isOpen && hasLinkedEFIDisk(d.Change))
 	swap.KeepsOld = predict.Known(d.Decided.OldDisks == guests.KeepOldDisks).Unless(d.mayDecideOldDisksAgain(d.Change, isOpen) || d.hasOpenUnusedSlots(isOpen))
 	d.Swap = swap

@@ -18,7 +18,7 @@ import (
 func (d *vmDraft) spareOldDisks() {
 	saved := d.reinstalls.Saved
 	for _, volid := range d.keepableDisks(d.Change) {
-		returns := d.Decided.RestoresOldDisks && slices.Contains(saved.Originals, volid)
+		returns := d.Decided.Rebuild.Returns() && slices.Contains(saved.Originals, volid)
 		if !returns && (slices.Contains(saved.Unproven, volid) || d.isSparedByRevert(volid)) {
 			d.Decided.SparedDisks = append(d.Decided.SparedDisks, volid)
 		}
@@ -59,7 +59,7 @@ func (d *vmDraft) announceSpared() {
 	summary, cause := "A replaced disk without a fingerprint is not deleted", "Nothing proves that these are still the volumes that the reinstall has replaced."
 	switch {
 	case !slices.ContainsFunc(spared, d.isSparedByRevert):
-	case d.Decided.RestoresOldDisks:
+	case d.Decided.Rebuild.Returns():
 		summary, cause = "The revert keeps disks that the reinstall did not create", "A revert deletes only the reinstall's own disks."
 	default:
 		summary = "The revert cannot bring the old disks back, and keeps them"

@@ -16,7 +16,7 @@ const attachOldDisk = "add a disk in a free slot, and set attach to the old volu
 
 // announceUnfinished warns of what the apply does with an unfinished reinstall.
 func (d *vmDraft) announceUnfinished() {
-	if !d.reinstalls.Unfinished || d.Decided.RestoresOldDisks || d.reinstalls.HasUnfinishedRestore() {
+	if !d.reinstalls.Unfinished || d.Decided.Rebuild.Returns() || d.reinstalls.HasUnfinishedRestore() {
 		return
 	}
 	old, keepable := strings.Join(withoutSpared(d.Change, d.oldDisks(d.Change)), ", "), strings.Join(withoutSpared(d.Change, d.keepableDisks(d.Change)), ", ")

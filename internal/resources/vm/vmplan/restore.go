@@ -43,10 +43,10 @@ var restoreFrom = settings.At(guestschema.RestoreFromName)
 func (d *vmDraft) planRestore(ctx context.Context) {
 	r := &d.reinstalls
 	r.DecideRestore(d.Plan, d.State)
-	if d.RunsReinstall = d.UpdatesInPlace(); !d.RunsReinstall {
+	if !d.UpdatesInPlace() {
 		return
 	}
-	d.Decided.ReplacesVolumes, d.Decided.SourceDigest = true, r.SourceOf(d.Plan)
+	d.Decided.Rebuild.Step, d.Decided.Rebuild.Digest = r.Step(), r.SourceOf(d.Plan)
 	d.planReplacedSettings()
 	d.Plan.SetUnknown(vmmodel.ReinstallationName)
 	if r.BlocksRestore(d.Plan) {
@@ -190,7 +190,7 @@ func (d *vmDraft) planAbandonedRestore() bool {
 		d.Diags.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: a restore is unfinished", vmid),
 			"First apply without the new template, image or trigger, which gives the VM its disks from before the restore back.")
 		return false
-	case d.Decided.RestoresOldDisks:
+	case d.Decided.Rebuild.Returns():
 		d.planReplacedSettings()
 	case r.Saved.Swapped:
 		d.Diags.AddAttributeWarning(restoreFrom, "An unfinished restore cannot be undone",
