@@ -48,6 +48,8 @@ type storage struct {
 	volumes map[string]map[string]*volume
 	// total is the capacity and base the space used by other data, in bytes per node.
 	total, base int64
+	// hasOldData is set, by the keys of volumes, if the free space has the data of deleted volumes.
+	hasOldData map[string]bool
 	// former is a deleted storage with the same ID, whose volumes still exist.
 	former *storage
 	// slow and timeouts implement [Faults.SlowPool].
@@ -73,7 +75,7 @@ func (l *Lab) initStorage() {
 func (l *Lab) addStorage(id, kind string, total int64, config map[string]string) *storage {
 	s := &storage{
 		lab: l, id: id, kind: kind, config: config,
-		volumes: map[string]map[string]*volume{}, total: total, base: min(baseUsed, total/10),
+		volumes: map[string]map[string]*volume{}, hasOldData: map[string]bool{}, total: total, base: min(baseUsed, total/10),
 	}
 	if l.storages[id] == nil {
 		s.former = l.lastStorages[id]

@@ -52,6 +52,8 @@ const (
 	// lockedRemainders: a failed restore, or the failed creation of a container, removes the guest, but keeps it locked if
 	// a volume remains.
 	lockedRemainders = feature(pve93)
+	// uncachedZvolRestores makes a restore bypass the page cache on ZFS, so that it notices a full pool.
+	uncachedZvolRestores = feature(pve93)
 	// earlyVMIDCheck: the creation of a VM checks its VMID first, and a pool's privileges do not count for a VM of the node.
 	earlyVMIDCheck = feature(pve93)
 	// certificatesPath is the ACL path /nodes/{node}/certificates.

@@ -21,8 +21,10 @@ type volume struct {
 	// filled is the data of [Lab.FillVolume], in bytes. isInflated is set if the zeros take space too.
 	filled     int64
 	isInflated bool
-	// isDamaged is set if a full thin pool has dropped some of the data, here or in the source of a copy.
+	// isDamaged is set if a full storage has dropped some of the data, here or in the source of a copy.
 	isDamaged bool
+	// hasOldData is set if what was never written has the data of a deleted volume.
+	hasOldData bool
 	// virtual is the virtual size in bytes of an imported image.
 	virtual   int64
 	ctime     int64
@@ -309,6 +311,7 @@ func (s *storage) alloc(node string, vmid int, format, file string, size int64) 
 		return nil, s.allocTimeout(node, name, size)
 	}
 	v := s.put(node, name, size)
+	v.hasOldData = s.hasOldData[s.place(node)]
 	v.logAlloc(node, size)
 	return v, nil
 }

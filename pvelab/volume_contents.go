@@ -29,6 +29,8 @@ type Volume struct {
 	OSTemplate string
 	// Damaged is set for a copy that has lost data, because its storage ran full. The API does not show that.
 	Damaged bool
+	// HasOldData is set for a volume on thick LVM that was created empty, but has the data of a deleted one.
+	HasOldData bool
 }
 
 // Volumes returns what is on all storages, whether or not the API can reach it, ordered by storage,
@@ -49,7 +51,7 @@ func (l *Lab) listVolumes(replicas bool) (all []Volume) {
 					if l.isReplica(node, v) != replicas {
 						continue
 					}
-					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents, OSTemplate: v.unpacked, Damaged: v.isDamaged})
+					all = append(all, Volume{ID: volid, Node: node, Content: v.content, VMID: v.vmid, Size: v.size, Contents: v.contents, OSTemplate: v.unpacked, Damaged: v.isDamaged, HasOldData: v.hasOldData})
 				}
 			}
 		}

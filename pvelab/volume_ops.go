@@ -40,6 +40,7 @@ func (l *Lab) freeVolume(node, volid string) error {
 		return fail("rbd rm '%s' error: Removing image: 19%% complete...", name.name)
 	}
 	delete(s.at(node), volid)
+	v.leaveExtents(node)
 	v.logFree()
 	return nil
 }

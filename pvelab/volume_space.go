@@ -32,21 +32,37 @@ func (v *volume) fill(node string, bytes int64) error {
 	return nil
 }
 
-// copyFrom writes the data of another volume into a new one. Only a mirror learns that a thin pool has run full.
+// copyFrom writes the data of another volume into a new one. Only a mirror waits for the page cache, and qemu-img
+// bypasses it on ZFS.
 func (v *volume) copyFrom(node string, source *volume, isMirror bool) error {
-	v.isDamaged = source.isDamaged
-	if v.storage.kind != typeThin || isMirror {
+	v.isDamaged, v.hasOldData = source.isDamaged, source.hasOldData
+	if isMirror || v.storage.kind == typeZFS {
 		return v.fill(node, source.filled)
 	}
-	v.fillThroughCache(node, source.filled)
-	return nil
+	return v.fillUnflushed(node, source.filled)
+}
+
+// unflushedBytes is how much a client of NFS or SMB accepts before it passes on that the server is full.
+const unflushedBytes = 1 * gib
+
+// fillUnflushed is fill for a tool that writes an image through the page cache, and does not check a flush. A local
+// file system rejects such a write at once, and a block device never does.
+func (v *volume) fillUnflushed(node string, bytes int64) error {
+	s := v.storage
+	isBlock := s.kind == typeThin || s.kind == typeZFS && !s.reserves(v.volumeName)
+	isRemote := s.kind == "nfs" || s.kind == "cifs"
+	if excess := min(bytes, v.size) - (s.total - s.used(node)); isBlock || isRemote && excess <= unflushedBytes {
+		v.fillThroughCache(node, bytes)
+		return nil
+	}
+	return v.fill(node, bytes)
 }
 
 // isLoopMounted reports whether a container's volume is an image file, which PVE mounts through a loop device. The file
 // is sparse, so the file system in it accepts writes for which the storage has no room.
 func (v *volume) isLoopMounted() bool { return v.storage.path != "" && v.format == "raw" }
 
-// fillThroughCache writes data into a new volume of a thin pool or behind a loop device, which drops what does not fit.
+// fillThroughCache writes data into a new volume of a storage that drops what does not fit.
 // qemu-img, dd, tar and rsync write to the page cache, and do not wait for the result.
 func (v *volume) fillThroughCache(node string, bytes int64) {
 	bytes = min(bytes, v.size)
@@ -79,10 +95,24 @@ func (v localVolume) inflates(s *storage) bool {
 	return v.mirrored && s.kind == typeThin
 }
 
-// restore writes the data of a backup into a new volume. It takes space only in a thin pool.
-func (v *volume) restore(node string, saved savedVolume) {
-	if v.storage.kind == typeThin {
-		v.fillThroughCache(node, saved.filled)
+// restore writes the data of a backup into a new disk. vma reports a full storage unless that is a thin pool, and its
+// disks take space only there.
+func (v *volume) restore(node string, saved savedVolume, isFromPBS bool) error {
+	v.hasOldData = false
+	switch s := v.storage; {
+	case !isFromPBS && s.kind != typeThin:
+		return nil
+	case s.kind == typeZFS && s.lab.has(uncachedZvolRestores):
+		return v.fill(node, saved.filled)
+	}
+	return v.fillUnflushed(node, saved.filled)
+}
+
+// leaveExtents records that a volume was deleted. Thick LVM hands its data to a later volume, unless saferemove is set.
+func (v *volume) leaveExtents(node string) {
+	hasData := v.filled > 0 || v.contents.Write != 0
+	if s := v.storage; s.kind == typeLVM && s.config["saferemove"] != "1" && hasData {
+		s.hasOldData[s.place(node)] = true
 	}
 }
 

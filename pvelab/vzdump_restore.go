@@ -240,7 +240,9 @@ func (cr *creation) allocate(t *task, held *backupContent, made map[string]*volu
 			return err
 		}
 		v.contentID, made[key] = data.contentID, v
-		v.restore(cr.c.node, data)
+		if err := v.restore(cr.c.node, data, cr.archive.storage.kind == kindPBS); err != nil {
+			return err
+		}
 		if !d.IsCloudInit() {
 			v.contents = data.contents
 		}

@@ -29,6 +29,17 @@ func StoragesOfVolumes(config *guestconfig.Config) []string {
 	return storagesIn(volids...)
 }
 
+// KindOfCopy returns how the volumes of a new guest were written.
+func KindOfCopy(kind guestconfig.Kind, isRestored bool) proxmox.CopyKind {
+	switch {
+	case kind == guestconfig.KindContainer:
+		return proxmox.CopyOfVolume
+	case isRestored:
+		return proxmox.CopyForRebuild
+	}
+	return proxmox.CopyOfImage
+}
+
 // discardDamaged destroys a new guest whose volumes may be damaged.
 func (k *creator) discardDamaged(ctx context.Context, config *guestconfig.Config, cause error) (Created, error) {
 	defer k.c.IDs.Release(k.candidate)
@@ -60,7 +71,7 @@ func importsIn(settings map[string]string) map[string]string {
 // checkImports checks the disks that an update has imported, and deletes them if they may be damaged. The argument
 // before is the guest's PVE configuration from before the update.
 func checkImports(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, imports map[string]string, began time.Time) error {
-	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began, WritesImages: true})
+	cause := c.CheckCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storagesOf(imports), Began: began, Kind: proxmox.CopyOfImage})
 	if !proxmox.IsDamagedCopy(cause) {
 		return cause
 	}

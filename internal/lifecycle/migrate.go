@@ -77,7 +77,7 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 				return errReplicating
 			}
 		}
-		copied = proxmox.Copy{Node: target, Began: c.Clock.Now(), WritesImages: true}
+		copied = proxmox.Copy{Node: target, Began: c.Clock.Now(), Kind: proxmox.CopyByMigration}
 		mayHideErrors := func(slot string) bool { return !mirrorNoticesErrors(own.Config(), slot) }
 		if !status.Running() || slices.ContainsFunc(slices.Collect(maps.Keys(own.Config().Volumes())), mayHideErrors) {
 			for _, source := range StoragesOfVolumes(own.Config()) {

@@ -115,6 +115,8 @@ type StorageConfig struct {
 	VolumeChains codec.Bool `json:"snapshot-as-volume-chain"`
 	// Sparse is set if ZFS does not reserve the size of a VM's disk.
 	Sparse codec.Bool `json:"sparse"`
+	// WipesRemoved is set if LVM overwrites a volume before it reuses its space.
+	WipesRemoved codec.Bool `json:"saferemove"`
 	// VolumeGroup and Pool are what a block storage is built on.
 	VolumeGroup string `json:"vgname"`
 	Pool        string `json:"pool"`

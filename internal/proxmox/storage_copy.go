@@ -18,8 +18,7 @@ import (
 )
 
 // PVE copies through the page cache, and does not ask whether the data has arrived. A full storage then drops the writes,
-// and the task ends OK. That happens on LVM-thin, and on each storage with a path, where a container's volume is a sparse
-// file behind a loop device. The only sign is that the storage is full afterwards.
+// and the task ends OK. [CopyKind] tells where that happens. The only sign is that the storage is full afterwards.
 //
 // The node runs lvs or df for each request, so its response is current. The cluster's resource list and the [View] are not.
 
@@ -33,10 +32,26 @@ type Copy struct {
 	Storages []string
 	// Began is when the task was requested.
 	Began time.Time
-	// WritesImages is set if the task used no loop device, as for the new disks of a VM and in a migration. Only thin
-	// pools are checked then.
-	WritesImages bool
+	Kind  CopyKind
 }
+
+// CopyKind decides on which storages a copy is checked, besides LVM-thin.
+type CopyKind int
+
+// The kinds of a [Copy].
+const (
+	// CopyOfVolume is checked on each storage with a path, where a container's volume is a sparse file behind a loop device.
+	CopyOfVolume CopyKind = iota
+	// CopyOfImage is a VM's clone or import. It is checked on NFS and SMB, whose server reports a lack of space too late
+	// for the last writes.
+	CopyOfImage
+	// CopyForRebuild is a VM's restore, or a disk that replaces another. It is checked on each storage with a path, which
+	// may be mounted from a server, and on sparse ZFS, which a restore from Proxmox Backup Server writes through the page
+	// cache before qemu-server 9.2.7.
+	CopyForRebuild
+	// CopyByMigration is checked nowhere else.
+	CopyByMigration
+)
 
 // DamagedCopyError reports a copy that may lack some of its data.
 type DamagedCopyError struct {
@@ -84,6 +99,12 @@ func (v *View) typeOf(ctx context.Context, storage string) (storageType, error) 
 	return storageType{plugin: config.Type, content: strings.Join(config.Content, ",")}, err
 }
 
+// ReusesData reports whether a storage is known to be thick LVM, where a new volume has the data of deleted ones.
+func (v *View) ReusesData(ctx context.Context, storage string) bool {
+	found, _ := v.typeOf(ctx, storage)
+	return found.plugin == "lvm"
+}
+
 // MayDropWrites reports whether a storage is LVM-thin or has a path, or may be such a storage.
 func (v *View) MayDropWrites(ctx context.Context, storage string) bool {
 	return v.mayDamage(ctx, Copy{}, storage)
@@ -97,8 +118,15 @@ func (v *View) mayDamage(ctx context.Context, copied Copy, storage string) bool 
 
 // dropsWrites is [View.mayDamage] for a storage whose plugin is known.
 func (v *View) dropsWrites(ctx context.Context, copied Copy, storage, plugin string) bool {
-	if plugin == "lvmthin" || copied.WritesImages {
-		return plugin == "lvmthin"
+	switch {
+	case plugin == "lvmthin":
+		return true
+	case copied.Kind == CopyByMigration:
+		return false
+	case copied.Kind == CopyOfImage:
+		return plugin == "nfs" || plugin == "cifs"
+	case copied.Kind == CopyForRebuild && plugin == "zfspool":
+		return !v.reservesZvols(ctx, storage)
 	}
 	if features, isKnown := storageFeatures[plugin]; isKnown {
 		return features.Files || features.RawImages

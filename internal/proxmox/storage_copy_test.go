@@ -17,23 +17,28 @@ func TestCopyIsProvenOnlyByAPoolWithRoom(t *testing.T) {
 	for name, test := range map[string]struct {
 		storage, plugin string
 		total, avail    int
-		writesImages    bool
+		kind            proxmox.CopyKind
 		want            string
 	}{
-		"the pool has room":                    {"tank", "lvmthin", 8, 1, false, "<nil>"},
-		"a full directory":                     {"tank", "dir", 1 << 30, 1 << 20, false, "has run full"},
-		"a directory with room":                {"tank", "dir", 1 << 30, 64 << 20, false, "<nil>"},
-		"a full directory, and no loop device": {"tank", "dir", 1 << 30, 0, true, "<nil>"},
-		"a full pool, and no loop device":      {"tank", "lvmthin", 8, 0, true, "has run full"},
-		"the pool is full":                     {"tank", "lvmthin", 8, 0, false, "has run full"},
-		"the pool is not active":               {"tank", "lvmthin", 0, 0, false, "did not report whether storage tank is full"},
-		"a full storage of ZFS":                {"tank", "zfspool", 8, 0, false, "<nil>"},
-		"a disk that is on no pool":            {"", "lvmthin", 8, 0, false, "<nil>"},
+		"the pool has room":             {"tank", "lvmthin", 8, 1, proxmox.CopyOfVolume, "<nil>"},
+		"a full directory":              {"tank", "dir", 1 << 30, 1 << 20, proxmox.CopyOfVolume, "has run full"},
+		"a directory with room":         {"tank", "dir", 1 << 30, 64 << 20, proxmox.CopyOfVolume, "<nil>"},
+		"an image on a full directory":  {"tank", "dir", 1 << 30, 0, proxmox.CopyOfImage, "<nil>"},
+		"a rebuild on a full directory": {"tank", "dir", 1 << 30, 0, proxmox.CopyForRebuild, "has run full"},
+		"an image on full SMB":          {"tank", "cifs", 1 << 30, 0, proxmox.CopyOfImage, "has run full"},
+		"a migration beside full NFS":   {"tank", "nfs", 1 << 30, 0, proxmox.CopyByMigration, "<nil>"},
+		"a migration to a full pool":    {"tank", "lvmthin", 8, 0, proxmox.CopyByMigration, "has run full"},
+		"the pool is full":              {"tank", "lvmthin", 8, 0, proxmox.CopyOfVolume, "has run full"},
+		"the pool is not active":        {"tank", "lvmthin", 0, 0, proxmox.CopyOfVolume, "did not report whether storage tank is full"},
+		"a full storage of ZFS":         {"tank", "zfspool", 8, 0, proxmox.CopyOfVolume, "<nil>"},
+		"a rebuild on full ZFS":         {"tank", "zfspool", 8, 0, proxmox.CopyForRebuild, "has run full"},
+		"a rebuild on full thick LVM":   {"tank", "lvm", 8, 0, proxmox.CopyForRebuild, "<nil>"},
+		"a disk that is on no pool":     {"", "lvmthin", 8, 0, proxmox.CopyOfVolume, "<nil>"},
 	} {
 		cluster := clienttest.NewCluster()
 		cluster["/storage"] = pvetest.On("").Fail(http.StatusBadRequest, "injected failure") // Any storage may be LVM-thin.
 		cluster["/nodes/pve1/storage"] = []clienttest.Entry{{"storage": "tank", "type": test.plugin, "total": test.total, "avail": test.avail}}
-		err := cluster.Client(t).ProveCopy(t.Context(), proxmox.Copy{Node: "pve1", Storages: []string{test.storage}, WritesImages: test.writesImages})
+		err := cluster.Client(t).ProveCopy(t.Context(), proxmox.Copy{Node: "pve1", Storages: []string{test.storage}, Kind: test.kind})
 		if !strings.Contains(fmt.Sprint(err), test.want) {
 			t.Errorf("%s: got %v, want %s", name, err, test.want)
 		}

@@ -11,17 +11,17 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// Arrival is a volume that a migration or a clone puts on a storage.
+// Arrival is a volume that an operation puts on a storage.
 type Arrival struct {
 	Slot, Storage string
 	// Size is the volume's full size.
 	Size codec.Size
 	// IsWanted is set if the configuration has the volume on that storage. Any other is there by the provider's choice.
 	IsWanted bool
-	// Source is the volume that has the data, on SourceNode, and Kind the kind of its guest.
+	// Source is the volume that has the data, on SourceNode, or "" if there is none. Kind is the kind of its guest.
 	Source, SourceNode string
 	Kind               guestconfig.Kind
-	// IsCloned is set if the data comes through a clone, which copies only the files of a container.
+	// IsCloned is set if the data comes through a clone or a backup, which copies only the files of a container.
 	IsCloned bool
 	// SentFrom is the storage from which a migration sends the volume as a stream. It is "" for a mirror or a clone.
 	SentFrom string
@@ -45,6 +45,9 @@ func (v *View) Written(ctx context.Context) Gauge {
 		getsReservation := reserves && (a.SentFrom == "" || bringsReservation)
 		if to.Features().Thick || fillsThinVolume || getsReservation {
 			return a.Size, a.Size
+		}
+		if a.Source == "" {
+			return 0, a.Size
 		}
 		source := v.usageOf(ctx, a.SourceNode, a.Source)
 		// The used space says too much of a preallocated image, and of a container's image with deleted files.
@@ -174,12 +177,12 @@ func (s NodeStorage) Shortage(node string, arrivals []Arrival, gauge Gauge) Shor
 		} else {
 			others += most
 		}
-		names = append(names, fmt.Sprintf("%s (%s)", each.Slot, InGiB(each.Size)))
+		names = append(names, fmt.Sprintf("%s (%s)", each.Slot, inFittingUnit(each.Size)))
 	}
 	slices.Sort(names)
 	describe := func(verdict, limit string, need codec.Size) string {
 		return fmt.Sprintf("storage %s on %s %s no room for %s: the copy takes %s %s there, and %s are free",
-			s.Storage, node, verdict, strings.Join(names, ", "), limit, InGiB(need), InGiB(free))
+			s.Storage, node, verdict, strings.Join(names, ", "), limit, inFittingUnit(need), inFittingUnit(free))
 	}
 	room := free - wanted
 	if room < 0 && !s.Features().Thick {
@@ -197,4 +200,12 @@ func (s NodeStorage) Shortage(node string, arrivals []Arrival, gauge Gauge) Shor
 // InGiB formats a size for messages.
 func InGiB(size codec.Size) string {
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(size)/(1<<30)), ".0") + " GiB"
+}
+
+// inFittingUnit is [InGiB] for sizes that may be too small for it.
+func inFittingUnit(size codec.Size) string {
+	if size < 1<<30 {
+		return fmt.Sprintf("%d MiB", size>>20)
+	}
+	return InGiB(size)
 }

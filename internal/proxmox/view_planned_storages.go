@@ -19,7 +19,7 @@ func (c StorageConfig) after(planned runfacts.Object) StorageConfig {
 		c.Content = codec.SplitList(content)
 	}
 	c.Retention = cmp.Or(Retention(values["prune-backups"]), c.Retention)
-	for key, flag := range map[string]*codec.Bool{"shared": &c.Shared, "snapshot-as-volume-chain": &c.VolumeChains} {
+	for key, flag := range map[string]*codec.Bool{"shared": &c.Shared, "snapshot-as-volume-chain": &c.VolumeChains, "saferemove": &c.WipesRemoved} {
 		if value, isSet := values[key]; isSet {
 			*flag = value == "1" || value == UnknownValue
 		}
@@ -29,6 +29,7 @@ func (c StorageConfig) after(planned runfacts.Object) StorageConfig {
 	}
 	union := func(a, b NameList) NameList { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
 	was.Disabled, was.Content = was.Disabled && c.Disabled, union(was.Content, c.Content)
+	was.WipesRemoved = was.WipesRemoved || c.WipesRemoved
 	isEverywhere := len(was.Nodes) == 0 || len(c.Nodes) == 0
 	if was.Nodes = union(was.Nodes, c.Nodes); isEverywhere {
 		was.Nodes = nil

@@ -100,6 +100,7 @@ func (c *Creation) Record(created lifecycle.Created, err error) error {
 		c.task = interrupted.UPID
 	case err == nil:
 		c.task, c.created = codec.UPID{}, true
+		c.room.RecordTaken()
 	}
 	summary, heading := fmt.Sprintf("The %s was created with warnings", c.Kind), fmt.Sprintf("%s %d was created with warnings", c.Kind.Title(), c.Guest.VMID)
 	if err != nil {
@@ -136,13 +137,13 @@ func (c *Creation) Resume(ctx context.Context) error {
 func (c *Creation) recordStart(err error) { c.failedToStart = err != nil }
 
 // AwaitRoom waits until the node of the template or guest to be cloned has enough storage space for a full clone, in
-// addition to the other clones of the run.
+// addition to what the other guests of the run count on.
 func (c *Creation) AwaitRoom(ctx context.Context, source *guestconfig.Config, storage string) (err error) {
-	c.room, err = c.Client.AwaitRoom(ctx, source, storage, c.Plan.Node() != "" && c.Plan.Node() != source.Node)
+	c.room, err = c.Client.ClaimClone(ctx, source, storage, c.Plan.Node() != "" && c.Plan.Node() != source.Node)
 	return err
 }
 
-// releaseRoom lets the other clones of the run proceed that wait for this clone's storage space.
+// releaseRoom lets the other guests of the run proceed that wait for this clone's storage space.
 func (c *Creation) releaseRoom() { c.room.Release() }
 
 // BeforeFirstBoot records that a new guest has all of its volumes. Call it if the guest has to boot before

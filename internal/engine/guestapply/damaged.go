@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
@@ -31,7 +31,7 @@ func (c *Creation) checkResumedCopy(ctx context.Context) error {
 		return err
 	}
 	copied := proxmox.Copy{Node: config.Node, Storages: lifecycle.StoragesOfVolumes(config), Began: c.Client.Clock.Now()}
-	copied.WritesImages = config.Kind == guestconfig.KindVM
+	copied.Kind = lifecycle.KindOfCopy(config.Kind, guests.IsRestored(c.Plan))
 	return c.recordDamage(ctx, c.Client.CheckCopy(ctx, copied))
 }
 

@@ -59,6 +59,14 @@ func (d *Deadline) begin(ctx context.Context) (context.Context, context.CancelFu
 	return deadline, cancel
 }
 
+// Suspend stops the apply's timeout until resume is called, if it can be suspended.
+func (d *Deadline) Suspend() (resume func()) {
+	if d.suspendable == nil {
+		return func() {}
+	}
+	return d.suspendable.Suspend()
+}
+
 // isInterrupted reports whether the user has interrupted the run.
 func (d *Deadline) isInterrupted() bool {
 	select {

@@ -136,7 +136,7 @@ func (s *DiskSwap) reserveRoom(ctx context.Context, config *guestconfig.Config) 
 	})
 	if len(growth) > 0 && !s.IgnoresRoom {
 		s.Permission.Take()
-		s.Room, err = growth.Reserve(ctx, s.Client, config.Node, s.Deadline.suspendable.Suspend)
+		s.Room, err = vmreinstall.ClaimGrowth(ctx, s.Client, config.Node, growth, s.Deadline.Suspend)
 	}
 	return err
 }

@@ -56,8 +56,8 @@ func lastingShortage(ctx context.Context, c *guestplan.Change, storages proxmox.
 		return shortage
 	}
 	storages, _ = c.Client.View.FreshStorages(ctx, node) // The apply may just have destroyed the old guest.
-	if c.Client.HasPassingClones() {
-		// Other clones take space only until they migrate. The apply waits for that, and checks the space then.
+	if c.Client.HasPassingClaims() {
+		// Other guests take space only for a while. The apply waits for that, and checks the space then.
 		return proxmox.Shortage{}
 	}
 	shortage = storages.Shortage(node, arrivals, gauge)

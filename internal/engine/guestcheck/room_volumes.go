@@ -183,11 +183,11 @@ func freedOn(ctx context.Context, c *guestplan.Change, storage proxmox.NodeStora
 // riskOfDestroy returns a sentence, with a leading space, that warns that the old guest is destroyed before the new one
 // can fail for lack of space. It returns "" if the apply destroys no guest.
 func riskOfDestroy(c *guestplan.Change) string {
-	if c.OldVMID() == 0 && !c.Recreates() {
-		return ""
-	}
-	if c.Recreates() {
+	switch {
+	case c.Recreates() && c.Backup == nil: // A restore in place first tries its backup beside the container.
 		return " The apply may destroy the old container first, and then leaves none if that does not free enough."
+	case c.Recreates(), c.OldVMID() == 0:
+		return ""
 	}
 	return fmt.Sprintf(" The apply destroys the old %s first, and leaves none if that does not free enough.", c.Kind)
 }

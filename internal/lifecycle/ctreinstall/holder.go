@@ -300,13 +300,13 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 	return err
 }
 
-// createNeededHolder creates a holder container that the reinstall cannot do without, once no trial has its room.
+// createNeededHolder creates a holder container that the reinstall cannot do without, once no other guest counts on its room.
 func (r *reinstallation) createNeededHolder(ctx context.Context) error {
 	root, err := r.holderRoot(ctx)
 	if err != nil {
 		return err
 	}
-	claimed, err := r.claimRoom(ctx, roomOf(root), nil, false)
+	claimed, err := r.claimHolder(ctx, root)
 	if err != nil {
 		return err
 	}

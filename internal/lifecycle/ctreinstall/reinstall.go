@@ -215,23 +215,17 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.prepareHolder(ctx, config); err != nil {
 		return err
 	}
-	claimed, err := r.claimRoom(ctx, r.requestedRoom(), config, false)
+	claimed, err := r.claimRoom(ctx, config, hadHolder)
+	if err == nil && r.spec.BeforeStop != nil {
+		claimed.Release() // The member of a rolling update that has the turn may be waiting for this room.
+		if err = r.beforeStop(ctx); err == nil {
+			claimed, err = r.claimRoom(ctx, config, hadHolder)
+		}
+	}
 	if err != nil {
 		return err
 	}
 	defer claimed.Release()
-	hasNewHolder := !hadHolder && r.holder.VMID != 0
-	err = r.requireRoom(ctx, config, hasNewHolder)
-	isTrialUndone := r.isTrial && hasNewHolder && r.holder.VMID == 0
-	if isTrialUndone { // The new volumes may fit now that the holder container is gone.
-		err = r.requireRoom(ctx, config, false)
-	}
-	if err != nil {
-		return err
-	}
-	if err := r.beforeStop(ctx); err != nil {
-		return err
-	}
 	if err := r.recordRunning(ctx); err != nil {
 		return err
 	}
@@ -267,9 +261,6 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 
 // beforeStop calls [ReinstallSpec.BeforeStop]. It first reads the power state again, because a trial may take hours.
 func (r *reinstallation) beforeStop(ctx context.Context) error {
-	if r.spec.BeforeStop == nil {
-		return nil
-	}
 	status, err := lifecycle.AwaitIdle(ctx, r.c, r.guest, r.spec.Power.Progress)
 	if err != nil {
 		return err

@@ -28,10 +28,9 @@ type Backup struct {
 	Config *guestconfig.Config
 	// LimitKiB is the bandwidth limit in KiB/s, or 0 for PVE's default.
 	LimitKiB int
+	// IgnoresRoom is set if the backup is tried even if a storage is certain to have no room for it.
+	IgnoresRoom bool
 }
-
-// RoomRemedy is the way out if a storage has no room for the trial of a backup.
-const RoomRemedy = "Free space there, or apply with -replace, which destroys the container with all its volumes before it restores the backup"
 
 func (r *reinstallation) restores() bool { return r.spec.Backup.VolID != "" }
 
@@ -77,12 +76,9 @@ func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) erro
 	}
 	mounts := maps.Clone(r.spec.New.Settings)
 	maps.DeleteFunc(mounts, func(key, _ string) bool { return !guestconfig.IsMount(key) })
-	if shortage := TrialShortage(ctx, r.c, r.guest.Node, r.spec.Backup.VolID, mounts); shortage != "" {
-		return fmt.Errorf("the container was not changed, because %s. %s", shortage, RoomRemedy)
-	}
-	claimed, err := r.claimRoom(ctx, r.requestedRoom(), nil, true)
+	claimed, err := RoomForTrial(r.guest.Node, r.spec.Backup.VolID, mounts, r.spec.OldConfig).Claim(ctx, r.c, r.spec.Backup.IgnoresRoom, nil)
 	if err != nil {
-		return err
+		return fmt.Errorf("the container was not changed: %w", err)
 	}
 	defer claimed.Release()
 	tried := records.TriedBackup{VolID: r.spec.Backup.VolID, OldProgress: old.Progress, Config: essentialsOf(r.spec.Backup.Config, r.guest.VMID)}
@@ -140,7 +136,7 @@ func essentialsOf(backup *guestconfig.Config, vmid int) map[string]string {
 func (r *reinstallation) explainFailedTrial(ctx context.Context, trial proxmox.Guest, err error) error {
 	err = fmt.Errorf("the container was not changed, because its backup cannot be restored to a temporary container: %w", err)
 	if apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err) {
-		err = fmt.Errorf("%w. %s", err, RoomRemedy)
+		err = fmt.Errorf("%w. %s", err, proxmox.RestoreRoomRemedy)
 	}
 	if trial.VMID == 0 || ctx.Err() != nil {
 		return err
@@ -182,31 +178,4 @@ func (r *reinstallation) emptyTrial(ctx context.Context) error {
 		return fmt.Errorf("cannot empty the temporary %s: %w", r.holder, err)
 	}
 	return nil
-}
-
-// TrialShortage returns a clause about a storage that is certain to have no room for the trial of a backup, or "". The
-// argument settings has the volumes that the restore creates. On a thin-provisioned storage, only the size of the backup
-// is certain to be written.
-func TrialShortage(ctx context.Context, c *proxmox.Client, node, backup string, settings map[string]string) string {
-	requested := roomOfAll(settings)
-	storages, _ := c.View.FreshStorages(ctx, node) // A storage that cannot be listed is not known to lack room.
-	for _, name := range slices.Sorted(maps.Keys(requested)) {
-		storage, needed := storages.Named(name), requested[name]
-		free := codec.Size(storage.Avail)
-		isUnlimited := needed == 0
-		if storage.Total == 0 || (needed <= free && !isUnlimited) {
-			continue
-		}
-		if !storage.Features().Thick {
-			if len(requested) > 1 {
-				continue // Nothing tells how the files are spread over the volumes.
-			}
-			archive, _, _ := c.Storage.Volume(ctx, node, backup) // The restore reports a missing backup.
-			needed = codec.Size(archive.Size)
-		}
-		if needed > free {
-			return fmt.Sprintf("storage %s has no room to try the backup beside the container: that takes at least %d MiB, and %d MiB are free", name, needed>>20, free>>20)
-		}
-	}
-	return ""
 }

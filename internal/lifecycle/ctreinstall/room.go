@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -35,41 +36,78 @@ func (r *reinstallation) holderRoot(ctx context.Context) (string, error) {
 	}
 	template, _, _ := r.c.Storage.Volume(ctx, r.guest.Node, r.spec.New.Template) // The creation reports a missing template.
 	enoughGiB := mostUnpacked*int64(template.Size)/gib + 2
-	if template.Size == 0 || requestedSize(root) <= codec.Size(enoughGiB*gib) {
+	if template.Size == 0 || codec.RequestedSize(root.Volume) <= codec.Size(enoughGiB*gib) {
 		return wanted, nil
 	}
 	return codec.NewVolume(root.Storage(), strconv.FormatInt(enoughGiB, 10))
 }
 
-// requestedSize returns the size of a mount point's volume if the volume has yet to be created, and otherwise 0.
-func requestedSize(mount codec.Mount) codec.Size {
-	if !codec.RequestsVolume(mount.Volume) {
-		return 0
+// newVolumes returns the volumes that a container's settings create.
+func newVolumes(settings map[string]string) (volumes []proxmox.Arrival) {
+	for slot, value := range settings {
+		if mount := codec.ParseMount(value); guestconfig.IsMount(slot) && codec.RequestsVolume(mount.Volume) {
+			volumes = append(volumes, proxmox.Arrival{Slot: slot, Storage: mount.Storage(), Size: codec.RequestedSize(mount.Volume), Kind: guestconfig.KindContainer})
+		}
 	}
-	// For a container, the size is always a plain number.
-	size, _ := strconv.ParseFloat(mount.Volume[len(mount.Storage()+":"):], 64)
-	return codec.Size(size * gib)
-}
-
-// roomOf returns the size of one new volume, by its storage.
-func roomOf(setting string) map[string]codec.Size {
-	mount := codec.ParseMount(setting)
-	return map[string]codec.Size{mount.Storage(): requestedSize(mount)}
+	return volumes
 }
 
 // requestedRoom returns the total size of the new container's volumes, by storage.
-func (r *reinstallation) requestedRoom() map[string]codec.Size { return roomOfAll(r.newSettings()) }
-
-// roomOfAll returns the total size of the new volumes among a container's settings, by storage.
-func roomOfAll(settings map[string]string) map[string]codec.Size {
+func (r *reinstallation) requestedRoom() map[string]codec.Size {
 	requested := map[string]codec.Size{}
-	for slot, value := range settings {
-		if guestconfig.IsMount(slot) {
-			mount := codec.ParseMount(value)
-			requested[mount.Storage()] += requestedSize(mount)
-		}
+	for _, volume := range newVolumes(r.newSettings()) {
+		requested[volume.Storage] += volume.Size
 	}
 	return requested
+}
+
+// RoomForTrial returns the room that the trial of a backup needs. The argument settings has the volumes that the restore
+// creates, and present those that the container has.
+func RoomForTrial(node, backup string, settings, present map[string]string) proxmox.RestoreRoom {
+	volumes := newVolumes(settings)
+	for i, each := range volumes {
+		if replaced := codec.ParseMount(present[each.Slot]); replaced.Storage() != "" {
+			volumes[i].Source, volumes[i].SourceNode, volumes[i].IsCloned = replaced.Volume, node, true
+		}
+	}
+	return proxmox.RestoreRoom{Node: node, Backup: backup, Arrivals: volumes}
+}
+
+// claimHolder is [proxmox.Client.ClaimRoom] for a holder container with a root volume.
+func (r *reinstallation) claimHolder(ctx context.Context, root string) (*proxmox.RoomClaim, error) {
+	return r.c.ClaimRoom(ctx, proxmox.Room{Node: r.guest.Node, Arrivals: newVolumes(map[string]string{rootSlot: root}), IsPassing: r.isTrial})
+}
+
+// oldSizeTimeout limits the reads of the old volumes' sizes on one storage, which a reinstall can do without.
+const oldSizeTimeout = 5 * time.Second
+
+// claimRoom is [proxmox.Client.ClaimRoom] for the new container, and fails if that has no room. hadHolder is set if an
+// earlier run has created the holder container.
+func (r *reinstallation) claimRoom(ctx context.Context, old *guestconfig.Config, hadHolder bool) (*proxmox.RoomClaim, error) {
+	room := proxmox.Room{Node: r.guest.Node, Arrivals: newVolumes(r.newSettings()), Replaced: map[string]codec.Size{}}
+	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to be thick.
+	for name, size := range r.requestedRoom() {
+		if storage := storages.Named(name); storage.Features().Thick {
+			brief, cancel := context.WithTimeout(ctx, oldSizeTimeout)
+			freed, _ := r.freedByDestroy(brief, old, storage) // Room that cannot be read is not counted on.
+			room.Replaced[name] = min(freed, size)
+			cancel()
+		}
+	}
+	claim, err := r.c.ClaimRoom(ctx, room)
+	if err != nil {
+		return nil, err
+	}
+	hasNewHolder := !hadHolder && r.holder.VMID != 0
+	err = r.requireRoom(ctx, old, hasNewHolder)
+	if isTrialUndone := r.isTrial && hasNewHolder && r.holder.VMID == 0; isTrialUndone { // The new volumes may fit without the holder container.
+		err = r.requireRoom(ctx, old, false)
+	}
+	if err != nil {
+		claim.Release()
+		return nil, err
+	}
+	return claim, nil
 }
 
 // requireRoom returns an error if a storage would have no room for the new container's volumes even after the old
@@ -112,7 +150,7 @@ func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config,
 	const mib = 1 << 20
 	remedy := "Free space there, or configure smaller volumes or another storage"
 	if r.restores() {
-		remedy = RoomRemedy
+		remedy = proxmox.RestoreRoomRemedy
 	}
 	return fmt.Errorf("the container was not stopped, because storage %s has no room for its new volumes. They need %d MiB, "+
 		"but beside what the %s keeps and its temporary container, only %d MiB would be free after the old ones are destroyed. "+

@@ -76,9 +76,9 @@ func (r *reinstallation) runTrial(ctx context.Context, holderRoot string) (skipp
 	}
 	patience, cancel := halfOfTimeLeft(ctx)
 	defer cancel()
-	claimed, err := r.claimRoom(patience, roomOf(holderRoot), nil, true)
+	claimed, err := r.claimHolder(patience, holderRoot)
 	if err != nil && ctx.Err() == nil {
-		return fmt.Errorf("other reinstalls may need the free room on storage %s", storage.Storage), nil
+		return fmt.Errorf("other guests of this apply may need the free room on storage %s", storage.Storage), nil
 	}
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func halfOfTimeLeft(ctx context.Context) (context.Context, context.CancelFunc) {
 // the old root volume would make room for the new one. A full storage also stops its other guests.
 func (r *reinstallation) mayFillThinStorage(ctx context.Context, storage proxmox.NodeStorage, root codec.Mount) bool {
 	hasOldRoot := codec.ParseMount(r.spec.OldConfig[rootSlot]).Storage() == storage.Storage
-	if storage.Total == 0 || storage.Features().Thick || !hasOldRoot || requestedSize(root) <= codec.Size(storage.Avail) {
+	if storage.Total == 0 || storage.Features().Thick || !hasOldRoot || codec.RequestedSize(root.Volume) <= codec.Size(storage.Avail) {
 		return false
 	}
 	template, _, _ := r.c.Storage.Volume(ctx, r.guest.Node, r.spec.New.Template) // The creation reports a missing template.

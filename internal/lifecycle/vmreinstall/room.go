@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -19,79 +18,47 @@ import (
 var ErrNoRoom = errors.New("the VM keeps its old disks, because the new ones need room beside them. " +
 	`Free space, or give the disks another storage. To overrule this check, add "storage" to the provider's ignore_checks`)
 
-// Growth is the additional space, by storage, that the new disks of a VM's reinstall will reserve when they are
-// resized.
-type Growth map[string]codec.Size
-
 // GrowthOf returns the space that a VM's new disks need on thick-provisioned storages to grow to their configured
 // sizes. sizeOf returns the configured size for a slot.
-func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, sizeOf func(slot string) codec.Size) Growth {
-	growth := Growth{}
+func GrowthOf(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, sizeOf func(slot string) codec.Size) (growth []proxmox.Arrival) {
 	for slot, spare := range stagedDisks(config) {
 		disk, _ := codec.ParseDisk(config.Wanted(spare))
 		if disk.Size == nil || sizeOf(slot) <= *disk.Size {
 			continue
 		}
 		s, _, _ := c.View.StorageConfig(ctx, disk.Storage())
-		isThick := s.Type == "lvm" || (s.Type == "zfspool" && !s.Sparse)
-		if isThick {
-			growth[s.Storage] += sizeOf(slot) - *disk.Size
+		if c.View.Reserves(ctx, proxmox.NodeStorage{Storage: s.Storage, Type: s.Type}, guestconfig.KindVM) {
+			growth = append(growth, proxmox.Arrival{Slot: "the growth of " + slot, Storage: s.Storage, Size: sizeOf(slot) - *disk.Size, Kind: guestconfig.KindVM})
 		}
 	}
 	return growth
 }
 
-// lack returns an error if the claim own does not fit beside the earlier ones. The storages were read at the given
-// version. The result mayFit reports whether another reinstall may still free some room.
-func lack(own *proxmox.RoomClaim, earlier []*proxmox.RoomClaim, storages proxmox.NodeStorages, version proxmox.RoomVersion) (mayFit bool, _ error) {
-	for place, size := range own.Sizes {
-		needed, isInUse := size, false
-		for _, other := range earlier {
-			if other.Sizes[place] == 0 || other.WasReleasedAt(version) {
-				continue
-			}
-			isInUse = true
-			if !other.WasTakenAt(version) {
-				needed += other.Need(place)
-			}
-		}
-		if s := storages.Named(place.Storage); s.Total > 0 && needed > codec.Size(s.Avail) {
-			return isInUse, fmt.Errorf("storage %s has %.1f GiB free, and the new disks grow by %.1f GiB: %w", place, float64(s.Avail)/(1<<30), float64(size)/(1<<30), ErrNoRoom)
-		}
+// ClaimGrowth is [proxmox.Client.ClaimRoom] for the result of [GrowthOf], and fails with [ErrNoRoom] if that does not fit.
+// The caller records when the disks have grown, and releases the claim once it has deleted the old ones.
+func ClaimGrowth(ctx context.Context, c *proxmox.Client, node string, growth []proxmox.Arrival, suspend func() (resume func())) (*proxmox.RoomClaim, error) {
+	claim, err := c.ClaimRoom(ctx, proxmox.Room{Node: node, Arrivals: growth, IsPassing: true, NeedsVerdict: true, Suspend: suspend})
+	if err != nil || !claim.Shortage.IsCertain {
+		return claim, err
 	}
-	return false, nil
+	claim.Release()
+	return nil, fmt.Errorf("%s: %w", claim.Shortage.Text, ErrNoRoom)
 }
 
-// freeingTime is how long ZFS gets to free the blocks of a deleted disk, which it does in the background.
-const freeingTime = 30 * time.Second
-
-// Reserve claims the space g. If that does not fit beside the claims of the run's other reinstalls, it waits for them,
-// because each frees its old disks when it ends. A storage that reports no size is not checked. The function suspend
-// pauses the caller's timeout during the wait. The caller records when the disks have grown, and releases the claim at
-// the end of the reinstall.
-func (g Growth) Reserve(ctx context.Context, c *proxmox.Client, node string, suspend func() (resume func())) (own *proxmox.RoomClaim, err error) {
-	var freedBy time.Time
-	err = c.Retry(ctx, func() (mayFit bool, lacking error) {
-		version := c.RoomVersion(proxmox.RoomForGrowth)
-		storages, _ := c.View.FreshStorages(ctx, node)
-		claim := &proxmox.RoomClaim{Purpose: proxmox.RoomForGrowth, Sizes: map[proxmox.Place]codec.Size{}}
-		for name, size := range g {
-			claim.Sizes[storages.PlaceOf(node, name)] = size
+// ClaimStaging is [proxmox.Client.ClaimRoom] for the argument disks of [StageDisks], except those that are staged already.
+// The template may be nil. An image counts as empty, because its size is not known.
+func ClaimStaging(ctx context.Context, c *proxmox.Client, vm, template *guestconfig.Config, disks map[string]string, suspend func() (resume func())) (*proxmox.RoomClaim, error) {
+	room := proxmox.Room{Node: vm.Node, Suspend: suspend}
+	for slot, value := range disks {
+		if stagedDisks(vm)[slot] != "" {
+			continue
 		}
-		c.ClaimRoomIf(claim, func(earlier []*proxmox.RoomClaim) bool {
-			mayFit, lacking = lack(claim, earlier, storages, version)
-			return lacking == nil
-		})
-		if lacking == nil {
-			own = claim
+		disk, _ := codec.ParseDisk(value)
+		arrival := proxmox.Arrival{Slot: slot, Storage: disk.Storage(), Size: codec.RequestedSize(disk.Volume), Kind: guestconfig.KindVM}
+		if source, _ := disk.Get("import-from"); template != nil && source != "" && template.SlotOf(source) != "" {
+			arrival.Source, arrival.SourceNode, arrival.Size = source, template.Node, guestconfig.SizeIn(template.Get(template.SlotOf(source)))
 		}
-		if mayFit {
-			defer suspend()()
-			// The error is ignored here, because the enclosing call of Retry reports an interrupt.
-			_ = c.Retry(ctx, func() (bool, error) { return c.RoomVersion(proxmox.RoomForGrowth) == version, nil })
-			freedBy = c.Clock.Now().Add(freeingTime)
-		}
-		return lacking != nil && c.Clock.Now().Before(freedBy), lacking
-	})
-	return own, err
+		room.Arrivals = append(room.Arrivals, arrival)
+	}
+	return c.ClaimRoom(ctx, room)
 }

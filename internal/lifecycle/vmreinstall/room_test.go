@@ -20,20 +20,24 @@ func TestGrowthCountsOnlyReservedSpace(t *testing.T) {
 	for name, test := range map[string]struct {
 		storage clienttest.Entry
 		size    string
-		want    Growth
+		wantGiB codec.Size
 	}{
-		"LVM":                    {clienttest.Entry{"type": "lvm"}, ",size=2G", Growth{"tank": 6 << 30}},
-		"ZFS":                    {clienttest.Entry{"type": "zfspool"}, ",size=2G", Growth{"tank": 6 << 30}},
-		"sparse ZFS":             {clienttest.Entry{"type": "zfspool", "sparse": 1}, ",size=2G", nil},
-		"LVM-thin":               {clienttest.Entry{"type": "lvmthin"}, ",size=2G", nil},
-		"a disk that is larger":  {clienttest.Entry{"type": "lvm"}, ",size=9G", nil},
-		"a disk of unknown size": {clienttest.Entry{"type": "lvm"}, "", nil},
+		"LVM":                    {clienttest.Entry{"type": "lvm"}, ",size=2G", 6},
+		"ZFS":                    {clienttest.Entry{"type": "zfspool"}, ",size=2G", 6},
+		"sparse ZFS":             {clienttest.Entry{"type": "zfspool", "sparse": 1}, ",size=2G", 0},
+		"LVM-thin":               {clienttest.Entry{"type": "lvmthin"}, ",size=2G", 0},
+		"a disk that is larger":  {clienttest.Entry{"type": "lvm"}, ",size=9G", 0},
+		"a disk of unknown size": {clienttest.Entry{"type": "lvm"}, "", 0},
 	} {
 		cluster := clienttest.NewCluster()
 		maps.Copy(cluster.Find("/storage", "tank"), test.storage)
 		config := vmWith("", bySlot{"sata5": stagedAs(provenDisk, "scsi0") + test.size})
-		if got := GrowthOf(t.Context(), cluster.Client(t), config, func(string) codec.Size { return 8 << 30 }); !maps.Equal(got, test.want) {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		var got codec.Size
+		for _, each := range GrowthOf(t.Context(), cluster.Client(t), config, func(string) codec.Size { return 8 << 30 }) {
+			got += each.Size
+		}
+		if got != test.wantGiB<<30 {
+			t.Errorf("%s: got %v, want %d GiB", name, got, test.wantGiB)
 		}
 	}
 }
@@ -81,7 +85,7 @@ func TestReservationsShareAStorage(t *testing.T) {
 			cluster := clienttest.NewCluster()
 			cluster["/nodes/pve1/storage"], cluster["/nodes/pve2/storage"] = list, list
 			c := cluster.Client(t)
-			own, err := Growth{"tank": 6 << 30}.Reserve(t.Context(), c, "pve1", nil)
+			own, err := ClaimGrowth(t.Context(), c, "pve1", []proxmox.Arrival{{Storage: "tank", Size: 6 << 30}}, nil)
 			pvetest.NoError(t, err)
 			first.Store(own)
 			if test.growsBefore {
@@ -91,7 +95,7 @@ func TestReservationsShareAStorage(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			waits := 0
-			_, err = Growth{"tank": test.size << 30}.Reserve(ctx, c, test.node, func() func() {
+			_, err = ClaimGrowth(ctx, c, test.node, []proxmox.Arrival{{Storage: "tank", Size: test.size << 30}}, func() func() {
 				if waits++; waits > 1 {
 					cancel() // No reinstall is left to wait for.
 				}
@@ -104,4 +108,25 @@ func TestReservationsShareAStorage(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestHasRoomCountsTheClaimsOfTheRun(t *testing.T) {
+	t.Parallel()
+	cluster := clienttest.NewCluster()
+	maps.Copy(cluster.Find("/nodes/pve1/storage", "tank"), clienttest.Entry{"type": "lvm", "total": 100 << 30, "avail": 10 << 30})
+	c := cluster.Client(t)
+	want := func(storage string, gib codec.Size, fits bool) {
+		t.Helper()
+		if c.HasRoom(t.Context(), "pve1", storage, gib<<30) != fits {
+			t.Errorf("%d GiB fit on %s: want %t", gib, storage, fits)
+		}
+	}
+	want("tank", 11, false)
+	want("unlisted", 1, false)
+	claim, err := ClaimGrowth(t.Context(), c, "pve1", []proxmox.Arrival{{Storage: "tank", Size: 6 << 30}}, nil)
+	pvetest.NoError(t, err)
+	want("tank", 3, true)
+	want("tank", 5, false)
+	claim.Release()
+	want("tank", 5, true)
 }

@@ -184,7 +184,7 @@ func StageDisks(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own
 		return lifecycle.WriteTracked(ctx, t, own, tried)
 	})
 	if err == nil && (len(tried.Set) > 0 || HasStaged(before)) {
-		err = c.ProveCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storages, Began: began, WritesImages: true})
+		err = c.ProveCopy(ctx, proxmox.Copy{Node: before.Node, Storages: storages, Began: began, Kind: proxmox.CopyForRebuild})
 	}
 	return t.CleanUp(ctx, lifecycle.RevertRejected(ctx, c, guest, before, tried, err))
 }

@@ -40,6 +40,13 @@ var newVolume = lazyregexp.New(`^[^/:]+:(\d+(\.\d+)?|cloudinit)$`)
 // is yet to create, such as local-lvm:8 or local-lvm:cloudinit.
 func RequestsVolume(value string) bool { return newVolume.MatchString(VolumeIn(value)) }
 
+// RequestedSize returns the size of a volume that PVE is yet to create, such as local-lvm:8, and otherwise 0.
+func RequestedSize(volume string) Size {
+	_, size, _ := strings.Cut(volume, ":")
+	gib, _ := strconv.ParseFloat(size, 64)
+	return Size(gib * (1 << 30))
+}
+
 var (
 	// ownerDirectory matches the end of a file volume's name, 100/any.qcow2, whose directory is the
 	// owner.

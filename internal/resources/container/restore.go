@@ -95,7 +95,7 @@ func (a *containerApply) readBackup(ctx context.Context, spec *ctreinstall.Reins
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", spec.Backup.VolID, err)
 	}
-	spec.Backup.Config = backup
+	spec.Backup.Config, spec.Backup.IgnoresRoom = backup, a.IgnoresRoom
 	spec.New.Name, spec.New.Description = cmp.Or(settings.TextOf(a.Managed.Values["hostname"]), backup.Name()), a.DescriptionFrom(backup)
 	spec.New.Settings, err = ctmodel.RestoreSettings(a.Managed, backup, a.Guest.VMID, spec.OldConfig)
 	return err

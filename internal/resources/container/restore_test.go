@@ -258,7 +258,7 @@ func TestRestoreWithoutRoomNamesReplace(t *testing.T) {
 	lab := labWithVersion(t, "9.2")
 	r := newRecovery(t, lab, recoverable(object{"vmid": 20000, "root_volume": object{"storage": lab.DiskStorage("lvm"), "size_gib": 300}}))
 	saved := r.guest.Run(t, r.step(t))
-	saved.Planning.Warnings().WantContains(t, "A storage has no room for a restore in place", "-replace")
+	saved.Planning.Warnings().WantContains(t, "A restore in place has no room", "-replace")
 	saved.Applying.Errors().WantContains(t, "the container was not changed", "-replace")
 	r.wantUntouched(t)
 	step := r.step(t)

@@ -33,7 +33,7 @@ func newApply(begun *guestapply.Apply) *vmApply {
 	a.drive = &cloudInitDrive{Shared: a.Shared, Power: a.Power, NextBoot: a.NextBoot, Config: a.Config, seed: a.seed}
 	a.customization = &customization{Shared: a.Shared, Permission: a.Permission, Power: a.Power, Config: a.Config, Creation: a.Creation}
 	a.reinstall = &reinstallWork{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Config: a.Config, Volumes: a.Volumes, DiskSwap: a.DiskSwap}
-	a.restore = &restoreWork{Shared: a.Shared, Permission: a.Permission, DiskSwap: a.DiskSwap, reinstall: a.reinstall}
+	a.restore = &restoreWork{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, DiskSwap: a.DiskSwap, reinstall: a.reinstall}
 	return a
 }
 

@@ -99,10 +99,15 @@ func (r *reinstallWork) stageFromSource(ctx context.Context, own *proxmox.Owned,
 		return nil, err
 	}
 	disks, additions, err := r.newDisks(config, template)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case template != nil && template.Node != config.Node:
+	}
+	claim, err := vmreinstall.ClaimStaging(ctx, r.Client, config, template, disks, r.Deadline.Suspend)
+	if err != nil {
+		return nil, err
+	}
+	defer claim.Release()
+	if template != nil && template.Node != config.Node {
 		return additions, r.stageFromElsewhere(ctx, own, fresh, disks, config, template)
 	}
 	return additions, vmreinstall.StageDisks(ctx, r.Client, r.Guest, own, fresh, disks, r.configuredSlots())

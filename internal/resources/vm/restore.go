@@ -22,6 +22,7 @@ import (
 // restoreWork stages the disks and settings of a backup for an existing VM. [vmApply.restoreInPlace] has the order.
 type restoreWork struct {
 	*guestapply.Shared
+	Deadline   *guestapply.Deadline
 	Permission *guestapply.Permission
 	DiskSwap   *guestapply.DiskSwap
 	reinstall  *reinstallWork
@@ -73,9 +74,11 @@ func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Confi
 	if _, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), ""); err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished restore: %w", err)
 	}
-	if err := r.checkRoom(ctx, route, config.Node); err != nil {
+	claim, err := route.Room(config.Node, volid).Claim(ctx, r.Client, r.IgnoresRoom, r.Deadline.Suspend)
+	if err != nil {
 		return err
 	}
+	defer claim.Release()
 	fresh := vmreinstall.Swap{Source: r.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(r.State)}
 	fresh.Stopped = r.reinstall.isStopped() && (!r.wasLeftStopped || r.Plan.Power() == guests.PowerStopped)
 	disks := map[string]string{}
@@ -96,14 +99,6 @@ func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Confi
 		return nil
 	}
 	return r.destroyTemporary(ctx)
-}
-
-func (r *restoreWork) checkRoom(ctx context.Context, route vmmodel.RestoreRoute, node string) error {
-	storages, _ := r.Client.View.FreshStorages(ctx, node) // A storage that reports no size is not judged.
-	if shortage := route.Shortage(ctx, r.Client, storages, node); shortage.IsCertain && !r.IgnoresRoom {
-		return fmt.Errorf("%s. %s. To overrule this check, add \"storage\" to the provider's ignore_checks", shortage.Text, vmmodel.RestoreRoomRemedy)
-	}
-	return nil
 }
 
 // restoreToTemporary creates the temporary VM, and returns its configuration.

@@ -192,7 +192,7 @@ func TestMoveNeedsTheRightToDeleteItsSource(t *testing.T) {
 
 func TestMoveToAFullStorageKeepsTheSource(t *testing.T) {
 	t.Parallel()
-	for storage, words := range map[string]string{"local-lvm": "the copy may be damaged", "shared-nfs": "No space left"} {
+	for storage, words := range map[string]string{"local-lvm": "the copy may be damaged", "shared-nfs": "the copy may be damaged"} {
 		m, config := newMoving(t, "local-zfs"), volumeOn(storage, nil)
 		do(t, m.lab, "POST", "/nodes/pve1/qemu", "vmid", "500", "scsi0", storage+":5000")
 		ballast, _, _ := strings.Cut(configOf(t, m.lab, 500)["scsi0"], ",")

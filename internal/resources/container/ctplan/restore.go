@@ -172,11 +172,7 @@ func checkRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	if c.IsLost() || !guestcheck.CanRestore(ctx, c, f, c.Decided.Rebuild.Backup) || c.HasHolder || handover.IsRepeated(ctx) {
 		return
 	}
-	// An error would also block -replace, for which the CLI first plans this update.
-	if shortage := ctreinstall.TrialShortage(ctx, c.Client, c.State.Node(), c.Decided.Rebuild.Backup, values); shortage != "" {
-		f.AddAttributeWarning(here, "A storage has no room for a restore in place",
-			fmt.Sprintf("%s. Otherwise the apply fails before it changes %s, because %s.", ctreinstall.RoomRemedy, ctmodel.Kind.Describe(c.State), shortage))
-	}
+	guestcheck.RoomForRestore(ctx, c, f, ctreinstall.RoomForTrial(c.State.Node(), c.Decided.Rebuild.Backup, values, guests.DevicesIn(c.State)))
 }
 
 // writeBackup gives the predicted container the settings in its backup. Its volumes are predicted like those of a

@@ -73,11 +73,7 @@ func FindRestoreRoute(ctx context.Context, client *proxmox.Client, rule StorageR
 	return route
 }
 
-// Shortage returns the worst shortage on the storages of a node, which keep the VM's volumes until the restore has succeeded.
-func (r RestoreRoute) Shortage(ctx context.Context, client *proxmox.Client, storages proxmox.NodeStorages, node string) proxmox.Shortage {
-	return storages.Shortage(node, r.arrivals, client.View.Written(ctx))
+// Room returns the room that the restore of a backup needs on a node.
+func (r RestoreRoute) Room(node, backup string) proxmox.RestoreRoom {
+	return proxmox.RestoreRoom{Node: node, Backup: backup, Arrivals: r.arrivals}
 }
-
-// RestoreRoomRemedy names the ways past a [RestoreRoute.Shortage].
-const RestoreRoomRemedy = "The VM keeps its disks until the backup is restored beside them. Free space, or give the disks another storage. " +
-	"To destroy the VM first, with the disks that the backup lacks and no way back, apply with -replace and its address"

@@ -97,6 +97,9 @@ func (d *vmDraft) planEffects(ctx context.Context) {
 		switch {
 		case effect == vmmodel.DiskReplaced:
 			d.planReplacedDisk(slot)
+			if d.storageWithOldData(ctx, d.Change, slot) != "" {
+				detail = oldDataDetail
+			}
 		case d.reinstalled.Wanted(slot) == "":
 			continue // Its removal is pending.
 		case effect == vmmodel.DiskKept:
@@ -249,6 +252,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 		}
 	}
 	v.checkChoice(c, reject)
+	v.checkErased(ctx, c, f, reject)
 	v.checkNewDisks(ctx, c, f, reject)
 	v.checkTemplateElsewhere(ctx, c, f, reject)
 	v.checkStillLinked(c, f)

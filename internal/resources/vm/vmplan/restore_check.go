@@ -49,7 +49,9 @@ func (v *vmFacts) checkRestore(ctx context.Context, c *guestplan.Change, f *gues
 	v.rejectSnapshots(ctx, c, f, func(cause, remedy string) { reject(cause, remedy+explain.TaintRemedy("VM")) })
 	guestcheck.SourceAccess(ctx, c, f, v.restore.backup, v.restore.route.Storage)
 	guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary VM of the restore")
-	v.warnOfRoomForRestore(ctx, c, f)
+	if !v.reinstalls.Unfinished {
+		guestcheck.RoomForRestore(ctx, c, f, v.restore.route.Room(c.Node, c.Plan.Text(guestschema.RestoreFromName)))
+	}
 }
 
 // checkRestoredDrives checks the configuration against the drives that the VM gets.
@@ -101,21 +103,6 @@ func (v *vmFacts) checkRestoreRecord(c *guestplan.Change, reject func(cause, rem
 				". First shorten the description, or a long setting such as the SSH keys, in a separate apply."+explain.TaintRemedy("VM"))
 			return
 		}
-	}
-}
-
-// warnOfRoomForRestore only warns, because an error would also stop -replace. The apply checks again before it changes anything.
-func (v *vmFacts) warnOfRoomForRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	storages, err := c.Client.View.Storages(ctx, c.Node)
-	if f.CouldNotCheck("whether the storages have room for the restore", err) || v.reinstalls.Unfinished {
-		return
-	}
-	if shortage := v.restore.route.Shortage(ctx, c.Client, storages, c.Node); shortage.IsCertain {
-		f.AddAttributeWarning(restoreFrom, "A restore in place has no room, and fails",
-			fmt.Sprintf("%s. For %s, %s.", vmmodel.RestoreRoomRemedy, c.Kind.Describe(c.State), shortage.Text))
-	} else if shortage.Text != "" {
-		f.AddAttributeWarning(restoreFrom, "A restore in place may fill its storage",
-			fmt.Sprintf("%s. For %s, %s.", vmmodel.RestoreRoomRemedy, c.Kind.Describe(c.State), shortage.Text))
 	}
 }
 

@@ -25,7 +25,13 @@ var ReinstallGroup = &settings.Group{
 		{
 			Name: "erase", Source: settings.Local, Absent: types.SetNull(types.StringType),
 			Form: settings.TextSet{Spelling: settings.BlankList, Validators: []validator.Set{setvalidator.ValueStringsAre(validators.Slot(guestconfig.DiskSlots))}},
-			Doc:  "The data disks that each reinstall replaces, such as `[\"scsi2\"]`. Each becomes a copy of its image or of the template's disk, or else empty. Changing the list does not reinstall the VM.",
+			Doc: "The data disks that each reinstall replaces, such as `[\"scsi2\"]`. Each becomes a copy of its image or of the template's disk, or else a new disk, which is empty except on thick LVM. " +
+				"Changing the list does not reinstall the VM.",
+		},
+		{
+			Name: "allow_old_data", Source: settings.Local, Form: settings.Boolean{}, Absent: types.BoolValue(false),
+			Doc: "Whether a disk in `erase` that has no image or template may be replaced on thick LVM without `lvm.wipe_removed`. " +
+				"The new disk can then contain the data of any volume that was deleted there. Otherwise the plan of such a reinstall fails.",
 		},
 		{
 			Name: "trigger", Source: settings.Local, Form: settings.Text{},
