@@ -273,6 +273,31 @@ func BackupVMID(backup string) string {
 	return found[1]
 }
 
+// BackupTime is when a backup was begun, according to its name.
+type BackupTime struct {
+	// Clock has the date and the time of day that the name shows.
+	Clock time.Time
+	// IsUTC is set for Proxmox Backup Server. A file is named after its node's local time.
+	IsUTC bool
+}
+
+// backupClock matches the time in a backup's name.
+var backupClock = lazyregexp.New(`:backup/(?:vzdump-(?:qemu|lxc)-\d+-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)|(?:vm|ct)/\d+/(.+))`)
+
+// BackupTimeOf returns the time in a backup's name, and reports whether the name has one.
+func BackupTimeOf(backup string) (BackupTime, bool) {
+	found := backupClock.FindStringSubmatch(backup)
+	if found == nil {
+		return BackupTime{}, false
+	}
+	if found[1] == "" {
+		clock, err := time.Parse(time.RFC3339, found[2])
+		return BackupTime{Clock: clock, IsUTC: true}, err == nil
+	}
+	clock, err := time.Parse("2006-01-02-15-04-05", strings.ReplaceAll(found[1], "_", "-"))
+	return BackupTime{Clock: clock}, err == nil
+}
+
 // RawLinesKey is the key under which [StorageService.BackupConfig] returns a container's lxc.* lines.
 const RawLinesKey = "lxc"
 

@@ -180,7 +180,7 @@ func TestOldVMOutlivesAFailedRestore(t *testing.T) {
 			time.Sleep(time.Minute)
 			for _, v := range r.lab.Volumes() {
 				if v.Content == "backup" {
-					config["restore_from"] = v.ID
+					config["restore_from"], config["restore_trigger"] = v.ID, "1"
 				}
 			}
 			held := r.lab.Hold(t, pvelab.TaskFault{Type: "qmrestore", Exit: "No space left on device"})

@@ -2,8 +2,8 @@ package byhand
 
 import "regexp"
 
-var recordOfChanges = regexp.MustCompile(`terraform-proxmox-update=\d+( (added|names|was|removed|withdrawn|detached|undone|unread|since|seed)\S*)*\n`)
+var recordOfChanges = regexp.MustCompile(`terraform-proxmox-update=\d+( (added|names|was|removed|withdrawn|detached|undone|unread|since|seed)\S*)*\n|terraform-proxmox-restores=.*\n`)
 
-// WithoutRecord returns a guest's notes without the line that a finished update leaves there, so that a test can
+// WithoutRecord returns a guest's notes without the lines that a finished update leaves there, so that a test can
 // compare the rest. A line that still owes something stays.
 func WithoutRecord(notes string) string { return recordOfChanges.ReplaceAllString(notes, "") }

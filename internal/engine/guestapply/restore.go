@@ -73,7 +73,7 @@ func volumeOf(device attr.Value) string { return settings.TextOf(settings.Fields
 
 // isCopy reports whether a guest was restored from the backup of another guest, as for a test system.
 func isCopy(state settings.Document) bool {
-	return guests.IsRestored(state) && proxmox.BackupVMID(state.Text(guestschema.RestoreFromName)) != strconv.Itoa(state.VMID())
+	return guests.IsRestored(state) && proxmox.BackupVMID(guests.BackupOf(state)) != strconv.Itoa(state.VMID())
 }
 
 // checkSuccessorBackup checks the backup from which a guest's replacement is to be restored. It returns an error if the
@@ -116,6 +116,16 @@ func (c *Creation) recovers(volid string, backup *guestconfig.Config) bool {
 	return c.Kind.NewGuestOf(c.Managed).Replaces(c.Client.Facts, original) && guests.WasDestroyed(c.Client, original, backup.Description())
 }
 
+// fillInRestoreHistory gives a recovered guest the triggers of the one in its backup, so that reverting the edit that has
+// recovered it restores nothing.
+func (c *Creation) fillInRestoreHistory(volid string, backup *guestconfig.Config, recovers bool) {
+	var earlier records.RestoreHistory
+	if original, _ := strconv.Atoi(proxmox.BackupVMID(volid)); recovers {
+		earlier = guests.EarlierRestores(c.Client, original, backup.Description())
+	}
+	c.fillIn(guestschema.RestoreHistoryName, guests.RestoreHistoryWith(earlier, c.Plan))
+}
+
 // Restore creates the guest from its backup. The argument storage is the target for the volumes; "" means their
 // original storages. Only a container has credentials.
 func (c *Creation) Restore(ctx context.Context, storage string, credentials proxmox.RootCredentials) error {
@@ -129,11 +139,13 @@ func (c *Creation) Restore(ctx context.Context, storage string, credentials prox
 		storage = cmp.Or(storage, codec.ParseMount(backup.Get("rootfs")).Storage())
 	}
 	c.CopyFrom(backup)
+	recovers := c.recovers(volid, backup)
+	c.fillInRestoreHistory(volid, backup, recovers)
 	err = c.Record(lifecycle.Restore(ctx, c.Client, lifecycle.RestoreSpec{
 		Kind: c.Kind.Kind, Node: node, Archive: volid, Storage: storage, Pool: c.Pool(),
 		Name: cmp.Or(c.Plan.Text(c.Kind.NameAttribute), backup.Name()), Description: c.DescriptionFrom(backup),
 		LimitKiB: c.Plan.Integer(guestschema.CopyLimit.Name), UID: records.NewUID(), VMID: c.Plan.VMID(), Progress: c.Progress(ctx),
-		KeepsIdentity: c.recovers(volid, backup), Credentials: credentials,
+		KeepsIdentity: recovers, Credentials: credentials,
 	}))
 	if settings.IsUnknown(c.Plan.Values[guestschema.EarlierUIDsName]) {
 		c.fillIn(guestschema.EarlierUIDsName, guests.EarlierUIDs(c.Client, c.Guest.VMID, backup.Description()))

@@ -201,7 +201,8 @@ func (s *DiskSwap) RollBack(ctx context.Context, staying []string, runs bool) (*
 // Finish deletes the disks that a reinstall has replaced, except those in the argument spared. It is the last API call
 // of the apply.
 func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
-	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Volumes.Deletes...), spared)
+	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Volumes.Deletes...), spared,
+		guests.RestoreHistoryOf(s.Plan)...)
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}

@@ -35,7 +35,8 @@ func WarnOfUnusedSource(c *guestplan.Change, f *guestplan.Findings, names ...str
 	for _, name := range names {
 		if settings.IsKnown(c.Plan.Values[name]) && c.Differs(name) {
 			f.AddAttributeWarning(settings.At(name), "A new source does not change a restored guest",
-				c.Kind.Describe(c.State)+" keeps the system from its backup, although "+name+" changes. To create the guest again from the new source, remove restore_from and use -replace.")
+				c.Kind.Describe(c.State)+" keeps the system from its backup, although "+name+" changes. Without restore_from, the next change of its template counts again. "+
+					"To create the guest again from the new source, which deletes all its disks, use -replace without restore_from.")
 		}
 	}
 }

@@ -53,6 +53,8 @@ type Draft struct {
 	backup guests.BackupPlace
 	// newSources are the configured sources that the guest does not get: see [Draft.PlanSource].
 	newSources []newSource
+	// skippedBackup describes a change of restore_from that restores nothing, or is "": see [Draft.skipBackup].
+	skippedBackup string
 	// isReplacementAsked is set by [Draft.ReplaceAsAsked].
 	isReplacementAsked bool
 	// loss describes the old guest that the plan replaces. It is nil unless that guest can be destroyed.

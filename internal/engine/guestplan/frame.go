@@ -78,6 +78,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	checkReplacement(ctx, r, d, req, resp)
 	d.reportLostMarker()
 	d.checkNewSources(ctx)
+	d.checkSkippedBackup()
 	checker{d, planner}.checkOnActualNode(ctx)
 	if d.isReplaced() {
 		d.preview(ctx, r, settings.Load(ctx, req.Config, diags), plannerOf)

@@ -8,8 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"terraform-provider-proxmox/internal/engine/guests"
-	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase"
 )
@@ -43,9 +41,6 @@ func (d *Draft) appliedAfter() settings.Applied {
 		}
 	}
 	applied.MarkEmptySlots(d.keptNullEntries)
-	if guests.IsRestored(d.Config) {
-		applied[guestschema.RestoreFromName] = true
-	}
 	// ignore_changes turns a write-only value into null, which looks like its removal, and no diff would show that. So
 	// a write-only secret is removed only if the object that contains it changes in another way too.
 	d.Kind.Table.EachSecret(path.Empty(), d.Plan.Object(), d.State.Object(), func(at path.Path, planned, prior attr.Value) {

@@ -13,86 +13,113 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
-// PlanRestore plans restore_from. A new guest is created from the backup. For an existing guest, a line that the last
-// applied configuration lacked asks for a restore in place, and a change from backup to backup is a new source.
+// restore_from can change without an edit, because a data source may return it. So only a value of restore_trigger that
+// the guest has never had restores it in place. restore_unrequested.go plans a backup that comes without such a value.
+
+const (
+	backupName  = guestschema.RestoreFromName
+	triggerName = guestschema.RestoreTriggerName
+)
+
+// PlanRestore plans restore_from and restore_trigger, and decides whether an existing guest is restored in place.
 func (d *Draft) PlanRestore(ctx context.Context) {
-	const name = guestschema.RestoreFromName
-	config, here := d.Config.Values[name], settings.At(name)
-	switch {
+	for _, name := range []string{backupName, triggerName} {
+		d.Plan.Values[name] = d.Config.Values[name]
+	}
+	switch trigger := d.Config.Text(triggerName); {
 	case d.Creates():
-		d.Plan.Values[name] = config
-		if settings.IsNull(config) {
-			d.Plan.Values[guestschema.EarlierUIDsName] = types.SetNull(types.StringType)
-		}
-	case settings.IsNull(config):
-		if d.Applied[name] && guests.IsRestored(d.State) {
-			d.Plan.Values[name] = guests.RemovedBackup(d.State)
-		}
-	case config.Equal(d.State.Values[name]):
-	case d.Imported && !guests.IsRestored(d.State):
+		d.planFirstBackup()
+	case d.Imported:
 		d.planImportedRestore()
-	case !guests.IsRestored(d.State) || d.State.Values[name].Equal(guests.RemovedBackup(d.State)):
-		d.planRequestedRestore(ctx)
-	case settings.IsKnown(config) && d.followsNewSource():
-		d.planFollowedBackup(ctx)
+	case d.isReplaced(): // The new guest has a plan of its own.
+	case d.HasUnknown(triggerName):
+		d.postponeRestore(ctx, triggerName)
+	case trigger == "" || trigger == d.State.Text(triggerName):
+		d.planUnrequestedBackup(ctx)
+	case guests.RestoreHistoryOf(d.State).HasTrigger(trigger):
+		d.planReturnedTrigger(ctx)
 	default:
-		d.PlanSource(ctx, here)
-		if !d.Applied[name] && settings.IsKnown(config) { // Without this record, removing the line would plan nothing.
-			d.Plan.SetUnknown(settings.AppliedName)
+		d.planRequestedRestore(ctx)
+	}
+}
+
+// recordRestore plans the attributes that remember the planned backup and trigger.
+func (d *Draft) recordRestore() {
+	d.Plan.Values[guestschema.RestoredFromName] = d.Plan.Values[backupName]
+	d.Plan.Values[guestschema.RestoreHistoryName] = guests.RestoreHistoryWith(guests.RestoreHistoryOf(d.State), d.Plan)
+}
+
+// planFirstBackup plans a new guest. If it has a backup, the apply finds out whether it succeeds the guest in that backup.
+func (d *Draft) planFirstBackup() {
+	d.recordRestore()
+	if guests.IsRestored(d.Config) {
+		d.Plan.Values[guestschema.RestoreHistoryName] = types.ListUnknown(types.StringType)
+	} else {
+		d.Plan.Values[guestschema.EarlierUIDsName] = types.SetNull(types.StringType)
+	}
+}
+
+// planImportedRestore only records both values in the first configuration of an imported guest, where they describe its
+// past.
+func (d *Draft) planImportedRestore() {
+	d.recordRestore()
+	if settings.IsKnown(d.Config.Values[backupName]) && d.State.Provisioned() {
+		d.Diags.AddAttributeWarning(settings.At(backupName), "An imported guest is not restored",
+			fmt.Sprintf("%s %d is not restored: it was imported, so this apply only records restore_from and restore_trigger in the state. ", d.Kind.Title(), d.State.VMID())+
+				"To restore it afterwards, give restore_trigger a new value.")
+	}
+}
+
+// postponeRestore keeps the state's backup and trigger, because an unknown attribute decides whether the guest is restored.
+func (d *Draft) postponeRestore(ctx context.Context, unknown string) {
+	d.Diags.AddAttributeWarning(settings.At(unknown), "A value that is unknown until apply restores no guest",
+		fmt.Sprintf("%s is unknown, so this apply does not restore %s, and the next plan decides. To decide now, first apply what it depends on with -target. "+
+			`If the value differs and this plan also updates the guest, the apply fails, which the CLI calls an "inconsistent final plan".`, unknown, d.Kind.Describe(d.State)))
+	d.keepBackupAndTrigger(ctx)
+}
+
+// keepBackupAndTrigger plans the state's values for those of the two attributes that are configured.
+func (d *Draft) keepBackupAndTrigger(ctx context.Context) {
+	for _, name := range []string{backupName, triggerName} {
+		if config := d.Config.Values[name]; !settings.IsNull(config) && !config.Equal(d.State.Values[name]) {
+			d.keepSource(ctx, settings.At(name))
 		}
 	}
 }
 
-// planImportedRestore only records the backup in the first configuration of an imported guest, where it tells what the
-// guest was once created from.
-func (d *Draft) planImportedRestore() {
-	config := d.Config.Values[guestschema.RestoreFromName]
-	d.Plan.Values[guestschema.RestoreFromName] = config
-	if settings.IsKnown(config) && d.State.Provisioned() {
-		d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An imported guest is not restored",
-			fmt.Sprintf("%s %d is not restored: it was imported. ", d.Kind.Title(), d.State.VMID())+
-				"The source of an imported guest is unknown, so this apply only records the backup in the state. "+
-				"To restore it afterwards, remove restore_from, apply, and set it again.")
+// planReturnedTrigger only records a trigger that the guest has had before, and the backup that it had beside it. Any other
+// backup may be meant for a recovery.
+func (d *Draft) planReturnedTrigger(ctx context.Context) {
+	d.Diags.AddAttributeWarning(settings.At(triggerName), "An earlier restore_trigger restores no guest",
+		fmt.Sprintf("%s has had this value before, so it is only recorded. To restore the guest, give restore_trigger a value that it has never had.", d.Kind.Describe(d.State)))
+	isReverted := settings.IsKnown(d.Config.Values[backupName]) && guests.RestoreHistoryOf(d.State).Has(d.Config.Text(triggerName), d.Config.Text(backupName))
+	switch {
+	case !isReverted:
+		d.planUnrequestedBackup(ctx)
+	case !guests.IsRestored(d.State): // The apply that restored it has saved no state.
+		d.Plan.Values[guestschema.RestoredFromName] = d.Plan.Values[backupName]
 	}
 }
 
-// planRequestedRestore plans the restore that a newly added restore_from asks for.
+// planRequestedRestore plans the restore that a new trigger asks for.
 func (d *Draft) planRequestedRestore(ctx context.Context) {
-	const name = guestschema.RestoreFromName
-	config, here := d.Config.Values[name], settings.At(name)
-	if config.IsUnknown() {
-		d.Diags.AddAttributeWarning(here, "A backup that is unknown until apply is not restored",
-			fmt.Sprintf("This apply does not restore %s, and the next plan does. To restore it now, first apply what restore_from depends on with -target. "+
-				`The apply fails if this plan also updates the guest, which the CLI calls an "inconsistent final plan".`, d.Kind.Describe(d.State)))
-		d.keepSource(ctx, here)
-		return
-	}
-	d.Plan.Values[name] = config
+	here := settings.At(triggerName)
 	switch {
-	case len(d.Replaces) > 0: // The new guest is created from the backup.
-	case d.hasNoData() || d.isInDestroy():
+	case d.isInDestroy():
+		d.keepBackupAndTrigger(ctx)
+	case !guests.IsRestored(d.Config):
+		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot restore %s without a backup", d.Kind.Describe(d.State)),
+			"restore_trigger has a new value, which asks for a restore. Set restore_from to the backup, and take it out of lifecycle { ignore_changes }. "+
+				"To keep the guest as it is, remove restore_trigger, or give it its former value."+pastRefusal)
+	case d.HasUnknown(backupName):
+		d.postponeRestore(ctx, backupName)
+	case d.hasNoData():
 		d.ReplaceAsAsked(here)
 	case d.isOwnBackup(ctx):
 		d.Decided.Rebuild.Source = guests.FromBackup
+		d.recordRestore()
 	default:
 		d.Replaces.Append(here)
-	}
-}
-
-// planFollowedBackup plans the change from one backup to another, for a guest that follows a new source.
-func (d *Draft) planFollowedBackup(ctx context.Context) {
-	const name = guestschema.RestoreFromName
-	d.Plan.Values[name] = d.Config.Values[name]
-	switch isReinstallable := !settings.IsNull(d.Config.Values["reinstall"]); {
-	case len(d.Replaces) > 0:
-	case !isReinstallable && d.mayBeReplaced(), d.hasNoData(), d.isInDestroy():
-		d.ReplaceAsAsked(settings.At(name))
-	case !d.isOwnBackup(ctx):
-		d.Replaces.Append(settings.At(name))
-	case isReinstallable:
-		d.Decided.Rebuild.Source = guests.FromBackup
-	default:
-		d.ReplaceAsAsked(settings.At(name))
 	}
 }
 

@@ -100,7 +100,7 @@ func (d *Draft) warnOfNewSource(source newSource) {
 	}
 	switch source.at.String() {
 	case guestschema.RestoreFromName:
-		inPlace = "To restore that backup in place, remove restore_from, apply, and set it again."
+		inPlace = "To restore that backup in place, give restore_trigger a new value."
 	case "clone_from":
 		inPlace = "A reinstall, which keeps the mount points, needs template instead of clone_from."
 	}

@@ -19,30 +19,45 @@ import (
 // earlier_uids. If an operator restores such a backup under the guest's VMID, the refresh switches the state to the
 // backup's uid. The ownership check (the gate) accepts only the state's current uid.
 
-// destroyedUIDs has the current and earlier uids of the guests that the run has destroyed, by VMID.
-var destroyedUIDs runfacts.Map[int, []string]
+// destroyedGuest is what a guest passes on to the one that is restored from its backup.
+type destroyedGuest struct {
+	// uids are its current and earlier uids.
+	uids     []string
+	restores records.RestoreHistory
+}
 
-// RecordDestroyed records the uids of a destroyed guest for the guest that is restored from its backup. The CLI passes
+// destroyedGuests has the guests that the run has destroyed, by VMID.
+var destroyedGuests runfacts.Map[int, destroyedGuest]
+
+// RecordDestroyed records a destroyed guest for the guest that is restored from its backup. The CLI passes
 // no prior state to a create.
 func RecordDestroyed(client *proxmox.Client, state settings.Document) {
-	destroyedUIDs.Put(client.Facts, state.VMID(), uidsOf(state))
+	destroyedGuests.Put(client.Facts, state.VMID(), destroyedGuest{uidsOf(state), RestoreHistoryOf(state)})
 }
 
 // WasDestroyed reports whether the run has destroyed the guest that had vmid, and whose backup has these notes.
 func WasDestroyed(client *proxmox.Client, vmid int, notes string) bool {
-	uids, _ := destroyedUIDs.Get(client.Facts, vmid)
+	destroyed, _ := destroyedGuests.Get(client.Facts, vmid)
 	marker, isOfVMID := records.ParseMarker(notes, vmid)
-	return isOfVMID && slices.Contains(uids, marker.UID)
+	return isOfVMID && slices.Contains(destroyed.uids, marker.UID)
 }
 
 // EarlierUIDs returns the value of earlier_uids for a guest that is restored to vmid. notes are the guest's notes in
 // the backup.
 func EarlierUIDs(client *proxmox.Client, vmid int, notes string) attr.Value {
-	uids, _ := destroyedUIDs.Get(client.Facts, vmid)
+	destroyed, _ := destroyedGuests.Get(client.Facts, vmid)
+	uids := destroyed.uids
 	if marker, isOfVMID := records.ParseMarker(notes, vmid); isOfVMID {
 		uids = append(slices.Clip(uids), marker.UID)
 	}
 	return uidSet(uids, "")
+}
+
+// EarlierRestores returns the requests for a restore that the guest in a backup has had, as far as the notes in the backup
+// and the run's destroy of that guest show them. vmid is that guest's.
+func EarlierRestores(client *proxmox.Client, vmid int, notes string) records.RestoreHistory {
+	destroyed, _ := destroyedGuests.Get(client.Facts, vmid)
+	return records.RestoreHistoryIn(notes, vmid).With(destroyed.restores...)
 }
 
 func uidsOf(state settings.Document) []string {
@@ -65,7 +80,7 @@ func IsRecovered(state settings.Document) bool {
 
 // IsFromOwnBackup reports whether the guest of a plan or state was recovered from a backup of its own VMID.
 func IsFromOwnBackup(d settings.Document, vmid int) bool {
-	return IsRecovered(d) && proxmox.BackupVMID(d.Text(guestschema.RestoreFromName)) == strconv.Itoa(vmid)
+	return IsRecovered(d) && proxmox.BackupVMID(BackupOf(d)) == strconv.Itoa(vmid)
 }
 
 // HasEarlierUID reports whether the guest that now has the state's VMID has one of the uids in earlier_uids.

@@ -123,7 +123,7 @@ func TestNewTemplateOfARestoredGuestIsNamed(t *testing.T) {
 		protocol.Must(t, lab.Hand.Call(t.Context(), "GET", "/nodes/pve1/storage/local/content", byhand.Params{"content": "backup", "vmid": 20000}, &backups))
 		guest, restored := lab.Manage(t, resource), config.With(t, "restore_from", backups[0]["volid"])
 		settleWith(t, guest, restored.With(t, "template", nil), protocol.Create)
-		settleWith(t, guest, restored, protocol.Update).Single(t, "does not change a restored guest", "remove restore_from and use -replace")
+		settleWith(t, guest, restored, protocol.Update).Single(t, "does not change a restored guest", "use -replace without restore_from")
 		wantVerb(t, guest, protocol.Step{Config: config, Replace: true}, protocol.Replace)
 		wantSilent(t, guest, config, protocol.NoOp)
 	}

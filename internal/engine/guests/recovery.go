@@ -1,13 +1,10 @@
 package guests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
-
-	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -83,21 +80,19 @@ const UncheckedRestoreRemedy = "Set restore_from, and node or allowed_nodes, to 
 // StoragesPath is the prefix of a storage's ACL path.
 const StoragesPath = "/storage/"
 
-// removedMark follows the backup in the state once restore_from is no longer configured, so that adding the line again
-// asks for a restore. The mark is part of the value, because ignore_changes passes the state's value on as a configured one.
-const removedMark = " (no longer configured)"
-
 // BackupOf returns the volume ID of the backup that a guest was or will be restored from.
 func BackupOf(d settings.Document) string {
-	return strings.TrimSuffix(d.Text(guestschema.RestoreFromName), removedMark)
+	return cmp.Or(d.Text(guestschema.RestoredFromName), d.Text(guestschema.RestoreFromName))
 }
 
-// RemovedBackup returns the value of restore_from for a restored guest whose configuration no longer has it.
-func RemovedBackup(state settings.Document) attr.Value {
-	return types.StringValue(BackupOf(state) + removedMark)
-}
-
-// IsRestored reports whether a guest was or will be restored from a backup.
+// IsRestored reports whether a guest was or will be restored from a backup. For a configuration, that means that it has
+// restore_from.
 func IsRestored(d settings.Document) bool {
-	return !settings.IsNull(d.Values[guestschema.RestoreFromName])
+	return !settings.IsNull(d.Values[guestschema.RestoredFromName]) || !settings.IsNull(d.Values[guestschema.RestoreFromName])
+}
+
+// HasBackupAsSource reports whether restore_from takes precedence over the template of an existing guest, as it does until
+// the line is removed.
+func HasBackupAsSource(config, state settings.Document) bool {
+	return !settings.IsNull(config.Values[guestschema.RestoreFromName]) && !settings.IsNull(state.Values[guestschema.RestoreFromName])
 }

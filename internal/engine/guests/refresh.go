@@ -179,6 +179,7 @@ func (f *Refresh) isBeingCreated() bool {
 // Read returns the refreshed state for the attributes that VMs and containers share.
 func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.TakeOverUpdate(ctx)
+	f.takeOverRestores()
 	state, config := f.State.Clone(), f.Inspection.Config
 	r := &settings.Reader{Values: EffectiveValues(config), Purpose: settings.Refreshing, Storages: PrivateDiskStorages.Get(ctx, f.Private, f.Diags)}
 	r.IsOnARMNode = f.Client.View.IsARMNode(ctx, f.Inspection.Node)

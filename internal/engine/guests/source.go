@@ -40,10 +40,10 @@ func (k *Kind) SourceName(config, plan settings.Document) string {
 // The argument guest is compared with the source to detect a reused VMID or a rebuilt template, unless it is nil.
 func (k *Kind) ReadSource(ctx context.Context, client *proxmox.Client, d settings.Document, name, node string, guest *guestconfig.Config) (Source, error) {
 	switch {
+	case name == guestschema.RestoreFromName && IsRestored(d):
+		return readSourceBackup(ctx, client, node, BackupOf(d))
 	case settings.IsNull(d.Values[name]):
 		return Source{}, nil
-	case name == guestschema.RestoreFromName:
-		return readSourceBackup(ctx, client, node, BackupOf(d))
 	case d.Integer(name) == 0:
 		return Source{Name: "template", Loss: "its template is not known"}, nil
 	}

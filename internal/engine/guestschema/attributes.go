@@ -14,7 +14,6 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/computed"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
@@ -113,27 +112,6 @@ func placementAttribute(kind string) schema.Attribute {
 			"the %[1]s's storages, bridges and architecture, it takes the node with the least configured guest memory relative to its total memory. "+
 			"With `anti_affinity`, the node with the fewest members comes first. Guests that the same apply creates are counted. "+
 			"An existing %[1]s stays where it is, unless its node leaves `allowed_nodes`: its new node is then chosen in the same way.", kind),
-	}
-}
-
-// RestoreFromName is the attribute that names the backup to restore a guest from.
-const RestoreFromName = "restore_from"
-
-// RestoreFrom returns the schema of restore_from. The argument instead is a text for the description, and names the
-// attributes that restore_from takes precedence over.
-func RestoreFrom(kind guestconfig.Kind, instead string) schema.Attribute {
-	return schema.StringAttribute{
-		Optional: true, Computed: true,
-		MarkdownDescription: fmt.Sprintf("The backup to restore the %[1]s from: a volume id that its node can read, such as `%[2]s`. "+
-			"It takes precedence over %[3]s, which may stay configured. "+
-			"Settings that are not configured come from the backup, including static IP addresses. "+
-			"Adding it to an existing %[1]s restores that %[1]s in place, which keeps its MAC addresses and the volumes that the backup lacks; if the restore fails, the %[1]s stays as it was. "+
-			"Another guest's backup needs `replace = \"auto\"`. A change from one backup to another is a new source: see `replace`. Removing it only adds `(no longer configured)` to its value in the state. "+
-			"A new %[1]s gets its own `uid` and, if it is a copy under another VMID, its own MAC addresses. "+
-			"See [Backups and snapshots](../guides/backups-and-snapshots.md).",
-			kind, map[guestconfig.Kind]string{
-				guestconfig.KindVM: "local:backup/vzdump-qemu-110-2026_01_31-02_00_00.vma.zst", guestconfig.KindContainer: "local:backup/vzdump-lxc-110-2026_01_31-02_00_00.tar.zst",
-			}[kind], instead),
 	}
 }
 

@@ -314,7 +314,10 @@ func withVolume(disk codec.Disk, volid string) string {
 // does both in one API call, because other volumes can reuse the names afterward. The volumes in the argument spared
 // stay as unused volumes; the argument list must allow the deletion of all others. The argument completion may be nil.
 // FinishSwap returns the VM's resulting configuration in PVE.
-func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions, spared []string) (*guestconfig.Config, error) {
+// A VM that keeps its new disks gets restores as its [records.RestoreHistory].
+func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions, spared []string,
+	restores ...string,
+) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewVolumeTracker(c, guest)
 	before, err := lifecycle.Perform(ctx, c, guest, completion.Permission(), func(own *proxmox.Owned) error {
@@ -322,7 +325,11 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 		if tried = (proxmox.ConfigUpdate{}); !inProgress {
 			return nil
 		}
-		description, err := withMarker(own.Config(), records.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())})
+		marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())}
+		if swap.Swapped(own.Config()) && !swap.Returned {
+			marker.Restores = records.RestoreHistory(restores).Line()
+		}
+		description, err := withMarker(own.Config(), marker)
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,8 @@ const (
 	reinstallsKey = "terraform-proxmox-reinstalls="
 	// updateKey has what the guest's last update has changed and still owes, for engine/guestapply and engine/guests.
 	updateKey = "terraform-proxmox-update="
+	// restoresKey has the values that restore_trigger has had, for engine/guests.
+	restoresKey = "terraform-proxmox-restores="
 	// keepsKey has the container that a holder serves during a reinstall by lifecycle/ctreinstall.
 	keepsKey = "terraform-proxmox-keeps="
 	// oldConfigKey has that container's old configuration.

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -44,6 +45,8 @@ type Marker struct {
 	// Reinstalls counts a VM's finished reinstalls. [JoinDescription] writes it on a line of its own,
 	// and [ReinstallsIn] reads it.
 	Reinstalls int
+	// Restores is the line of the guest's [RestoreHistory], or "".
+	Restores string
 
 	// update is the line of the guest's [Update], or "".
 	update string
@@ -77,7 +80,7 @@ func (m Marker) Succeeding(description string) Marker {
 		if update.OwesStart = m.IsReopened(); m.Creating && !m.IsReopened() { // A reinstall has a wait of its own.
 			update = update.Closed()
 		}
-		m.update = update.line()
+		m.update, m.Restores = update.line(), cmp.Or(m.Restores, RestoreHistoryIn(description, m.VMID).Line())
 	}
 	return m
 }
@@ -183,10 +186,13 @@ func isMarkerLine(line string) bool {
 }
 
 // isRecordLine reports whether a line is one of those that the provider writes above the marker.
-func isRecordLine(line string) bool { return parseReinstalls(line) > 0 || isUpdateLine(line) }
+func isRecordLine(line string) bool {
+	return parseReinstalls(line) > 0 || isUpdateLine(line) || parseRestoreHistory(line) != nil
+}
 
 // JoinDescription appends the marker to the user's text. It fails if the text contains a marker
-// line, or if the result is longer than [MaxDescription]. The record of an update is left out if it has no room.
+// line, or if the result is longer than [MaxDescription]. The record of an update and the history of restores are left out
+// if they have no room.
 func JoinDescription(user string, m Marker) (string, error) {
 	if !uidPattern.MatchString(m.UID) {
 		return "", ErrInvalidUID
@@ -206,8 +212,10 @@ func JoinDescription(user string, m Marker) (string, error) {
 	if user = strings.TrimRight(user, whitespace); user != "" {
 		user += "\n\n"
 	}
-	if withUpdate := user + m.update + "\n" + whole; m.update != "" && utf8.RuneCountInString(withUpdate) <= MaxDescription {
-		return withUpdate, nil
+	for _, line := range []string{m.update, m.Restores} {
+		if line != "" && utf8.RuneCountInString(user+line+"\n"+whole) <= MaxDescription {
+			user += line + "\n"
+		}
 	}
 	whole = user + whole
 	if n := utf8.RuneCountInString(whole); n > MaxDescription {

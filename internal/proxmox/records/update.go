@@ -241,6 +241,7 @@ func WithUpdate(description string, m Marker, u Update) (string, error) {
 }
 
 // Finished returns a description whose marker shows the guest as finished, and whose update owes nothing.
-func Finished(description, uid string, vmid int) (string, error) {
-	return WithUpdate(description, Marker{UID: uid, VMID: vmid}, UpdateIn(description, vmid).Closed())
+// It gets the history of restores, unless that is empty.
+func Finished(description, uid string, vmid int, restores ...string) (string, error) {
+	return WithUpdate(description, Marker{UID: uid, VMID: vmid, Restores: RestoreHistory(restores).Line()}, UpdateIn(description, vmid).Closed())
 }

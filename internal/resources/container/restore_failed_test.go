@@ -23,7 +23,7 @@ func TestArchiveThatIsCutShortIsNotRestored(t *testing.T) {
 		}
 	}
 	r.write(t)
-	r.guest.Run(t, protocol.Step{Config: r.config.With(t, "restore_from", "local:backup/"+file)}).Applying.Errors().WantContains(t, "is cut short", "another backup")
+	r.guest.Run(t, protocol.Step{Config: r.config.With(t, "restore_from", "local:backup/"+file).With(t, "restore_trigger", file)}).Applying.Errors().WantContains(t, "is cut short", "another backup")
 	r.wantUntouched(t)
 	run(t, r.guest, r.step(t))
 	r.wantRestored(t)

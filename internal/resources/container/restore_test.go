@@ -73,7 +73,7 @@ func (r *recovery) write(t *testing.T) {
 
 func (r *recovery) step(t *testing.T) protocol.Step {
 	t.Helper()
-	return protocol.Step{Config: r.config.With(t, "restore_from", r.backup)}
+	return protocol.Step{Config: r.config.With(t, "restore_from", r.backup).With(t, "restore_trigger", r.backup)}
 }
 
 func contentsOf(volumes []pvelab.Volume, device string) pvelab.VolumeContents {
@@ -97,7 +97,7 @@ func (r *recovery) wantRestored(t *testing.T) {
 			t.Errorf("%s (%s) contains %v, want %v", slot, values[slot], got, want)
 		}
 	}
-	if values["net0"] != r.values["net0"] || values["description"] != byhand.WithoutRecord(r.values["description"]) || statusOf(t, r.lab) != "running" {
+	if values["net0"] != r.values["net0"] || byhand.WithoutRecord(values["description"]) != byhand.WithoutRecord(r.values["description"]) || statusOf(t, r.lab) != "running" {
 		t.Errorf("the container is %s with %v, want it running with the interface and the marker of %v", statusOf(t, r.lab), values, r.values)
 	}
 }
@@ -124,7 +124,7 @@ func (r *recovery) fail(t *testing.T, at pvelab.Fault) {
 	accept := r.lab.InjectFault(t, at)
 	r.guest.Run(t, r.step(t)).Applying.Errors().WantContains(t, "not now")
 	accept()
-	r.guest.State.Want(t, object{"restore_from": nil})
+	r.guest.State.Want(t, object{"restore_from": nil, "restore_trigger": nil, "restore_history": nil})
 }
 
 func TestRestoreInPlace(t *testing.T) {

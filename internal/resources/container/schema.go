@@ -27,6 +27,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 	}))
 	maps.Copy(attributes, sourceAttributes())
 	maps.Copy(attributes, reportedAttributes())
+	maps.Copy(attributes, guestschema.RestoreAttributes(ctmodel.Kind.Kind, "`template` and `clone_from`"))
 	maps.Copy(attributes, ctmodel.UnsupportedAttributes())
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
 	resp.Schema = schema.Schema{
@@ -68,7 +69,6 @@ func sourceAttributes() map[string]schema.Attribute {
 			MarkdownDescription: "Whether the container is converted to a template for `clone_from` instead of being started. Its VMID is in the provider's `template_range`. " +
 				"Defaults to `false`. " + guestschema.NeedsReplacement("container") + " A container that is a template is always replaced, also for a change of its volumes.",
 		},
-		"restore_from": guestschema.RestoreFrom(ctmodel.Kind.Kind, "`template` and `clone_from`"),
 		"unprivileged": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether user ids in the container are mapped to unprivileged ids on the node, so that root inside is not root on the node. " +

@@ -85,7 +85,7 @@ func TestAccVM_restore(t *testing.T) {
 
 		// A different backup replaces the VM only with replace = "auto".
 		newer := backedUp(t, target, vmidOf(restoredVM))
-		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", newer, "")), "0 destroyed", "A new source does not change an existing guest")
+		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", newer, `replace = "never"`)), "0 destroyed", "A backup is not restored without a new restore_trigger")
 		replaceable := restored(target, "acc-copy", newer, `replace = "auto"`)
 		wantInOutput(t, apply(t, copied, replaceable), "1 added", "1 destroyed")
 

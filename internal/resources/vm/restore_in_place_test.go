@@ -42,7 +42,7 @@ func newRecoverable(t *testing.T, d *device, base block, changes byhand.Params) 
 	t.Helper()
 	mustRun(t, d.Resource, base)
 	b := &recoverable{device: d, base: base, inBackup: d.writeData(t), origins: d.lab.Contents(20000)}
-	b.restoring = base.With(t, "restore_from", d.backUp(t, 20000))
+	b.restoring = base.With(t, "restore_from", d.backUp(t, 20000)).With(t, "restore_trigger", "1")
 	command := func(power, status string) {
 		if base["power"] == "stopped" {
 			return
@@ -178,7 +178,7 @@ func TestRestoreInPlacePutsTheConfigurationOnTop(t *testing.T) {
 	b := newRecoverable(t, newDevice(t, "9.2"), database(nil), nil)
 	edited := b.base.With(t, "cpu.cores", 4).With(t, "disks.scsi1", block{"size_gib": 2, "storage": "shared-nfs", "ssd": true})
 	mustRun(t, b.Resource, edited)
-	b.runAsPredicted(t, protocol.Step{Config: edited.With(t, "restore_from", b.restoring["restore_from"])})
+	b.runAsPredicted(t, protocol.Step{Config: edited.With(t, "restore_from", b.restoring["restore_from"]).With(t, "restore_trigger", "1")})
 	b.has(t, map[string]string{"cores": "4", "memory": "2048"})
 	if disk := b.real(t)["scsi1"]; !strings.HasPrefix(disk, "shared-nfs:") || !strings.HasSuffix(disk, "size=2G,ssd=1") || b.data(t)["scsi1"].Disk == 0 {
 		t.Errorf("scsi1 is %s, want it grown on shared-nfs", disk)
@@ -201,6 +201,7 @@ func TestRestoreInPlaceCanBeRepeated(t *testing.T) {
 	b := newRecoverable(t, newDevice(t, "9.2"), database(nil), nil)
 	b.converge(t, b.restoring)
 	b.converge(t, b.base)
+	b.restoring["restore_trigger"] = "2"
 	b.present, b.before = b.writeData(t), b.real(t)
 	labtest.InjectTask(t, b.lab.Lab, pvelab.TaskFault{Type: "qmstart", Exit: "start failed: QEMU exited with code 1"})
 	b.Apply(t, b.restoring).Errors().WantContains(t, "start failed")
@@ -232,7 +233,7 @@ func TestFailedRestoreInPlaceLeavesTheVMAsItWas(t *testing.T) {
 				said := b.Apply(t, b.restoring)
 				said.Errors().Single(t, name)
 				said.Warnings().WantContains(t, "The VM is as it was before the restore")
-				b.State.Want(t, block{"restore_from": nil})
+				b.State.Want(t, block{"restore_from": nil, "restore_trigger": nil, "restore_history": nil})
 				b.wantAsBefore(t, "running")
 				b.WantEmpty(t, b.base)
 			})
@@ -283,7 +284,7 @@ func TestRestoreInPlaceLeavesWhatItCannotChange(t *testing.T) {
 	b.byHand(t, byhand.Params{"delete": "scsi1"})
 	unused := volumeIn(b.before["scsi1"])
 	attached := b.restoring.With(t, "disks.scsi1", block{"attach": unused})
-	b.converge(t, attached.With(t, "restore_from", protocol.Omitted))
+	b.converge(t, attached.With(t, "restore_from", protocol.Omitted).With(t, "restore_trigger", protocol.Omitted))
 	_, err := b.lab.Do(http.MethodPut, "/nodes/pve1/qemu/20000/config", map[string]string{"args": "-name x", "serial1": "/dev/ttyS0"})
 	protocol.Must(t, err)
 	b.converge(t, attached).WantContains(t, "scsi1: kept with its current data, although the backup has it", "contain a secret: args, serial1.")
@@ -297,7 +298,7 @@ func TestRestoreInPlaceOfAVMThatIsNotProvisioned(t *testing.T) {
 	d.createUntilWait(t, database(nil))
 	inBackup, backup := d.writeData(t), d.backUp(t, 20000)
 	b := &recoverable{device: d, inBackup: inBackup, present: d.writeData(t), before: d.real(t)}
-	b.runAsPredicted(t, protocol.Step{Config: database(block{"restore_from": backup})})
+	b.runAsPredicted(t, protocol.Step{Config: database(block{"restore_from": backup, "restore_trigger": "1"})})
 	b.wantRestored(t, "running")
 }
 

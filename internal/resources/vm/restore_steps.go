@@ -44,7 +44,7 @@ func (a *vmApply) restoreInPlace(ctx context.Context) error {
 	return a.reinstall.finishSwap(ctx)
 }
 
-const finishOrUndo = "Apply again to finish it. To get the VM back as it was, give restore_from its former value, or remove it, and apply."
+const finishOrUndo = "Apply again to finish it. To get the VM back as it was, give restore_from and restore_trigger their former values, or remove them, and apply."
 
 // asFailure keeps a failed wait from ending the apply with a warning, which would save the restore as done.
 func asFailure(err error) error {

@@ -28,6 +28,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		Migration: "live if possible, together with its local volumes",
 	}))
 	maps.Copy(attributes, placeAttributes())
+	maps.Copy(attributes, guestschema.RestoreAttributes(vmmodel.Kind.Kind, "`template`"))
 	maps.Copy(attributes, reportedAttributes())
 	attributes["seed"] = seedAttribute()
 	attributes["timeouts"] = timeouts.Attributes(ctx, timeouts.Opts{Create: true, Read: true, Update: true, Delete: true})
@@ -53,7 +54,6 @@ func placeAttributes() map[string]schema.Attribute {
 				"system comes from a disk's `import_from`, an image in `cdrom`, or network boot. A new `template` leaves an existing VM as it is, " +
 				"unless `reinstall` or `replace` says otherwise. `template` can be omitted or 0 once the clone exists, and is 0 after an import, because PVE does not record the source of a clone.",
 		},
-		"restore_from": guestschema.RestoreFrom(vmmodel.Kind.Kind, "`template`"),
 		"linked_clone": schema.BoolAttribute{
 			Optional: true, Computed: true,
 			MarkdownDescription: "Whether to create a linked clone instead of a full clone. " +

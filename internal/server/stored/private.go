@@ -64,15 +64,15 @@ func (a privateApplied) into(state *tfprotov6.DynamicValue) *tfprotov6.DynamicVa
 	if a.value == "" || !rawvalue.Of(state).At(settings.AppliedName).IsNull() {
 		return state
 	}
-	return withApplied(state, encoded(a.value))
+	return with(state, settings.AppliedName, encoded(a.value))
 }
 
 // outOf undoes [privateApplied.into], unless the resource has changed the attribute.
 func (a privateApplied) outOf(state *tfprotov6.DynamicValue) *tfprotov6.DynamicValue {
-	if appliedIn(state) != a.value {
+	if textIn(state, settings.AppliedName) != a.value {
 		return state
 	}
-	return withApplied(state, rawvalue.Null)
+	return with(state, settings.AppliedName, rawvalue.Null)
 }
 
 // keptIn returns a private state with the old keys, for a state whose attribute may stay null.

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 	"github.com/vmihailenco/msgpack/v5"
 
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/server/rawvalue"
 )
@@ -25,14 +26,31 @@ const (
 
 // upgradeState returns a state with today's form of each value.
 func upgradeState(state *tfprotov6.DynamicValue) *tfprotov6.DynamicValue {
+	state = upgradeBackup(state)
 	if raw := rawvalue.Of(state); !bytes.Contains(raw, []byte(oldLabel)) && !bytes.Contains(raw, []byte(sizePrefix)) {
 		return state
 	}
-	old := appliedIn(state)
+	old := textIn(state, settings.AppliedName)
 	if current := upgradeApplied(old); current != old {
-		return withApplied(state, encoded(current))
+		return with(state, settings.AppliedName, encoded(current))
 	}
 	return state
+}
+
+// removedMark followed the backup in restore_from once that line was removed.
+const removedMark = " (no longer configured)"
+
+// upgradeBackup copies a guest's backup from restore_from to restored_from, if the state lacks it there.
+func upgradeBackup(state *tfprotov6.DynamicValue) *tfprotov6.DynamicValue {
+	old := textIn(state, guestschema.RestoreFromName)
+	if old == "" || textIn(state, guestschema.RestoredFromName) != "" {
+		return state
+	}
+	backup, isRemoved := strings.CutSuffix(old, removedMark)
+	if isRemoved {
+		state = with(state, guestschema.RestoreFromName, rawvalue.Null)
+	}
+	return with(state, guestschema.RestoredFromName, encoded(backup))
 }
 
 func upgradeApplied(text string) string {
@@ -50,16 +68,16 @@ func upgradeApplied(text string) string {
 	return settings.TextOf(b.Value())
 }
 
-// appliedIn returns the attribute applied of a state, or "" if it has no such text.
-func appliedIn(state *tfprotov6.DynamicValue) (text string) {
-	_ = msgpack.Unmarshal(rawvalue.Of(state).At(settings.AppliedName), &text) // It may be unknown, or a network's bool.
+// textIn returns an attribute of a state, or "" if it has no such text.
+func textIn(state *tfprotov6.DynamicValue, name string) (text string) {
+	_ = msgpack.Unmarshal(rawvalue.Of(state).At(name), &text) // It may be unknown, or a network's bool named applied.
 	return text
 }
 
-// withApplied returns a copy of a state with another value of the attribute applied, or the state if it has none.
-func withApplied(state *tfprotov6.DynamicValue, value rawvalue.Value) *tfprotov6.DynamicValue {
+// with returns a copy of a state with another value of an attribute, or the state if it has no such attribute.
+func with(state *tfprotov6.DynamicValue, name string, value rawvalue.Value) *tfprotov6.DynamicValue {
 	attributes := rawvalue.Of(state).Members()
-	i := slices.IndexFunc(attributes, func(each rawvalue.Member) bool { return each.Key == settings.AppliedName })
+	i := slices.IndexFunc(attributes, func(each rawvalue.Member) bool { return each.Key == name })
 	if i < 0 {
 		return state
 	}

@@ -168,14 +168,6 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 		"Without power, the provider leaves the power state alone. An import shows that state as power.",
 	},
 	{
-		`(vm|container)/restore_from/unknown, then added`, `^the next plan is not empty: replace `,
-		"Nothing is restored on a guess, so the plan keeps the guest, and warns that the next one restores it.",
-	},
-	{
-		`(vm|container)/restore_from/unknown, then null`, `^the next plan is not empty: update \[applied: [^\]]*\(no longer configured\)\] $`,
-		"The plan keeps the prior value, since another may force replacement. The next only records that the line is gone.",
-	},
-	{
 		`container/as_template/.*unknown.*`, `^the plan refuses.*must be known in the plan`,
 		"It decides from which range the VMID comes, and so with which permissions the plan is checked.",
 	},

@@ -370,10 +370,11 @@ func newSource(e *editor) []edit {
 
 func restoreFrom(e *editor) []edit {
 	if e.has("restore_from") && e.chance(0.5) {
-		return e.set("restore_from", nil)
+		return slices.Concat(e.set("restore_from", nil), e.set("restore_trigger", nil))
 	}
 	if g := e.now.guestOf(e.state.values(e.address)); g != nil && e.now.lastBackup(g) != "" {
-		return e.set("restore_from", e.now.lastBackup(g))
+		// The same backup brings its trigger back, which then asks for nothing.
+		return slices.Concat(e.set("restore_from", e.now.lastBackup(g)), e.set("restore_trigger", e.now.lastBackup(g)))
 	}
 	return notes(e)
 }

@@ -14,7 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/samples"
 )
 
-// TestAccGuideRecoversABrokenGuest adds the guide's restore_from to an existing VM, and removes it again.
+// TestAccGuideRecoversABrokenGuest adds the guide's two lines to an existing VM, and removes them again.
 func TestAccGuideRecoversABrokenGuest(t *testing.T) {
 	t.Parallel()
 
@@ -22,7 +22,7 @@ func TestAccGuideRecoversABrokenGuest(t *testing.T) {
 	target := samples.NewLab(t, "")
 	guide := string(checkout.Read(t, "templates/guides/backups-and-snapshots.md"))
 	recovery := target.Provider() + strings.Replace(exampleWith(t, guide, `resource "proxmox_vm" "db"`), "{", "{\nvmid = 20100", 1)
-	usual := regexp.MustCompile(`restore_from = .*`).ReplaceAllString(recovery, "")
+	usual := regexp.MustCompile(`restore_(from|trigger) += .*`).ReplaceAllString(recovery, "")
 	workspace := target.Workspace(t)
 	apply := func(configuration string) string {
 		acctest.Must(t, workspace.Write(configuration))
@@ -80,7 +80,7 @@ func TestAccFixedVMIDWithTheBootstrapToken(t *testing.T) {
 	restores := func(want string, flags ...string) {
 		t.Helper()
 		acctest.Must(t, hand.Configure(t.Context(), 20000, byhand.Params{"onboot": 0}))
-		acctest.OutputContains(t, apply(fixed+"restore_from = "+strconv.Quote(backups[0].VolID), flags...), want)
+		acctest.OutputContains(t, apply(fixed+"restore_from = "+strconv.Quote(backups[0].VolID)+"\nrestore_trigger = "+strconv.Quote(want), flags...), want)
 		restored, err := hand.Config(t.Context(), 20000)
 		if acctest.Must(t, err); restored["onboot"] != "1" {
 			t.Errorf("the VM has onboot = %q, want that of the backup", restored["onboot"])

@@ -29,6 +29,8 @@ resource "proxmox_vm" "db" {
   disks        = { scsi1 = { size_gib = 1, backup = false } }
   restore_from = var.backup
   replace      = "auto"
+
+  restore_trigger = var.backup == null ? null : "1"
 }`
 	acctest.Must(t, workspace.Write(config))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

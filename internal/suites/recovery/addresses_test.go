@@ -48,7 +48,7 @@ func TestCopyWithTheAddressOfItsOriginal(t *testing.T) {
 			drill.Run(t, step{})
 		}
 
-		config["restore_from"], config["replace"] = copied["restore_from"], "auto"
+		config["restore_from"], config["restore_trigger"], config["replace"] = copied["restore_from"], "1", "auto"
 		wantWithout(t, replaceFromBackup(t, original, config).Diagnostics(), sameAddress)
 		wantWithout(t, settle(t, original, protocol.Replace, config.With(t, "vmid", 20012)).Diagnostics(), sameAddress)
 		original.Run(t, step{})

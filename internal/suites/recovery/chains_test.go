@@ -55,7 +55,7 @@ func TestCopyWithoutListedSizeGoesWithItsVM(t *testing.T) {
 		volid := create(t, lab, "volume", object{"name": "data", "storage": "vg", "size_gib": 2}).State["volume_id"]
 		config := vmOn("vg").With(t, "vmid", 20010).With(t, `disks["scsi1"]`, object{"volume": volid})
 		vm := create(t, lab, "vm", config)
-		replaceFromBackup(t, vm, config.With(t, "restore_from", backUp(t, lab)))
+		replaceFromBackup(t, vm, restoring(t, config, backUp(t, lab)))
 		// A node activates the copy for a while, which changes the size that it lists.
 		do(t, lab, "POST", "/nodes/pve1/qemu", "vmid", "20020", "scsi0", "vg:vm-20010-disk-1.qcow2")
 		do(t, lab, "POST", "/nodes/pve1/qemu/20020/status/start")

@@ -59,7 +59,7 @@ func TestBackupFromBeforeARecoveryIsRestoredInPVE(t *testing.T) {
 			backup, written := writeAndBackUp(t, lab)
 			backups, data, uids = append(backups, backup), append(data, written), append(uids, r.State["uid"])
 			if from >= 0 {
-				wantQuiet(t, r.Run(t, step{Config: config.With(t, "restore_from", backups[from]), Replace: true}).Diagnostics().Errors())
+				wantQuiet(t, r.Run(t, step{Config: config.With(t, "restore_from", backups[from]).With(t, "restore_trigger", backup), Replace: true}).Diagnostics().Errors())
 			}
 		}
 		for _, i := range []int{1, 0, 3, 2} {
@@ -104,7 +104,7 @@ func TestVMWithSeedIsRestoredFromBeforeItsRecovery(t *testing.T) {
 		vm := create(t, lab, "vm", config)
 		backup, data := writeAndBackUp(t, lab)
 		instance := vm.State.At(t, "seed")["instance_id"]
-		replaceFromBackup(t, vm, config.With(t, "restore_from", backup))
+		replaceFromBackup(t, vm, restoring(t, config, backup))
 		protocol.Must(t, lab.WriteVolume("pve1", "local-lvm:vm-20010-disk-0"))
 		restoreInPVE(t, lab, "vm", "20010", backup)
 		settle(t, vm, protocol.Update, config).Diagnostics().Single(t, "The next apply restores the VM's cloud-init seed")
@@ -116,7 +116,7 @@ func TestVMWithSeedIsRestoredFromBeforeItsRecovery(t *testing.T) {
 		// The seed has changed since the backup, and the state no longer knows the backup's instance id.
 		config = config.With(t, "seed.user_data", "#cloud-config\n")
 		newer, _ := writeAndBackUp(t, lab)
-		replaceFromBackup(t, vm, config.With(t, "restore_from", newer))
+		replaceFromBackup(t, vm, restoring(t, config, newer))
 		restoreInPVE(t, lab, "vm", "20010", backup)
 		settle(t, vm, protocol.Update, config.With(t, "power", "running")).Planning.WantContains(t, "cannot compare the instance ids")
 		vm.State.Want(t, object{"status": "running"})
@@ -130,7 +130,7 @@ func TestImportedGuestIsRestoredFromBeforeItsRecovery(t *testing.T) {
 		lab := newLab(t, "full")
 		r := create(t, lab, kind, config)
 		backup, data := writeAndBackUp(t, lab)
-		replaceFromBackup(t, r, config.With(t, "restore_from", backup))
+		replaceFromBackup(t, r, restoring(t, config, backup))
 		r, _ = lab.Import(t, "proxmox_"+kind, "20010", nil)
 		restoreInPVE(t, lab, kind, "20010", backup)
 		r.Save(t, step{Config: config}).Planning.WantContains(t, "no longer in the cluster", "another guest's marker")
@@ -162,6 +162,7 @@ func TestOtherGuestIsNotTakenForAnEarlierOne(t *testing.T) {
 		r := create(t, lab, kind, config)
 		config["restore_from"], _ = writeAndBackUp(t, lab)
 		backup := fmt.Sprint(config["restore_from"])
+		config["restore_trigger"] = "1"
 		copied := create(t, lab, kind, config.With(t, "vmid", 20020))
 		restoreInPVE(t, lab, kind, "20020", backup)
 		wantLeftAlone(t, lab, copied, 20020)

@@ -77,7 +77,7 @@ func TestAContainerKeepsItsAddressesInTheIPAM(t *testing.T) {
 				r, config := aboveAFreeAddress(t, lab)
 				changed := config.With(t, "reinstall.trigger", "2")
 				if name == "restore" || name == "resumed restore" {
-					changed = config.With(t, "restore_from", backUp(t, lab))
+					changed = restoring(t, config, backUp(t, lab))
 				}
 				switch name {
 				case "resumed reinstall", "resumed restore":

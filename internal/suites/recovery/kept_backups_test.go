@@ -256,7 +256,7 @@ func TestAConfiguredVMIDWithBackupsWarns(t *testing.T) {
 		wantQuiet(t, settle(t, r, protocol.Create, config.With(t, "restore_from", backup)).Planning)
 		settle(t, r, protocol.Delete, nil)
 		settle(t, r, protocol.Create, config).Planning.Single(t, inheritsBackups, backup)
-		wantRejected(t, r, step{Config: config.With(t, "restore_from", backup)}, "the backup of another guest")
+		wantRejected(t, r, step{Config: restoring(t, config, backup)}, "the backup of another guest")
 	})
 }
 

@@ -80,6 +80,12 @@ func create(t *testing.T, lab *protocol.Lab, kind string, config object) *protoc
 	return r
 }
 
+// restoring returns a configuration that asks for the restore of a backup.
+func restoring(t *testing.T, config object, backup string) object {
+	t.Helper()
+	return config.With(t, "restore_from", backup).With(t, "restore_trigger", backup)
+}
+
 // replaceFromBackup is [settle] with -replace, which destroys the guest before it restores the configured backup.
 func replaceFromBackup(t *testing.T, r *protocol.Resource, config object) *protocol.Saved {
 	t.Helper()
@@ -92,12 +98,12 @@ func replaceFromBackup(t *testing.T, r *protocol.Resource, config object) *proto
 }
 
 // createRestored returns guest 20010 after a restore, so that a newer backup replaces it without -replace. It sets
-// replace and restore_from in the configuration.
+// replace, restore_from and restore_trigger in the configuration.
 func createRestored(t *testing.T, lab *protocol.Lab, kind string, config object) *protocol.Resource {
 	t.Helper()
 	config["replace"] = "auto"
 	r := create(t, lab, kind, config)
-	config["restore_from"] = backUp(t, lab)
+	config["restore_from"], config["restore_trigger"] = backUp(t, lab), "1"
 	replaceFromBackup(t, r, config)
 	time.Sleep(time.Second) // A backup is named after its second.
 	return r

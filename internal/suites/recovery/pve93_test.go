@@ -45,7 +45,7 @@ func TestLockedRemainderOfFailedRestore(t *testing.T) {
 			grant(t, lab, "/vms", "Backups")
 			config = withSecondVolume(t, kind, config)
 			r := create(t, lab, kind, config)
-			restored, data := config.With(t, "restore_from", backUp(t, lab)), lab.Contents(20010)
+			restored, data := restoring(t, config, backUp(t, lab)), lab.Contents(20010)
 
 			// The second volume is not created, and the first is not deleted.
 			labtest.InjectStorageLock(t, lab.Lab, pvelab.StorageLockFault{Task: "qmrestore|vzrestore", Skip: 1, Times: 2})

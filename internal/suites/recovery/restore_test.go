@@ -62,7 +62,7 @@ func TestRecoveryWithBootstrapToken(t *testing.T) {
 		lab := newBackupLab(t)
 		r := create(t, lab, kind, config)
 		backup, data := backUp(t, lab), lab.Contents(20010)
-		restored := config.With(t, "restore_from", backup)
+		restored := restoring(t, config, backup)
 		elsewhere := step{Config: restored.With(t, "vmid", nil), Replace: true}
 		r.Run(t, elsewhere).Applying.Errors().WantContains(t, "the guest is kept", "Set vmid = 20010", "VM.Backup on /vms with")
 		replaceFromBackup(t, r, restored)
@@ -250,7 +250,7 @@ func TestRecoveryOfTaintedGuest(t *testing.T) {
 		config["restore_from"], r.Tainted = backUp(t, lab), true
 		wantRejected(t, r, step{Config: config}, "terraform untaint", "vmid = 20010")
 		r.Tainted = false
-		replaceFromBackup(t, r, config)
+		replaceFromBackup(t, r, config.With(t, "restore_trigger", "1"))
 	})
 }
 

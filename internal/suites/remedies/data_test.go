@@ -189,7 +189,7 @@ func TestRestores(t *testing.T) {
 		saved := u.plan()
 		freed(fmt.Sprint(u.config["restore_from"]))(u)
 		u.finish(saved).Errors().WantContains(u.t, "set restore_from to another one")
-	}, omit("restore_from"), later, backedUp, ends)
+	}, omitsRestore, later, backedUp, ends)
 }
 
 func TestLeftoverThatProxmoxVEDoesNotName(t *testing.T) {

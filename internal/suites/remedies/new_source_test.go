@@ -2,7 +2,6 @@ package remedies
 
 import (
 	"fmt"
-	"net/http"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -150,44 +149,12 @@ func TestAReplacedTemplateKeepsNoLinkedClones(t *testing.T) {
 	}
 }
 
-// backsUp backs the guest up once more, and configures that backup.
-func backsUp(u *user) {
-	do(later, inPVE(http.MethodPost, "/nodes/pve1/vzdump", params{"vmid": 20000, "storage": "local", "remove": 0}))(u)
-	var backups []struct{ VolID string }
-	protocol.Must(u.t, u.lab.Hand.List(u.t.Context(), "/nodes/pve1/storage/local/content", params{"content": "backup"}, &backups))
-	newest := ""
-	for _, each := range backups {
-		newest = max(newest, each.VolID)
-	}
-	set("restore_from", newest)(u)
-}
-
-func TestOnlyAnAddedRestoreFromIsARequest(t *testing.T) {
-	t.Parallel()
-	eachGuest(t, func(t *testing.T, g guest) {
-		recovered := do(stopped, applied("vmid", 20000), backsUp, replace, apply, later, isSettled)
-		story(t, g.subject, recovered, backsUp, announces(keepsSource), plans(protocol.NoOp), replaceable, plans(protocol.Replace))
-		removed := do(omit("restore_from"), plans(protocol.Update), staysTheSame(apply), isSettled)
-		story(t, g.subject, recovered, removed, ignore("all"), announces(), plans(protocol.NoOp), ignore(), backsUp, plans(protocol.Update), isNotTold(keepsSource))
-		story(t, g.subject, recovered, func(u *user) { do(removed, set("restore_from", u.config["restore_from"]), plans(protocol.Update))(u) })
-		other := map[string]any{vm.resource: 9001, container.resource: olderTemplate}[g.resource]
-		story(t, g.subject, stopped, apply, backsUp, set("template", other), replaceable, plans(protocol.Update), apply, isSettled)
-		story(t, g.subject, stopped, apply, backsUp, unknown("restore_from"), planSays("is not restored"))
-
-		ofEarlierGuest := do(stopped, applied("vmid", 20000), backsUp, func(u *user) {
-			backup := u.config["restore_from"]
-			do(omit("restore_from"), replace, apply, set("restore_from", backup))(u)
-		})
-		follow(t, g.subject, []remedy{{"from the backup of another guest", ofEarlierGuest, either(replaceable, backsUp)}})
-	})
-}
-
 func TestOnlyACopyGetsNewMACAddresses(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {
 		mac := func(u *user) any { return u.managed.State.Get(u.t, `addresses["net0"].mac`) }
 		for _, vmid := range []action{set("vmid", 20000), do()} {
-			story(t, g.subject, stopped, vmid, apply, backsUp, func(u *user) {
+			story(t, g.subject, stopped, vmid, apply, backsUp, trigger("1"), func(u *user) {
 				before := mac(u)
 				if copied := u.another(u.subject, g.named("copy"), set("vmid", 20050)); mac(copied) == before {
 					u.t.Errorf("the copy has the original's MAC address")
@@ -197,7 +164,7 @@ func TestOnlyACopyGetsNewMACAddresses(t *testing.T) {
 				}
 			})
 		}
-		story(t, g.subject, stopped, apply, backsUp, func(u *user) {
+		story(t, g.subject, stopped, apply, backsUp, trigger("1"), func(u *user) {
 			copied := u.another(u.subject, g.named("copy"), set("vmid", 20050))
 			replace(u)
 			replace(copied)

@@ -11,7 +11,7 @@ func TestARestoreLacksADisk(t *testing.T) {
 	const volid = "local-zfs:vm-20000-disk-0"
 	story(t, vm, backedUp, func(u *user) {
 		restore := post("/nodes/pve1/qemu", params{"vmid": 20000, "archive": u.config["restore_from"], "force": 1, "start": 1})
-		do(omit("restore_from"), applied("disks.scsi1", object{"size_gib": 2, "storage": "local-zfs"}), restore)(u)
+		do(omitsRestore, applied("disks.scsi1", object{"size_gib": 2, "storage": "local-zfs"}), restore)(u)
 	}, later, has("status", "running"), planFails(unidentified, volid),
 		set("disks.scsi1", object{"attach": volid}), ends, has("devices.scsi1", volid))
 }

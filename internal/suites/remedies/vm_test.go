@@ -249,9 +249,9 @@ func TestVMAfterAnOperatorOrAFailure(t *testing.T) {
 		},
 		{"Remove linked_clone while restore_from is set", do(backedUp, set("linked_clone", true, "vmid", 20001), loseState), either(omit("linked_clone"))},
 		{
-			"To restore it afterwards, remove restore_from, apply, and set it again",
+			"To restore it afterwards, give restore_trigger a new value",
 			do(backedUp, imports("20000"), set("on_boot", true, "vmid", 20000)),
-			either(replace, do(apply, omit("restore_from"), apply, backsUp, plans(protocol.Update), isNotTold(keepsSource))),
+			either(replace, do(apply, set("restore_trigger", "again"), planSays(isRestored))),
 		},
 		{
 			"To write it anyway, change password_wo_version",
@@ -284,10 +284,10 @@ func failing(path string) action {
 	}
 }
 
-// backedUp creates the guest, backs it up, and sets restore_from to the backup.
+// backedUp creates the guest, backs it up, and asks for the restore of that backup.
 func backedUp(u *user) {
 	do(stopped, apply, inPVE(http.MethodPost, "/nodes/pve1/vzdump", params{"vmid": 20000, "storage": "local"}))(u)
 	var backups []struct{ VolID string }
 	protocol.Must(u.t, u.lab.Hand.List(u.t.Context(), "/nodes/pve1/storage/local/content", params{"content": "backup"}, &backups))
-	set("restore_from", backups[0].VolID)(u)
+	set("restore_from", backups[0].VolID, "restore_trigger", backups[0].VolID)(u)
 }

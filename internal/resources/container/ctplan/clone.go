@@ -33,7 +33,7 @@ func (d *containerDraft) planClone(ctx context.Context) {
 	case d.Creates(), settings.IsNull(config) && d.unpacksTemplate():
 		d.Plan.Values[name] = config
 	case settings.IsNull(config):
-	case knowsSource(d.Change) && !guests.IsRestored(d.State): // A source beside a backup was never used.
+	case knowsSource(d.Change) && !guests.HasBackupAsSource(d.Config, d.State):
 		d.PlanSource(ctx, settings.At(name))
 	default:
 		d.Plan.Values[name] = config
@@ -43,7 +43,7 @@ func (d *containerDraft) planClone(ctx context.Context) {
 // unpacksTemplate reports whether the configured OS template takes the place of an existing container's clone_from. It
 // does not while the container keeps its source.
 func (d *containerDraft) unpacksTemplate() bool {
-	isUsed := !settings.IsNull(d.Config.Values["reinstall"]) || guests.IsRestored(d.State)
+	isUsed := !settings.IsNull(d.Config.Values["reinstall"]) || guests.HasBackupAsSource(d.Config, d.State)
 	return isUsed && !settings.IsNull(d.Config.Values["template"])
 }
 

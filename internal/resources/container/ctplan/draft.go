@@ -142,7 +142,7 @@ func (d *containerDraft) planTemplate(ctx context.Context) {
 	inPlace := !settings.IsNull(d.Config.Values["reinstall"])
 	switch {
 	case settings.IsNull(config):
-	case knowsSource(d.Change) && !guests.IsRestored(d.State) && !inPlace:
+	case knowsSource(d.Change) && !guests.HasBackupAsSource(d.Config, d.State) && !inPlace:
 		d.PlanSource(ctx, settings.At("template"))
 	default:
 		d.Plan.Values["template"] = config

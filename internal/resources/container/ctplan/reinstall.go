@@ -256,7 +256,7 @@ func checkUnmanagedHA(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 // withoutTheCause describes a configuration that does not ask for the reinstall or restore yet.
 func withoutTheCause(c *guestplan.Change) string {
 	if restores(c) {
-		return "with restore_from as it was"
+		return "with restore_from and restore_trigger as they were"
 	}
 	return "with the old template and reinstall.trigger"
 }

@@ -74,7 +74,7 @@ func (d *containerDraft) planRestore(ctx context.Context, volid string) {
 	backup, err := guests.ReadBackup(ctx, d.Client, d.State.Node(), volid)
 	if err != nil {
 		explain.AddError(d.Diags, "read the backup "+volid, err,
-			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups.")
+			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups, with a new restore_trigger.")
 		return
 	}
 	d.Backup, d.Decided.Rebuild.Step, d.Reinstall.Happens = backup, guests.Begins, predict.Yes

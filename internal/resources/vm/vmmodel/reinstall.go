@@ -303,7 +303,7 @@ func (r *ReinstallDecision) BlocksRestore(plan settings.Document) bool {
 
 // compareSources compares the template, the trigger and the images.
 func (r *ReinstallDecision) compareSources(config, state settings.Document) {
-	if KnowsTemplate(state) && !HasUnknownSource(config) {
+	if KnowsTemplate(config, state) && !HasUnknownSource(config) {
 		r.compare(config.Values["template"], state.Values["template"])
 	}
 	if had := TriggerOf(state); had != nil {
@@ -315,7 +315,7 @@ func (r *ReinstallDecision) compareSources(config, state settings.Document) {
 
 // compareImages compares the image of each disk that has a source and is not kept.
 func (r *ReinstallDecision) compareImages(config, state settings.Document) {
-	leavesTemplate := KnowsTemplate(state) && IsClone(state) && settings.IsNull(config.Values["template"])
+	leavesTemplate := KnowsTemplate(config, state) && IsClone(state) && settings.IsNull(config.Values["template"])
 	for slot := range state.Devices() {
 		had := ImageOf(state, slot)
 		wasTemplateDisk := leavesTemplate && guestconfig.DiskSlots.Has(slot) && strings.HasSuffix(slot, "0")

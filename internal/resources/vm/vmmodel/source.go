@@ -62,10 +62,11 @@ const FirmwareKey = "bios"
 // IsClone reports whether a VM is, or will be, cloned from a template.
 func IsClone(d settings.Document) bool { return !settings.IsNull(d.Values["template"]) }
 
-// KnowsTemplate reports whether a state records what the VM was created from, and that it was not a
-// backup. A template that is configured together with a backup was never used.
-func KnowsTemplate(state settings.Document) bool {
-	return !guests.IsRestored(state) && !HasUnknownSource(state)
+// KnowsTemplate reports whether a change of an existing VM's template counts. It does not after an import, while a backup
+// takes precedence, or if a backup is the only source that the VM has ever had.
+func KnowsTemplate(config, state settings.Document) bool {
+	hasOnlyBackup := guests.IsRestored(state) && !IsClone(state) && len(imagesExcept(state, nil)) == 0
+	return !hasOnlyBackup && !guests.HasBackupAsSource(config, state) && !HasUnknownSource(state)
 }
 
 // HasUnknownSource reports whether template is 0: the VM was imported, or its template was not found.

@@ -180,7 +180,7 @@ func warnTemplateMayBeGone(ctx context.Context, c *guestplan.Change, f *guestpla
 		return
 	}
 	hasLastTemplate := !c.Imported && !settings.IsNull(c.State.Values["template"])
-	if !hasLastTemplate || guests.IsRestored(c.Plan) {
+	if !hasLastTemplate || guests.IsRestored(c.Config) {
 		return
 	}
 	if _, listed, err := c.Client.View.Guest(ctx, c.State.Integer("template")); listed || err != nil {

@@ -35,7 +35,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	}
 	d.PlanSettings()
 	d.planTemplate(ctx)
-	d.PlanLinked(vmmodel.KnowsTemplate(d.State))
+	d.PlanLinked(!guests.IsRestored(d.State) && !vmmodel.HasUnknownSource(d.State))
 	if d.Creates() {
 		d.Plan.SetNullAt(vmmodel.ReinstallationName)
 		d.planNew()
@@ -67,7 +67,7 @@ func (d *vmDraft) planTemplate(ctx context.Context) {
 	case d.Creates():
 		d.Plan.Values["template"] = config
 	case settings.IsNull(config), vmmodel.HasUnknownSource(d.Config) && vmmodel.IsClone(d.State):
-	case vmmodel.KnowsTemplate(d.State) && !inPlace(d.Change):
+	case vmmodel.KnowsTemplate(d.Config, d.State) && !inPlace(d.Change):
 		d.PlanSource(ctx, settings.At("template"))
 	default:
 		d.Plan.Values["template"] = config

@@ -80,7 +80,7 @@ func (d *vmDraft) warnTriggerOfUnfinished() {
 // planEffects plans what a reinstall does to each disk.
 func (d *vmDraft) planEffects(ctx context.Context) {
 	r := d.reinstalls
-	if getsNewTemplate := vmmodel.KnowsTemplate(d.State) && d.FollowsTemplate(ctx, "template") && !d.IsTemplateVMIDFree(ctx); !r.HasSwapped(d.Plan) {
+	if getsNewTemplate := vmmodel.KnowsTemplate(d.Config, d.State) && d.FollowsTemplate(ctx, "template") && !d.IsTemplateVMIDFree(ctx); !r.HasSwapped(d.Plan) {
 		d.Reinstall.Happens = predict.Yes.Unless(!r.Wanted && !getsNewTemplate)
 		d.Reinstall.How = d.describeSwap(d.Change)
 	}
