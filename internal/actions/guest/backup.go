@@ -34,7 +34,7 @@ func NewBackup() action.Action {
 var backup = &operation{
 	verb: "back up", timeout: "4h",
 	doc: "Backs up a VM or a container.\n\n" +
-		"The action reports its progress and the backup's volume ID. To restore the backup, use that ID in `restore_from` of `proxmox_vm` or `proxmox_container`. Backups on the " +
+		"The action reports its progress and the backup's volume ID. To restore the backup, use that ID in `restore_from` of `proxmox_vm` or `proxmox_container`, with a new `restore_trigger`. Backups on the " +
 		"same node wait for each other. If the backup fails, the provider does not destroy the guest in the same run.",
 	attributes: map[string]schema.Attribute{
 		"storage": schema.StringAttribute{

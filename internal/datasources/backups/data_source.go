@@ -61,7 +61,7 @@ type backup struct {
 func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Lists the backups on all storages of the cluster, and the guests that no backup job covers.\n\n" +
-			"To restore a backup, set `restore_from` of a `proxmox_vm` or `proxmox_container` to its `volume_id`. Backups that are still being written are omitted. A storage that is down " +
+			"To restore a backup, set `restore_from` of a `proxmox_vm` or `proxmox_container` to its `volume_id`; an existing guest also needs a new `restore_trigger`. Backups that are still being written are omitted. A storage that is down " +
 			"causes a warning, or an error if `storage` names it. Backups that the token may not see cause a warning too.",
 		Attributes: map[string]schema.Attribute{
 			"vmid": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{validators.VMID()}, MarkdownDescription: "Only backups of the guest that has, or had, this VMID. Set " +
@@ -83,7 +83,7 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			},
 			"latest": computed.StringMap("The `volume_id` of the newest finished backup of each guest, by VMID, except backups that failed their verification. " +
 				"A renamed file without the time in its name is chosen only if the guest has no other backup. The value changes with every " +
-				"new backup. As a guest's `restore_from`, each new value is a new source, which by default leaves the guest as it is: see the guest's `replace`."),
+				"new backup. As a guest's `restore_from`, each newer backup is a new source, which by default leaves the guest as it is: see the guest's `replace`."),
 			"without_job": schema.ListAttribute{
 				Computed: true, ElementType: types.Int64Type,
 				MarkdownDescription: "The VMIDs of guests that no backup job covers. Disabled jobs count as covering their guests. Null without `Sys.Audit` on `/`.",

@@ -86,6 +86,30 @@ func TestReleasedMarkers(t *testing.T) {
 	})
 }
 
+func TestRestoreHistory(t *testing.T) {
+	t.Parallel()
+
+	const line = "terraform-proxmox-restores=6b86b273ff-e3b0c4 d4735e3a26-ca9781"
+	history := RestoreHistory(nil).With(RestoreRequest("1", ""), RestoreRequest("2", "a"))
+	notes, err := Finished("web\n\n"+marked+" creating", uid, 20001, history...)
+	if want := "web\n\n" + line + "\n" + marked; err != nil || notes != want {
+		t.Fatalf("got %q, %v, want %q", notes, err, want)
+	}
+	notes, _ = ReplaceMarker(notes, Marker{UID: uid, VMID: 20001, Creating: true})
+	if read := RestoreHistoryIn(notes, 20001); !read.HasTrigger("1") || !read.Has("2", "a") || read.Has("2", "b") || read.HasTrigger("3") || SplitDescription(notes) != "web" {
+		t.Errorf("%q has the history %v", notes, read)
+	}
+	if read := RestoreHistoryIn(notes, 20002); read != nil {
+		t.Errorf("a copy has the history %v", read)
+	}
+	for volid := "b"; len(volid) < MaxRestoreHistory; volid += "b" {
+		history = history.With(RestoreRequest("3", volid))
+	}
+	if len(history) != MaxRestoreHistory || history.HasTrigger("1") || !history.HasTrigger("2") {
+		t.Errorf("a full history is %v, want it without its oldest request", history)
+	}
+}
+
 func TestReopenedMarkerHasTheEarlierValues(t *testing.T) {
 	t.Parallel()
 	const progress = "changing:args=&mp0=%2Fsrv%2Fa+b%2Cmp%3D%2Fdata"

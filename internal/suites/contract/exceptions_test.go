@@ -23,9 +23,9 @@ func exceptionFor(name, fault string) *exception {
 
 // forceReplacement are the attributes of guests and images in which another value forces replacement.
 const forceReplacement = `
-	vm/vmid vm/template vm/linked_clone vm/restore_from vm/disks["scsi1"].import_from
+	vm/vmid vm/template vm/linked_clone vm/restore_from vm/restore_trigger vm/disks["scsi1"].import_from
 
-	container/vmid container/template container/clone_from container/linked_clone container/restore_from container/unprivileged
+	container/vmid container/template container/clone_from container/linked_clone container/restore_from container/restore_trigger container/unprivileged
 
 	template/vmid template/storage
 	template/disks["scsi1"].format template/disks["scsi1"].import_from template/disks["scsi1"].size_gib template/disks["scsi1"].storage

@@ -108,6 +108,8 @@ var vmSamples = map[string]sample{
 	"vm.template": of(9000, 9002).after(all(post("/nodes/pve1/qemu/9000/clone", "newid=9002", "full=1"), post("/nodes/pve1/qemu/9002/template"))),
 	"vm.restore_from": of("local:backup/vzdump-qemu-110-2026_01_01-00_00_00.vma", "local:backup/vzdump-qemu-110-2026_01_02-00_00_00.vma").
 		after(backups(post("/nodes/pve1/qemu", "vmid=110", "scsi0=local-lvm:1"))),
+	"vm.restore_trigger": of("one", "two").and(o{"restore_from": "local:backup/vzdump-qemu-110-2026_01_01-00_00_00.vma"}).
+		after(backups(post("/nodes/pve1/qemu", "vmid=110", "scsi0=local-lvm:1"))),
 	"vm.linked_clone":                   needs(o{"storage": nil}),
 	"vm.reinstall.erase":                of("scsi1", "scsi2").and(o{"/disks": o{"scsi1": o{"size_gib": 1}, "scsi2": o{"size_gib": 1}}}),
 	"vm.reinstall.keep":                 of("scsi1", "scsi2").and(o{"/disks": o{"scsi1": o{"size_gib": 1}, "scsi2": o{"size_gib": 1}}}),
@@ -201,6 +203,8 @@ var containerSamples = map[string]sample{
 	"clone_from":             of(110, 111).and(o{"template": nil}).after(containerSource),
 	"container.linked_clone": needs(o{"template": nil, "clone_from": 110, "root_volume": nil}).after(containerSource),
 	"container.restore_from": of("local:backup/vzdump-lxc-110-2026_01_01-00_00_00.tar", "local:backup/vzdump-lxc-110-2026_01_02-00_00_00.tar").
+		after(backups(post("/nodes/pve1/lxc", "vmid=110", "ostemplate="+osTemplate, "rootfs=local-zfs:1", "unprivileged=1"))),
+	"container.restore_trigger": of("one", "two").and(o{"restore_from": "local:backup/vzdump-lxc-110-2026_01_01-00_00_00.tar"}).
 		after(backups(post("/nodes/pve1/lxc", "vmid=110", "ostemplate="+osTemplate, "rootfs=local-zfs:1", "unprivileged=1"))),
 	"container.reinstall.keep": of("mp0", "mp1").and(o{"/mount_points": o{
 		"mp0": o{"path": "/a", "size_gib": 1, "storage": "local-zfs"}, "mp1": o{"path": "/b", "size_gib": 1, "storage": "local-zfs"},

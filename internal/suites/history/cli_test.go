@@ -147,7 +147,7 @@ func (w *world) plan(config configuration, s step) *plan {
 		each := p.prior[address]
 		p.circumstances[address] = circumstances{
 			config[address], w.inForce[address], w.claimsOf[text(each.State, "uid")], s.Replace == address, each.Tainted, w.now.isMidReinstall(each.State), w.history.Source,
-			w.slotsInBackup(text(config[address], "restore_from")),
+			w.slotsInBackup(text(config[address], "restore_from")), w.triggers[text(each.State, "uid")],
 		}
 		each.HandTo(server)
 		block := config.evaluate(address, func(other string) object { return p.changes[other].After })

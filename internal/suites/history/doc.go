@@ -10,7 +10,7 @@
 // them with the configuration and with the lab's truth:
 //
 //   - No sequence of edits, failed tasks and kills loses the contents of a volume. The exceptions are a destroy, a removed
-//     resource, -replace, a taint, and what a written option asks for: replace, reinstall, restore_from or on_removal.
+//     resource, -replace, a taint, and what a written option asks for: replace, reinstall, restore_trigger or on_removal.
 //     Even then, the plan has to say so.
 //   - No guest stops, starts or moves, and no device changes, unless the plan said so. A stop and a
 //     replacement also need a reason in the configuration.

@@ -181,8 +181,10 @@ func (w *world) followAdvice(p *plan) (followed bool) {
 			}
 			w.config = w.config.edited([]edit{{Of: address, Path: "disks.scsi3", Value: `{"size_gib":` + m[1] + `}`}})
 			if backup := w.config[address]["restore_from"]; backup != nil && backup != w.state.values(address)["restore_from"] {
-				w.postponed = append(w.postponed, set(address, "restore_from", backup)) // It would replace the VM.
-				w.config = w.config.edited([]edit{set(address, "restore_from", w.state.values(address)["restore_from"])})
+				for _, name := range []string{"restore_from", "restore_trigger"} { // They would replace the VM.
+					w.postponed = append(w.postponed, set(address, name, w.config[address][name]))
+					w.config = w.config.edited([]edit{set(address, name, w.state.values(address)[name])})
+				}
 			}
 		}
 		if strings.Contains(errors, "reassign the disk to a new, stopped VM") && w.config[address] == nil {

@@ -373,8 +373,14 @@ func restoreFrom(e *editor) []edit {
 		return slices.Concat(e.set("restore_from", nil), e.set("restore_trigger", nil))
 	}
 	if g := e.now.guestOf(e.state.values(e.address)); g != nil && e.now.lastBackup(g) != "" {
-		// The same backup brings its trigger back, which then asks for nothing.
-		return slices.Concat(e.set("restore_from", e.now.lastBackup(g)), e.set("restore_trigger", e.now.lastBackup(g)))
+		backup := e.now.lastBackup(g)
+		switch {
+		case e.chance(0.1): // Nothing asks for the restore.
+			return e.set("restore_from", backup)
+		case e.chance(0.3): // This trigger may return.
+			return slices.Concat(e.set("restore_from", backup), e.set("restore_trigger", backup))
+		}
+		return slices.Concat(e.set("restore_from", backup), e.set("restore_trigger", strconv.Itoa(e.IntN(1000))))
 	}
 	return notes(e)
 }

@@ -17,6 +17,7 @@ var guards = map[string]*regexp.Regexp{
 	"guard: a guest has no marker":                  regexp.MustCompile(`it has no marker`),
 	"guard: an edit would replace a guest":          regexp.MustCompile(`without replacing it`),
 	"guard: a guest keeps its source":               regexp.MustCompile(`A new source does not change an existing guest`),
+	"guard: a backup has no trigger":                regexp.MustCompile(`without a new restore_trigger`),
 	"guard: a guest is protected":                   regexp.MustCompile(`is protected`),
 	"guard: a guest has unknown disks":              regexp.MustCompile(`it has disks that are not configured`),
 	"guard: a volume has another owner":             regexp.MustCompile(`the volume belongs to another guest`),

@@ -32,11 +32,10 @@ func (s said) asksForReinstall() bool {
 	return s.isMidReinstall || s.block["reinstall"] != nil && isTriggered
 }
 
-// asksForRestore reports whether the configuration has got restore_from, or has another backup and follows its source.
+// asksForRestore reports whether the configuration has a backup, and a trigger that the guest has never had.
 func (s said) asksForRestore() bool {
-	isAdded := slices.ContainsFunc(s.inForce, func(block object) bool { return block["restore_from"] == nil })
-	follows := s.followsSource() && (s.isEdited("restore_from") || s.changes("restore_from"))
-	return s.block["restore_from"] != nil && (isAdded || follows)
+	trigger := text(s.block, "restore_trigger")
+	return s.block["restore_from"] != nil && trigger != "" && !slices.Contains(s.triggers, trigger)
 }
 
 // followsSource reports whether a written option lets a new source replace the guest.
@@ -58,7 +57,7 @@ func (s said) knows(slot string) bool {
 	if isClaimed, isDecided := s.claims[slot]; isDecided {
 		return isClaimed
 	}
-	isRestored := s.had("restore_from", nil) || get(s.Before, "restore_from") != nil // A backup stays the source once the attribute is removed.
+	isRestored := s.had("restore_from", nil) || get(s.Before, "restored_from") != nil // A backup stays the source once the attribute is removed.
 	isFromSource := slot == "scsi0" || slot == "rootfs" || s.source.has(slot) || isRestored && diskSlot.MatchString(slot)
 	return isFromSource || s.had(s.attributeOf(slot), nil)
 }
@@ -191,6 +190,9 @@ func (r *run) noteBlocks() {
 		isOverlooked := r.step.NoRefresh && g != nil && g.kind == "lxc" && strings.Contains(g.config["description"], " creating")
 		if !r.plan.failed[address] && get(r.state.values(address), "provisioned") != false && !isOverlooked {
 			r.inForce[address] = nil
+			if state := r.state.values(address); text(block, "restore_trigger") != "" && state["restore_trigger"] == block["restore_trigger"] {
+				r.triggers[text(state, "uid")] = append(r.triggers[text(state, "uid")], text(block, "restore_trigger"))
+			}
 		}
 		r.inForce[address] = append(r.inForce[address], block)
 	}
@@ -205,7 +207,7 @@ func (r *run) checkReplacement(s said) {
 	}
 	// A guest that has kept its source gets the configured one once replace is set.
 	isDifferent := func(name string) bool { return s.isEdited(name) || s.block[name] != nil && s.changes(name) }
-	if !slices.ContainsFunc([]string{"template", "clone_from", "linked_clone", "restore_from", "vmid"}, isDifferent) {
+	if !slices.ContainsFunc([]string{"template", "clone_from", "linked_clone", "restore_from", "vmid"}, isDifferent) && !s.asksForRestore() {
 		r.failGravely("a "+typeOf(s.address)+" is replaced without a reason in its configuration", "%s, for %v", s.address, s.Forcing)
 	}
 }

@@ -110,13 +110,13 @@ func (r *run) noteAdditions(s said, before, after *guest) {
 func (r *run) isRecovered(s said, g *guest) bool {
 	state := r.state.values(s.address)
 	wasRestoredInPlace := state["reinstallation"] != nil
-	return (state["earlier_uids"] != nil || wasRestoredInPlace) && strings.Contains(text(state, "restore_from"), fmt.Sprintf("-%d-", g.vmid))
+	return (state["earlier_uids"] != nil || wasRestoredInPlace) && strings.Contains(text(state, "restored_from"), fmt.Sprintf("-%d-", g.vmid))
 }
 
 // backupOf reads the backup that a guest was restored from. It has no values if that is gone.
 func (r *run) backupOf(s said, g *guest) *guest {
 	backup := &guest{kind: g.kind, config: map[string]string{}}
-	lines, _ := r.lab.Do(http.MethodGet, "/nodes/"+g.node+"/vzdump/extractconfig", params{"volume": text(r.state.values(s.address), "restore_from")})
+	lines, _ := r.lab.Do(http.MethodGet, "/nodes/"+g.node+"/vzdump/extractconfig", params{"volume": text(r.state.values(s.address), "restored_from")})
 	for line := range strings.Lines(fmt.Sprint(lines)) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		backup.config[key] = value
@@ -129,7 +129,7 @@ func (r *run) sourceOf(s said, g *guest) *guest {
 	source := &guest{kind: g.kind, config: map[string]string{}}
 	state := r.state.values(s.address)
 	vmid, isClone := state[map[string]string{"qemu": "template", "lxc": "clone_from"}[g.kind]].(float64)
-	if text(state, "restore_from") != "" && (s.block["restore_from"] != nil || !isClone) && !r.isRecovered(s, g) {
+	if text(state, "restored_from") != "" && (s.block["restore_from"] != nil || !isClone) && !r.isRecovered(s, g) {
 		return r.backupOf(s, g)
 	}
 	for _, each := range r.readList("/cluster/resources", params{"type": "vm"}) { // The truth omits the lab's own templates.

@@ -67,6 +67,6 @@ func TestDestroyDeletesTheSeedOfAKilledUpdate(t *testing.T) {
 			Troubles: []trouble{{Is: "killed before a call", After: 1}},
 			Want:     killed,
 		},
-		{Edits: []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20001-2000_01_01-00_02_14.vma"`}}, Replace: "proxmox_vm.a", Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20001-2000_01_01-00_02_14.vma"`}, set("proxmox_vm.a", "restore_trigger", "1")}, Replace: "proxmox_vm.a", Want: succeeded},
 	}})
 }

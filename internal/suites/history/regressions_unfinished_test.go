@@ -123,7 +123,7 @@ func TestRecoveryOfAVMWhoseVolumeWasRestoredIntoIt(t *testing.T) {
 		},
 		{Between: []act{{Do: "back up", On: "proxmox_vm.a"}}, Want: succeeded},
 		{
-			Edits:   []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20002-2000_01_01-00_03_10.vma"`}},
+			Edits:   []edit{{Of: "proxmox_vm.a", Path: "restore_from", Value: `"shared-nfs:backup/vzdump-qemu-20002-2000_01_01-00_03_10.vma"`}, set("proxmox_vm.a", "restore_trigger", "1")},
 			Between: []act{{Do: "restore", On: "proxmox_vm.a"}},
 			Want:    failed + "Cannot update VM: it has changed since the plan",
 		},

@@ -96,6 +96,10 @@ var remedies = []struct {
 	{regexp.MustCompile(`without replacing it|from the backup of another guest|its linked clones stay|together with its source|To create an empty guest, set`), func(r refusal) {
 		r.edit("replace", "auto")
 	}},
+	{regexp.MustCompile(`(?s)which alone restores nothing.*give restore_trigger a value`), func(r refusal) {
+		r.edit("restore_trigger", text(r.block, "restore_trigger")+"+")
+	}},
+	{regexp.MustCompile(`To keep the guest as it is, remove restore_trigger`), func(r refusal) { r.edit("restore_trigger", nil) }},
 	{regexp.MustCompile(`[Rr]emove linked_clone`), func(r refusal) { r.edit("linked_clone", nil) }},
 	{regexp.MustCompile(`is taken.* Choose another vmid`), func(r refusal) { r.edit("vmid", nil) }},
 	{regexp.MustCompile(`or back up the guest instead`), func(r refusal) { r.edit("", nil) }},

@@ -34,6 +34,8 @@ type circumstances struct {
 	source source
 	// inBackup lists the slots for which the configured backup has data.
 	inBackup []string
+	// triggers are the values of restore_trigger with which an apply has finished the guest.
+	triggers []string
 }
 
 func (p *plan) said(address string) said {

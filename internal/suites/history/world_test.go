@@ -88,7 +88,9 @@ type memory struct {
 	given map[int]approval
 	// inForce has the [circumstances.inForce] of each resource, and consent the disks that its blocks give up.
 	inForce map[string][]object
-	consent map[int]bool
+	// triggers has the [circumstances.triggers] of each guest, by its uid.
+	triggers map[string][]string
+	consent  map[int]bool
 	// displaced has, for each disk that an apply has swapped in, the disk that it has left unused.
 	displaced map[int]displacedDisk
 	// wayBack has, by uid, the old system disk of each VM whose new one has not been ready.
@@ -192,7 +194,7 @@ func newWorld(t *testing.T, h history, directory string, counted counts) *world 
 		directory: directory, counts: counted, config: configuration{}, state: state{},
 		unmanaged: map[int]map[string]string{namesake: nil}, forgotten: map[string]bool{}, given: map[int]approval{},
 		accounted: map[place]bool{}, excusable: map[place]excuse{}, restored: map[place]bool{},
-		inForce: map[string][]object{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
+		inForce: map[string][]object{}, triggers: map[string][]string{}, consent: map[int]bool{}, displaced: map[int]displacedDisk{}, wayBack: map[string]int{},
 		additions: map[string][]string{}, abandoned: map[string]bool{},
 		outlived: map[string][]pvelab.Volume{}, circled: map[int]bool{}, failedDestroys: map[string]bool{},
 		freed: map[int]pvelab.Volume{}, origins: map[string]*origin{}, claimsOf: map[string]map[string]bool{},
@@ -305,14 +307,14 @@ func (w *world) take(s step) (_ *plan, ended outcome) {
 	return p, ended
 }
 
-// withBackups returns the edits with a volume id in place of each [lastBackup].
+// withBackups returns the edits with a volume id in place of each [lastBackup], and a trigger that asks for its restore.
 func (w *world) withBackups(edits []edit) (all []edit) {
 	for _, e := range edits {
 		switch g := w.now.guestOf(w.state.values(e.Of)); {
 		case e.Value != lastBackup:
 			all = append(all, e)
 		case g != nil && w.now.lastBackup(g) != "":
-			all = append(all, set(e.Of, e.Path, w.now.lastBackup(g)))
+			all = append(all, set(e.Of, e.Path, w.now.lastBackup(g)), set(e.Of, "restore_trigger", w.now.lastBackup(g)))
 		default:
 			w.miss("%s has no backup", e.Of)
 		}

@@ -76,6 +76,15 @@ func TestAccDeletedLinesOfReleases(t *testing.T) {
 		}
 		s := &stage{example: new(load[example](t, release, deletedLinesFile))}
 		s.Target, s.workspace = s.example.open(t)
+		if !strings.Contains(string(s.example.State), "no longer configured") { // The release has not recorded that restore_from is gone.
+			calls := len(s.Proxy.Calls())
+			acctest.OutputContains(t, s.apply(t), "restore_from", "0 added", "0 destroyed")
+			for _, call := range s.Proxy.Calls()[calls:] {
+				if call.Method != http.MethodGet {
+					t.Errorf("recording that has sent %s", call)
+				}
+			}
+		}
 		acctest.EmptyPlan(t, s.workspace)
 
 		for _, gone := range []string{"qemu/9012", "qemu/9013", "qemu/9014", "storage/local/content/" + onlyVolume(t, s, "local:backup/vzdump-qemu-502-").ID} {

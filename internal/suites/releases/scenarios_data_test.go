@@ -23,6 +23,12 @@ func configOf(t *testing.T, s *stage) map[string]string {
 func killRestart(t *testing.T, s *stage) {
 	s.apply(t)
 	s.set(t, "cores", "4")
+	killWhileWaiting(t, s)
+	acctest.OutputContains(t, configOf(t, s)["description"], "cores=2")
+}
+
+// killWhileWaiting kills an apply while it waits for the agent of the VM that it has restarted.
+func killWhileWaiting(t *testing.T, s *stage) {
 	acctest.MustRun(t, s.workspace, "plan", "-out=saved")
 	faults, earlier := s.Lab.Faults(), len(s.Lab.PowerChanges())
 	faults.MuteAgent(oldVM, true)
@@ -34,7 +40,6 @@ func killRestart(t *testing.T, s *stage) {
 	acctest.Eventually(t, "the provider waits for the agent", func() bool { return faults.Hits(poll) > 0 })
 	acctest.Must(t, process.Kill())
 	_, _ = process.Wait() // It was killed.
-	acctest.OutputContains(t, configOf(t, s)["description"], "cores=2")
 }
 
 // endRestart returns the second half that applies a number of cores.

@@ -49,12 +49,16 @@ var scenarios = map[string]scenario{
 
 	"bare resources": {file: "bare.tf", holds: "mount_points.mp0.path=", onlyIn: "de96b4b3", begin: create, finish: editBareResources},
 
-	"finished restart":     {file: "restart.tf", holds: "cpu.cores=2", onlyIn: "bf7e8249", begin: killRestart, finish: endRestart("4")},
-	"reverted restart":     {file: "restart.tf", holds: "cpu.cores=2", onlyIn: "bf7e8249", begin: killRestart, finish: endRestart("2")},
-	"detached disk":        {file: "restart.tf", holds: "detached=", onlyIn: "bf7e8249", begin: detachDisk, finish: takeDiskBack},
-	"restore in place":     {file: "restart.tf", holds: `restore_from="local:backup/`, onlyIn: "bf7e8249", begin: restoreInPlace, finish: keepRestoredDisks},
-	"removed restore_from": {file: "restart.tf", holds: "no longer configured", onlyIn: "bf7e8249", begin: removeRestoreFrom, finish: keepRestoredDisks},
-	"moved volume":         {file: "volume.tf", holds: `volume_id="local-zfs:`, onlyIn: "bf7e8249", begin: moveVolume, finish: moveVolumeBack},
+	"finished restart":                {file: "restart.tf", holds: "cpu.cores=2", onlyIn: "bf7e8249", begin: killRestart, finish: endRestart("4")},
+	"reverted restart":                {file: "restart.tf", holds: "cpu.cores=2", onlyIn: "bf7e8249", begin: killRestart, finish: endRestart("2")},
+	"detached disk":                   {file: "restart.tf", holds: "detached=", onlyIn: "bf7e8249", begin: detachDisk, finish: takeDiskBack},
+	"restore in place":                {file: "restart.tf", holds: `restore_from="local:backup/`, onlyIn: "bf7e8249", begin: restoreInPlace, finish: keepRestoredDisks},
+	"removed restore_from":            {file: "restart.tf", holds: "no longer configured", onlyIn: "bf7e8249", begin: removeRestoreFrom, finish: askForRestoreAgain},
+	"finished restore of a VM":        {file: "restore-vm.tf", holds: "vmid=20000", onlyIn: "bf7e8249", begin: killVMRestore, finish: finishRestore},
+	"undone restore of a VM":          {file: "restore-vm.tf", holds: "vmid=20000", onlyIn: "bf7e8249", begin: killVMRestore, finish: undoRestore},
+	"finished restore of a container": {file: "restore-container.tf", holds: "vmid=20000", onlyIn: "bf7e8249", begin: failContainerRestore, finish: finishRestore},
+	"undone restore of a container":   {file: "restore-container.tf", holds: "vmid=20000", onlyIn: "bf7e8249", begin: failContainerRestore, finish: undoRestore},
+	"moved volume":                    {file: "volume.tf", holds: `volume_id="local-zfs:`, onlyIn: "bf7e8249", begin: moveVolume, finish: moveVolumeBack},
 
 	"node network": {file: "node-network.tf", holds: "interfaces.vmbr5.30.vlan.id=30", begin: createNetwork, finish: editNetwork},
 	"CephFS":       {file: "ceph-fs.tf", holds: "metadata_pool_id=", begin: create, finish: destroyCephFS},

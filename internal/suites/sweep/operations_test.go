@@ -168,7 +168,7 @@ var (
 func (k *kind) disk(slot string) string { return k.disks + "." + slot }
 
 // restores returns the edits that ask for a restore in place.
-func (k *kind) restores() edits { return edits{"restore_from": k.backup} }
+func (k *kind) restores() edits { return edits{"restore_from": k.backup, "restore_trigger": "1"} }
 
 func (k *kind) volume(slot string) o {
 	if k == container {
