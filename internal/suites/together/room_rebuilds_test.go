@@ -104,7 +104,7 @@ func backedUp(t *testing.T, lab *protocol.Lab, kind, storage string) (*protocol.
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/vzdump", byhand.Params{"vmid": 20050, "storage": "pbs"}))
 	volumes := lab.Volumes()
 	backup := volumes[slices.IndexFunc(volumes, func(v pvelab.Volume) bool { return strings.HasPrefix(v.ID, "pbs:") })].ID
-	return guest, protocol.Step{Config: objecttest.With(step.Config, o{"restore_from": backup})}
+	return guest, protocol.Step{Config: objecttest.With(step.Config, o{"restore_from": backup, "restore_trigger": "1"})}
 }
 
 // wantFailureWithoutLoss expects an apply to fail with a text, and to leave the volumes as they are.
