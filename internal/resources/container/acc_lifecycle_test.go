@@ -112,7 +112,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 				}},
 				Check: wants(t, target, map[string]acctest.Want{
 					"cores": acctest.Equal("2"), "cpulimit": acctest.Equal("1.5"), "cpuunits": acctest.Equal("200"), "memory": acctest.Equal("1024"),
-					"swap": acctest.Equal("512"), "tags": acctest.Equal("db"), "description": acctest.HasPrefix("changed\n\nterraform-proxmox-update="),
+					"swap": acctest.Equal("512"), "tags": acctest.Equal("db"), "description": acctest.Contains("changed\n\nterraform-proxmox-update=", "\nterraform-proxmox-uid="),
 					"rootfs": acctest.Contains("size=9G"), "mp0": acctest.Contains("size=12G"), "mp2": acctest.Contains("mp=/new,backup=1,size=1G"),
 					"net0": acctest.Contains("ip=dhcp"), "net1": acctest.Contains("link_down=1,mtu=1400,rate=3.5,tag=7"),
 					"nameserver": acctest.Absent, "timezone": acctest.Absent, "mp1": acctest.Absent,
