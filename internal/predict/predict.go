@@ -131,12 +131,25 @@ func (p *prepared) scenarios() []scenario {
 	vary(p.MayReboot, func(c *scenario) *bool { return &c.mayReboot })
 	vary(p.StopsLast, func(c *scenario) *bool { return &c.stopsLast })
 	vary(min(g.Up.orCertain(), g.hotplugs("disk")), func(c *scenario) *bool { return &c.hotplugsDisks })
-	vary(No.Unless(g.Up != Yes && len(g.Pending) > 0), func(c *scenario) *bool { return &c.settles })
+	vary(p.settles(), func(c *scenario) *bool { return &c.settles })
 	vary(p.Recreate.Happens, func(c *scenario) *bool { return &c.recreates })
 	vary(p.Swap.Restores, func(c *scenario) *bool { return &c.restores })
 	vary(p.Swap.CopiesEFIDisk, func(c *scenario) *bool { return &c.copiesEFIDisk })
 	vary(p.Swap.KeepsOld, func(c *scenario) *bool { return &c.keepsOld })
 	return all
+}
+
+// settles tells whether a guest that stays stopped gets its pending changes. Any write of its configuration has that
+// effect, and some other steps make one.
+func (p *prepared) settles() Fact {
+	if p.guest.Up == Yes || len(p.guest.Pending) == 0 {
+		return No
+	}
+	settles := Yes.Unless(!p.WritesNotes)
+	for key, value := range p.writes {
+		settles = max(settles, p.guest.Wanted.Get(key).differs(value))
+	}
+	return settles
 }
 
 // orCertain returns Yes for a statement that may hold.

@@ -37,6 +37,8 @@ type Steps struct {
 	MayAttachDetached bool
 	// Volumes is what becomes of the volumes that are in their slots after Write.
 	Volumes map[string]Volume
+	// WritesNotes is set if the apply is certain to write the guest's notes, whatever Write does.
+	WritesNotes bool
 	// SetsUp tells whether a container boots for its setup script, and is shut down after it.
 	SetsUp Fact
 	// Starts tells whether a guest that is down by then is started.
