@@ -46,6 +46,29 @@ func (f *Refresh) refreshLeftovers(ctx context.Context, state settings.Document,
 	state.Values[settings.AppliedName] = b.Value()
 }
 
+// warnOfMovedSources names the source of each volume that has moved since the prior state, if it still exists. PVE only
+// logs that a move could not delete its source, and a killed update has not read that log.
+func (f *Refresh) warnOfMovedSources(ctx context.Context) {
+	config := f.Inspection.Config
+	if config.Node != f.State.Node() || config.Lock() != "" {
+		return
+	}
+	check := LeftoverCheck{Client: f.Client, Kind: f.kind, State: f.State, Config: config, Diags: f.Diags}
+	for slot, device := range DevicesIn(f.State) {
+		source, moved := codec.Disk{Volume: codec.VolumeIn(device)}, codec.Disk{Volume: codec.VolumeIn(config.Get(slot))}
+		isElsewhere := moved.Storage() != source.Storage() || moved.VolumeFormat() != source.VolumeFormat()
+		if !isElsewhere || !f.kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) || !f.kind.IsOwnVolume(config.VMID, slot, device) {
+			continue
+		}
+		if codec.RequestsVolume(device) || config.RefersTo(source.Volume) || slices.Contains(LeftoversOf(f.State), source.Volume) {
+			continue
+		}
+		if listed, err := check.lookUp(ctx, config.Node, source.Volume); err == nil && !listed.IsMissing {
+			check.warnOfUnproven(ctx, source.Volume, "")
+		}
+	}
+}
+
 // HasLeftovers reports whether a guest that no longer exists must stay in the state, because its destroy has left
 // volumes that the next apply deletes. It then adds a warning. Otherwise it warns of any volumes that still have the
 // guest's VMID in their names.

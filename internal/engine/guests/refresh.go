@@ -192,6 +192,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 	f.findPool(ctx, state)
 	recorded := settings.BookkeepingIn(state)
 	f.refreshLeftovers(ctx, state, &recorded)
+	f.warnOfMovedSources(ctx)
 	f.warnOfUndeleted(ctx)
 	f.forgetUsedCopies(state, recorded)
 	f.refreshDetached(ctx)
