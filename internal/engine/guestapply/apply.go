@@ -51,8 +51,8 @@ func New(s *Shared) *Apply {
 	a.Permission = &Permission{Shared: s}
 	a.Inheritance = &Inheritance{Shared: s}
 	a.Power = &Power{Shared: s, Permission: a.Permission}
-	a.Notes = &Notes{Shared: s, Power: a.Power}
 	a.NextBoot = &NextBoot{Shared: s, Power: a.Power}
+	a.Notes = &Notes{Shared: s, Power: a.Power, NextBoot: a.NextBoot}
 	a.Location = &Location{Shared: s, Permission: a.Permission, Power: a.Power}
 	a.Services = &Services{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power}
 	a.Config = &Config{Shared: s, Permission: a.Permission, Notes: a.Notes, NextBoot: a.NextBoot}

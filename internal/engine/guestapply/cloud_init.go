@@ -26,6 +26,19 @@ func (n *NextBoot) load(ctx context.Context, private tfbase.PrivateReader) {
 	n.cloudInit = guests.PrivateCloudInit.Get(ctx, private, n.Diags)
 }
 
+// takeOver adds the changes in the record of an earlier update that the private state lacks, and returns them. It has
+// them already unless the plan had no refresh.
+func (n *NextBoot) takeOver(ctx context.Context, config *guestconfig.Config) map[string]string {
+	found := config.Update()
+	if n.Power.Status() == guests.PowerStopped || !guests.LacksUnread(ctx, n.Private, found, n.Diags) {
+		return nil
+	}
+	if status, isRead := n.readStatus(ctx); !isRead || !n.cloudInit.TakeOver(n.Kind, config, status, n.Client.Clock.Now()) {
+		return nil
+	}
+	return found.Unread
+}
+
 // forget drops all changes, because the guest has been down.
 func (n *NextBoot) forget() { n.cloudInit = guests.PendingCloudInit{} }
 
@@ -84,11 +97,16 @@ func (n *NextBoot) observeRunningGuest(ctx context.Context, hasChanges bool) boo
 	if !mayRun || !hasPendingChanges {
 		return false
 	}
-	status, err := n.Client.Status(ctx, n.Kind.Kind, n.Guest.Node, n.Guest.VMID)
-	if err != nil {
-		explain.AddWarning(n.Diags, "read the "+n.Kind.String()+"'s status, so reboot_required may miss its next reboot", err)
+	status, isRead := n.readStatus(ctx)
+	if !isRead {
 		return !wasDown
 	}
 	n.cloudInit.Observe(n.Guest.Node, status)
 	return status.Running()
+}
+
+func (n *NextBoot) readStatus(ctx context.Context) (_ proxmox.GuestStatus, isRead bool) {
+	status, err := n.Client.Status(ctx, n.Kind.Kind, n.Guest.Node, n.Guest.VMID)
+	explain.AddWarning(n.Diags, "read the "+n.Kind.String()+"'s status, so reboot_required may miss its next reboot", err)
+	return status, err == nil
 }

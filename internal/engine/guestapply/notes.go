@@ -21,25 +21,26 @@ import (
 // from the plan and the journal, and goes into the same request as each change of the guest's configuration.
 type Notes struct {
 	*Shared
-	Power *Power
+	Power    *Power
+	NextBoot *NextBoot
 
 	// prior is the prior state's record of earlier updates.
 	prior settings.Bookkeeping
-	// serial is the number of the last record that the apply has sent with its own changes, or 0.
-	serial int
+	// sent are the changes of the last record that the apply has sent, or nil.
+	sent *records.Changes
 	// isRollingBack is set once the writes put the earlier values back.
 	isRollingBack bool
 	// undone is the value for [records.Changes.Undone].
 	undone map[string]string
-	// withdrawn are the paths whose removal the rollback withdraws.
-	withdrawn settings.Applied
 	// services are the paths of the HA resource and the replication jobs that the update creates.
 	services settings.Applied
 	// seedStorage is the value for [records.Update.SeedStorage].
 	seedStorage string
 	// bootedSeed has the device with the seed that the VM has booted with, by slot, if an earlier update has replaced it.
 	bootedSeed map[string]string
-	// unreadSince is when the apply has first written a change that waits for a boot, or 0.
+	// foundUnread are the changes of a killed update that wait for a boot, if no refresh has taken them over.
+	foundUnread map[string]string
+	// unreadSince is when the apply has first recorded a change that waits for a boot, or 0.
 	unreadSince int64
 	// isDenied is set once PVE has denied the token a write of the notes.
 	isDenied bool
@@ -76,7 +77,7 @@ func (n *Notes) isOrdinaryUpdate() bool {
 func (n *Notes) recordRollback(undone map[string]string) { n.isRollingBack, n.undone = true, undone }
 
 // addTo returns an update of the guest's configuration that also brings the record up to date, if that changes.
-func (n *Notes) addTo(config *guestconfig.Config, update proxmox.ConfigUpdate) proxmox.ConfigUpdate {
+func (n *Notes) addTo(ctx context.Context, config *guestconfig.Config, update proxmox.ConfigUpdate) proxmox.ConfigUpdate {
 	description, writesNotes := update.Set[notesKey]
 	if !writesNotes {
 		description = config.Description()
@@ -86,9 +87,13 @@ func (n *Notes) addTo(config *guestconfig.Config, update proxmox.ConfigUpdate) p
 	if !n.isOrdinaryUpdate() || n.isDenied || !isMarked || hasOtherProgress || len(update.Set)+len(update.Delete) == 0 {
 		return update
 	}
+	if n.sent == nil {
+		n.foundUnread = n.NextBoot.takeOver(ctx, config)
+	}
 	record, next := records.UpdateIn(description, config.VMID), proxmox.Write{Op: proxmox.OpConfigure, Update: update, Before: config}
 	writes := append(n.writes(), next)
 	record.Changes, record.SeedStorage = n.changes(writes), n.seedStorage
+	n.sent = &record.Changes
 	if record.Unread = n.unread(writes); len(record.Unread) > 0 {
 		n.unreadSince = cmp.Or(n.unreadSince, n.Client.Clock.Now().Unix())
 	}
@@ -140,7 +145,25 @@ func (n *Notes) savePrivate(ctx context.Context) {
 }
 
 // takenOver returns the serial number of the last record whose changes the new state has.
-func (n *Notes) takenOver() int { return max(n.serial, n.prior.Update) }
+func (n *Notes) takenOver() int {
+	if n.sent == nil || n.stateLacks(n.found(n.lastRead())) {
+		return n.prior.Update
+	}
+	return n.sent.Serial
+}
+
+// stateLacks reports whether the state has yet to take over the changes of a record, because the plan had no refresh.
+func (n *Notes) stateLacks(found records.Update) bool {
+	return found.Serial > n.prior.Update && !found.IsEmpty()
+}
+
+// withdrawn returns the paths whose removal the apply's rollback has withdrawn.
+func (n *Notes) withdrawn() settings.Applied {
+	if n.sent == nil || !n.isRollingBack {
+		return nil
+	}
+	return settings.ExpandPaths(n.sent.Withdrawn)
+}
 
 // saveTo records in the new state which record it has taken over, and whether that is open.
 func (n *Notes) saveTo(state settings.Document, isOpen bool) {

@@ -45,48 +45,42 @@ func changesByKey(writes proxmox.Writes) map[string]keyChange {
 
 // changes returns the record's changes after some writes, with those of earlier updates that are still needed.
 func (n *Notes) changes(writes proxmox.Writes) records.Changes {
-	found, own := writes[0].Before.Update(), n.ownChanges(writes)
-	carried := map[string]settings.Applied{}
-	for key, text := range found.Removed {
-		paths := settings.ExpandPaths(text)
-		maps.DeleteFunc(paths, func(at string, _ bool) bool { return n.Decided.Applied[at] })
-		if mayBeWithdrawn := found.IsOpen() || slices.Contains(writes[0].Before.PendingKeys(), key); mayBeWithdrawn && len(paths) > 0 {
-			carried[key] = paths
-		}
-	}
+	found, own, carried := writes[0].Before.Update(), n.ownChanges(writes), n.withdrawable(writes[0].Before)
 	if n.isRollingBack {
-		n.withdrawn = settings.Applied{}
-		for _, paths := range carried {
-			maps.Copy(n.withdrawn, paths)
-		}
-		own.Withdrawn, carried = n.withdrawn.Abbreviated(), nil
+		own.Withdrawn, carried = joinPaths(slices.Collect(maps.Values(carried))...), nil
 	}
 	if own.Serial = max(found.Serial, n.prior.Update); !own.IsEmpty() {
 		own.Serial++
 	}
 	for key, paths := range carried {
-		maps.Copy(paths, settings.ExpandPaths(own.Removed[key]))
-		own.Removed[key] = paths.Abbreviated()
+		own.Removed[key] = joinPaths(paths, own.Removed[key])
 	}
-	if found.Serial <= n.prior.Update || found.IsEmpty() {
-		n.serial = own.Serial
-		return own
+	if n.stateLacks(found) {
+		return own.Following(found.Changes, joinPaths)
 	}
-	// The plan had no refresh, so the state has yet to take over the found record.
-	own.Added, own.Withdrawn = settings.ExpandPaths(own.Added, found.Added).Abbreviated(), settings.ExpandPaths(own.Withdrawn, found.Withdrawn).Abbreviated()
-	maps.Copy(own.Replaced, found.Replaced)
-	for key, names := range found.Names {
-		own.Names[key] = strings.TrimSuffix(names+","+own.Names[key], ",")
-	}
-	maps.Copy(found.Detached, own.Detached)
-	maps.Copy(found.Undone, own.Undone)
-	own.Detached, own.Undone = found.Detached, found.Undone
 	return own
 }
 
+// withdrawable returns the removals of earlier updates that a rollback may still withdraw, like [records.Changes.Removed].
+func (n *Notes) withdrawable(config *guestconfig.Config) map[string]string {
+	found, byKey := config.Update(), map[string]string{}
+	for key, text := range found.Removed {
+		paths := settings.ExpandPaths(text)
+		maps.DeleteFunc(paths, func(at string, _ bool) bool { return n.Decided.Applied[at] })
+		if mayBeWithdrawn := found.IsOpen() || slices.Contains(config.PendingKeys(), key); mayBeWithdrawn && len(paths) > 0 {
+			byKey[key] = paths.Abbreviated()
+		}
+	}
+	return byKey
+}
+
+// joinPaths unites abbreviated sets of attribute paths.
+func joinPaths(texts ...string) string { return settings.ExpandPaths(texts...).Abbreviated() }
+
 // ownChanges returns what the writes of this apply have added, removed and detached.
 func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
-	adds, removes := n.Kind.Table.PathsByKey(n.newPaths(), n.Plan), n.Kind.Table.PathsByKey(n.Decided.Removed, n.State)
+	newPaths := n.newPaths()
+	adds, removes := n.Kind.Table.PathsByKey(newPaths, n.Plan), n.Kind.Table.PathsByKey(n.Decided.Removed, n.State)
 	mayRestart := guests.WasSeenUp(n.State) || !n.State.Provisioned()
 	changes := records.NoChanges()
 	added := settings.Applied(maps.Collect(maps.All(n.services)))
@@ -108,7 +102,7 @@ func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
 				changes.Names[key] = strings.Join(names, ",")
 			}
 		case key == passwordKey:
-			if added.Take(n.newPaths(), guests.PasswordPath.String()); change.before != "" {
+			if added.Take(newPaths, guests.PasswordPath.String()); change.before != "" {
 				changes.Replaced[key] = records.Withheld
 			}
 		case len(adds[key]) > 0:
@@ -158,9 +152,11 @@ func (n *Notes) unread(writes proxmox.Writes) map[string]string {
 		}
 	}
 	if n.Kind.Kind == guestconfig.KindContainer {
-		return predict.Stale{}.After(before, after, n.Decided.StandardBridges)
+		return predict.Stale(n.foundUnread).After(before, after, n.Decided.StandardBridges)
 	}
-	return guests.UnreadInputs(before, after, n.Guest.UID)
+	unread := guests.UnreadInputs(before, after, n.Guest.UID)
+	maps.Copy(unread, n.foundUnread)
+	return unread
 }
 
 // findNewServices finds the HA resource and the replication jobs that the update creates, and the settings that it adds

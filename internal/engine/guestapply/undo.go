@@ -264,7 +264,7 @@ func (u *Undo) saveTo(state settings.Document) {
 // saveRecordTo completes the state of a failed update with what its record has.
 func (u *Undo) saveRecordTo(state settings.Document) {
 	if u.Latest != nil {
-		u.Kind.ManageAgain(state, u.Notes.withdrawn, u.Latest)
+		u.Kind.ManageAgain(state, u.Notes.withdrawn(), u.Latest)
 	}
 	u.Notes.saveTo(state, u.isLeftOpen || (u.Notes.prior.IsOpen && !u.hasEnded))
 }

@@ -49,7 +49,7 @@ func (c *Config) Write(ctx context.Context, build func(*guestconfig.Config) (pro
 		if update, err = build(config); err != nil {
 			return update, err
 		}
-		return c.Notes.addTo(config, update), nil
+		return c.Notes.addTo(ctx, config, update), nil
 	}
 	before, err := configure(ctx, c.Client, c.Guest, own, withRecord)
 	if c.Notes.giveUp(err) {

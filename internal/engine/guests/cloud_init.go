@@ -57,6 +57,7 @@ type CloudInitChanges struct {
 
 // PrivateCloudInit contains the pending cloud-init changes and the disconnected devices. The apply and the
 // refresh both read and write it, and the plan reads it.
+// It outlives the record of the update, because the guest may boot many updates later.
 const PrivateCloudInit tfbase.PrivateKey[PendingCloudInit] = "cloud_init"
 
 // PendingCloudInit records the cloud-init changes that a running VM has not read yet.

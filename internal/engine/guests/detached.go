@@ -18,6 +18,7 @@ import (
 // PrivateDetached has the volumes that have left their slots, by former slot. PVE does not record the slot of an unused
 // volume, so an entry that is put back finds its volume here. An apply records what it detaches, and a refresh what
 // others have detached, without a fingerprint.
+// It outlives the record of the update, because the entry may be put back many updates later.
 const PrivateDetached tfbase.PrivateKey[map[string]Detached] = "detached"
 
 // Detached is a volume that has left its slot.

@@ -101,6 +101,6 @@ func (k *Kind) GuestOf(ctx context.Context, state settings.Document, private tfb
 	}
 }
 
-// PrivateReopened is set while the guest is unprovisioned only because an apply has not ended its restart. A fence can
-// end that without an apply.
+// PrivateReopened is set while the guest is unprovisioned only because an apply has not ended its restart.
+// It outlives the record of the update, which a fence closes without an apply, and then shows the refresh that nothing else is owed.
 const PrivateReopened tfbase.PrivateKey[bool] = "reopened"

@@ -13,10 +13,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
-	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -26,9 +24,8 @@ import (
 
 // TakeOverUpdate adds to the prior state what it lacks of the guest's last update.
 func (f *Refresh) TakeOverUpdate(ctx context.Context) {
-	update := f.Inspection.Config.Update()
-	f.takeOverUnread(ctx, update)
-	changes := update.Changes
+	f.takeOverUnread(ctx)
+	changes := f.Inspection.Config.Update().Changes
 	if changes.IsEmpty() {
 		return
 	}
@@ -38,10 +35,11 @@ func (f *Refresh) TakeOverUpdate(ctx context.Context) {
 	}
 	state := f.State.Clone()
 	if !f.Importing {
-		f.takeOverAdditions(ctx, state, changes)
+		added := settings.ExpandPaths(changes.Added)
+		f.takeOverAdditions(ctx, state, added, changes.Replaced)
 		f.takeOverNames(state, changes.Names)
-		f.takeOverPassword(state, changes)
-		f.takeOverServices(ctx, state, settings.ExpandPaths(changes.Added))
+		f.takeOverPassword(state, added, changes.Replaced)
+		f.takeOverServices(ctx, state, added)
 		f.kind.ManageAgain(state, settings.ExpandPaths(changes.Withdrawn), f.Inspection.Config)
 		f.takeOverDetached(ctx, state, changes)
 		f.forgetDeleted(state, changes.Detached)
@@ -54,17 +52,17 @@ func (f *Refresh) TakeOverUpdate(ctx context.Context) {
 
 // takeOverAdditions makes the state manage the settings and devices that the update has added, and records the values
 // that they return to.
-func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document, changes records.Changes) {
+func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document, added settings.Applied, replaced map[string]string) {
 	table, after := f.kind.Table, EffectiveValues(f.Inspection.Config)
 	before, all := maps.Clone(after), state.Clone()
 	all.Put(f.kind.AllSettings(after))
-	added, inheritance := table.PathsByKey(settings.ExpandPaths(changes.Added), all), PrivateInheritance.Get(ctx, f.Private, f.Diags)
-	if len(added) == 0 {
+	byKey, inheritance := table.PathsByKey(added, all), PrivateInheritance.Get(ctx, f.Private, f.Diags)
+	if len(byKey) == 0 {
 		return
 	}
 	withheld := settings.Applied{}
-	for key, paths := range added {
-		switch before[key] = changes.Replaced[key]; {
+	for key, paths := range byKey {
+		switch before[key] = replaced[key]; {
 		case before[key] != records.Withheld:
 		case inheritance != nil:
 			before[key] = inheritance.Values[key]
@@ -74,7 +72,7 @@ func (f *Refresh) takeOverAdditions(ctx context.Context, state settings.Document
 		}
 	}
 	maps.DeleteFunc(before, func(_, value string) bool { return value == "" })
-	f.kind.manage(state, settings.ExpandPaths(changes.Added), before, after)
+	f.kind.manage(state, added, before, after)
 
 	edit := settings.Edit{Applied: settings.BookkeepingIn(f.State).Applied, State: f.State, Guest: before}
 	edit.Lines = table.Lines(settings.BookkeepingIn(state).Applied, state)
@@ -107,14 +105,14 @@ var PasswordPath = settings.At("cloud_init").AtName("password_wo")
 
 // takeOverPassword makes the state manage a password that the update has added, changed or deleted. It gets a version
 // that no configuration has, so that the next apply writes or deletes it.
-func (f *Refresh) takeOverPassword(state settings.Document, changes records.Changes) {
-	b, added := settings.BookkeepingIn(state), settings.ExpandPaths(changes.Added)
+func (f *Refresh) takeOverPassword(state settings.Document, added settings.Applied, replaced map[string]string) {
+	b := settings.BookkeepingIn(state)
 	switch {
 	case added.Has(PasswordPath) && f.Inspection.Config.Wanted("cipassword") != "":
 		b.Applied.Take(added, PasswordPath.String())
 		state.Values[settings.AppliedName] = b.Value()
 		SetPasswordVersion(state, types.Int64Value(-1))
-	case b.Applied.Has(PasswordPath) && changes.Replaced["cipassword"] != "":
+	case b.Applied.Has(PasswordPath) && replaced["cipassword"] != "":
 		SetPasswordVersion(state, types.Int64Value(-1))
 	}
 }
@@ -150,57 +148,6 @@ func (f *Refresh) takeOverServices(ctx context.Context, state settings.Document,
 	b := settings.BookkeepingIn(state)
 	maps.Copy(b.Applied, guestschema.Services.ChangedPaths(nil, created))
 	state.Values[settings.AppliedName] = b.Value()
-}
-
-// PrivateUnreadSince is the last [records.Update.UnreadSince] whose changes [PrivateCloudInit] has got.
-const PrivateUnreadSince tfbase.PrivateKey[int64] = "unread_since"
-
-// UnreadInputs returns the value for [records.Update.Unread] of a running VM, whose configuration changes. It has the
-// inputs of cloud-init in the form of [PendingCloudInit.Keys], but nothing that is derived from a password.
-func UnreadInputs(before, after map[string]string, uid string) map[string]string {
-	unread, hasDrive := map[string]string{}, false
-	for slot, device := range after {
-		disk := codec.Disk{Volume: codec.VolumeIn(device)}
-		hasDrive = hasDrive || (guestconfig.IsDrive(slot) && disk.IsCloudInit())
-		former := records.SeedDigest(codec.VolumeIn(before[slot]))
-		if seed, isSeed := records.ParseSeed(disk.Volume); isSeed && seed.UID == uid && former != records.SeedDigest(disk.Volume) {
-			unread[SeedKey] = hashOfInput(SeedKey, former)
-		}
-	}
-	for _, key := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
-		if hasDrive && CloudInitKey.MatchString(key) && hashOfInput(key, before[key]) != hashOfInput(key, after[key]) {
-			unread[key] = hashOfInput(key, before[key]) // PVE masks the password.
-		}
-	}
-	return unread
-}
-
-// takeOverUnread adds the changes that wait for a boot to the private state, unless the guest has booted since.
-func (f *Refresh) takeOverUnread(ctx context.Context, update records.Update) {
-	if len(update.Unread) == 0 {
-		return
-	}
-	status := f.Inspection.Status
-	hasBooted := !status.Running() || f.Client.Clock.Now().Unix()-int64(status.Uptime) > update.UnreadSince
-	if hasBooted || f.Importing || PrivateUnreadSince.Get(ctx, f.Private, f.Diags) == update.UnreadSince {
-		return
-	}
-	pending, config := PrivateCloudInit.Get(ctx, f.Private, f.Diags), f.Inspection.Config
-	pending.Observe(f.Inspection.Node, status)
-	unread := maps.Clone(update.Unread)
-	if f.kind.Kind == guestconfig.KindContainer {
-		maps.Copy(unread, pending.Stale)
-		pending.Stale = unread
-	} else {
-		maps.Copy(unread, pending.Keys)
-		maps.DeleteFunc(unread, func(key, booted string) bool {
-			isUnchanged := booted == hashOfInput(key, config.Wanted(key)) && key != SeedKey && key != "cipassword"
-			return isUnchanged || (!f.kind.IsCloudInitKey(key) && pending.Keys[key] == "")
-		})
-		pending.Keys = unread
-	}
-	pending.Save(ctx, f.Private, f.Diags)
-	PrivateUnreadSince.Set(ctx, f.Private, update.UnreadSince, f.Diags)
 }
 
 // ManageAgain puts the settings and devices back into a state whose removal a rollback has withdrawn, so that the next

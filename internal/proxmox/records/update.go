@@ -32,7 +32,7 @@ type Update struct {
 	Earlier map[string]string
 
 	// Unread has what the running guest still works with, for the changes that it gets only at its next boot although
-	// PVE lists none as pending. UnreadSince is when they were written, in seconds of the provider's clock.
+	// PVE lists none as pending. The guest has not booted between them and UnreadSince, in seconds of the provider's clock.
 	Unread      map[string]string
 	UnreadSince int64
 	// SeedStorage is a storage to which the update uploads a seed, if the state has none there.
@@ -80,6 +80,26 @@ func NoChanges() Changes {
 // IsEmpty reports whether nothing has changed that a state could lack.
 func (c Changes) IsEmpty() bool {
 	return c.Added+c.Withdrawn == "" && len(c.Replaced)+len(c.Names)+len(c.Removed)+len(c.Detached) == 0
+}
+
+// Following returns c together with the changes of an earlier update, for a state that lacks both. A key keeps the value
+// from before the earlier one, and a slot the device that has left it last. joinPaths unites two sets of attribute paths.
+func (c Changes) Following(earlier Changes, joinPaths func(...string) string) Changes {
+	c.Added, c.Withdrawn = joinPaths(earlier.Added, c.Added), joinPaths(earlier.Withdrawn, c.Withdrawn)
+	c.Replaced = overlaid(c.Replaced, earlier.Replaced)
+	c.Detached, c.Undone = overlaid(earlier.Detached, c.Detached), overlaid(earlier.Undone, c.Undone)
+	c.Names = overlaid(c.Names, nil)
+	for key, names := range earlier.Names {
+		c.Names[key] = strings.TrimSuffix(names+","+c.Names[key], ",")
+	}
+	return c
+}
+
+// overlaid returns a new map with the entries of two, of which the second prevails.
+func overlaid(first, second map[string]string) map[string]string {
+	both := maps.Collect(maps.All(first))
+	maps.Copy(both, second)
+	return both
 }
 
 // IsOpen reports whether the update owes a start or a wait.
