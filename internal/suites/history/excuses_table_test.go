@@ -2,14 +2,11 @@ package history
 
 // excuses has all accepted limits. A judge accepts no excuse that is missing here.
 var excuses = map[excuse]limit{
-	killedInMove: {atMost: 2, failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
-		{
-			Edits:    []edit{set("proxmox_vm.a", "disks.scsi0.storage", "local-dir")},
-			Troubles: []trouble{{Is: storageLocked, After: 1}, {Is: killedAfter}},
-			Want:     killed,
-		},
-	}}},
+	killedInMove: {atMost: 2, failure: "a volume is orphaned", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{{
+		Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi0":{"storage":"local-dir"}}}`}},
+		Troubles: []trouble{{Is: storageLocked, After: 1}, {Is: killedAfter}},
+		Want:     killed,
+	}}}},
 	migrationSource: {atMost: 1, failure: "a volume is orphaned", history: history{Version: "8.4", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
@@ -104,15 +101,6 @@ var excuses = map[excuse]limit{
 		},
 		{Edits: []edit{{Of: "proxmox_container.c", Path: "network.net1.mtu"}}, Want: succeeded},
 	}}},
-	leftPower: {atMost: 1, failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":1},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
-		{
-			Edits:    []edit{{Of: "proxmox_vm.a", Path: "power", Value: `"stopped"`}},
-			Troubles: []trouble{{Is: "a call is denied", After: 1}},
-			Want:     failed + "Cannot update VM: the API token lacks Sys.Modify on /",
-		},
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"cloud_init":{"password_wo":"never-print-this-passwordv0","password_wo_version":1},"cpu":{"cores":1},"disks":{"scsi0":{"format":"qcow2"},"scsi1":{"format":"qcow2","size_gib":23},"scsi2":{"format":"qcow2","on_removal":"destroy","size_gib":21}},"memory":{"mib":1024},"name":"a","node":"pve1","reboot":"auto","rolling_update":{"after_command":["echo","uncordon","{name}"],"before_command":["echo","drain","{name}"],"group":"web","ready_command":["true"],"ready_timeout":"3m","ready_url":"http://members.test/{name}"},"tags":["one"],"template":9000}`}}, Want: succeeded},
-	}}},
 	lostPendingOption: {failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "local-thick", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi0":{"storage":"local-thick"}}}`}}, Want: succeeded},
 		{Before: []act{{Do: "set an option", On: "proxmox_vm.a", Slot: "scsi0", To: "cache=writethrough"}}, Want: succeeded},
@@ -135,19 +123,6 @@ var excuses = map[excuse]limit{
 			Want:     failed + "Cannot update VM",
 		},
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","cloud_init":{"user":"v0"},"ha":{}}`}}, Want: succeeded},
-	}}},
-	unfinishedTurn: {failure: "a revert leaves what the failed update of a proxmox_vm has changed", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reboot":"auto","wait_for":"agent","rolling_update":{"group":"web"}}`}}, Want: succeeded},
-		{
-			Edits:    []edit{{Of: "proxmox_vm.a", Path: "cpu.cores", Value: "3"}},
-			Troubles: []trouble{{Is: "a task fails"}},
-			Want:     failed + "Cannot update VM: the storage is full",
-		},
-		{
-			Before: []act{{Do: "stop", On: "proxmox_vm.a"}},
-			Edits:  []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"reboot":"auto","wait_for":"agent","rolling_update":{"group":"web"}}`}},
-			Want:   succeeded,
-		},
 	}}},
 	recreatedNewDisk: {failure: "data is lost against the configuration", history: history{Version: "8.4", Storage: "local-btrfs", Steps: []step{
 		{Edits: []edit{
@@ -214,21 +189,6 @@ var excuses = map[excuse]limit{
 			Want:   succeeded,
 		},
 	}, Obstacles: []outcome{blockedVM}}},
-	slotsOfPendingRemoval: {failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-zfs", Steps: []step{
-		{Edits: []edit{
-			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
-			{Of: "proxmox_vm.a", Path: "reinstall", Value: `{"trigger":"first"}`},
-			{Of: "proxmox_vm.a", Path: "disks.scsi2", Value: `{"on_removal":"destroy","size_gib":2}`},
-		}, Want: succeeded},
-		{
-			Edits: []edit{
-				{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v5"`},
-				{Of: "proxmox_vm.a", Path: "disks.scsi2"},
-			},
-			Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
-			Want:     failed + "Cannot update VM: timed out",
-		},
-	}}},
 	diskOfTaintedGuest: {failure: "data is lost against the configuration", history: history{Version: "9.2", Storage: "local-btrfs", Steps: []step{
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"disks":{"scsi1":{"size_gib":1}}}`}},

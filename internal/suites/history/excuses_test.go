@@ -11,8 +11,9 @@ type excuse string
 
 // These are limits of Proxmox VE's API.
 const (
-	// Only the task's log tells that a volume was not deleted, and without it the volume may be anybody's.
-	killedInMove excuse = "a deletion failed in a move or creation that was killed"
+	// Only the task's log tells that a volume was not deleted, and without it the volume may be anybody's. A refresh names
+	// the source of a move only if it sees the move end, and the state has the source.
+	killedInMove excuse = "a deletion failed in a creation that was killed, or in a move whose end no refresh has seen"
 	// A token deletes a volume through its guest, which has left that node. The error names the volume.
 	migrationSource excuse = "a migration could not delete its source"
 	// A token deletes a volume only through a guest with its VMID. The error names the volume.
@@ -26,6 +27,7 @@ const (
 	// No call lists the snapshots inside a volume.
 	outlivedSnapshot excuse = "a snapshot's name was reused after its VM was deleted or restored manually"
 	// A pending option names the old volume, so it is withdrawn for the move, which locks the guest until it ends.
+	// A later apply writes only the configured options. The error names the others.
 	lostPendingOption excuse = "a failed move lost an operator's pending option"
 	// A running VM cannot give up an IDE drive, so the drive stays after any update, also one that succeeds.
 	addedDrive excuse = "a failed update added a drive for cloud_init or a seed"
@@ -39,21 +41,12 @@ const (
 	diskOfTaintedGuest excuse = "an operator added a disk to a tainted guest, whose destroy failed, and the next plan named the disk"
 )
 
-// These follow from what the configuration leaves to operators.
-const (
-	// Without power, the provider neither starts nor stops a guest, also after an update that succeeds.
-	leftPower excuse = "a revert does not start or stop a guest without a configured power"
-	// The member's checks need it running, and the provider does not undo an operator's stop.
-	unfinishedTurn excuse = "a member was stopped after its turn had failed"
-)
-
 // These are faults of reinstalls and restores.
 const (
 	killedRebuild           excuse = "a killed reinstall or restore records none of the settings that it has added"
 	recreatedNewDisk        excuse = "an operator gave a disk the name of a reinstall's new disk, and the revert's plan named it"
 	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
 	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"
-	slotsOfPendingRemoval   excuse = "devices is unknown for a stopped guest with a pending removal"
 )
 
 // limit is a row of [excuses].

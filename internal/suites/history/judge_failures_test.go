@@ -141,7 +141,7 @@ func (r *run) judgeFailure(s said, before, after *guest) {
 		o.written[name] = append(o.written[name], after.facts[name])
 		o.swapped[name] = o.swapped[name] || after.facts[name] == ""
 		switch {
-		case name == "power" && (mayStayDown || o.block["power"] == nil) && r.accepts(leftPower),
+		case name == "power" && o.leavesPowerOpen() && s.asksForPower(after.running),
 			s.losesPendingOption(name, before, after) && r.accepts(lostPendingOption),
 			addsCloudInitDrive(name, before, after) && r.accepts(addedDrive):
 			o.excused[name] = append(o.excused[name], after.facts[name])
@@ -207,13 +207,35 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
 		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name) && r.accepts(addedDrive)
 		switch {
-		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], s.staysNotReady(name, g) && r.accepts(unfinishedTurn):
+		case isRestored, slices.Contains(o.excused[name], is), option != "" && o.swapped[slot], o.owesTurn(s, name, g):
 		case slices.Contains(o.written[name], is):
 			r.fail("a revert leaves what the failed update of a "+typeOf(s.address)+" has changed", "%s %s: it was %q, and is %q", s.address, name, was, is)
 		case len(o.written[name]) == 0, isDevice:
 			r.fail("a revert changes what the failed update of a "+typeOf(s.address)+" has not", "%s %s: it was %q, then %q, and is %q", s.address, name, was, o.excused[name], is)
 		}
 	}
+}
+
+// leavesPowerOpen reports whether the configuration names no power state. A return to it then keeps the state that an
+// update has asked for, whether that has failed or not.
+func (o *origin) leavesPowerOpen() bool {
+	return o.block["power"] == nil && get(o.block, "ha.state") == nil
+}
+
+// asksForPower reports whether the configuration names a power state, by itself or as HA's state.
+func (s said) asksForPower(running bool) bool {
+	if running {
+		return s.block["power"] == "running" || get(s.block, "ha.state") == "started"
+	}
+	return s.block["power"] == "stopped" || get(s.block, "ha.state") == "stopped"
+}
+
+// owesTurn reports whether a fact is the tag of a failed turn, on a member that an operator has stopped since. The
+// provider does not undo that stop, so the member's checks and its after_command stay owed until it runs again.
+func (o *origin) owesTurn(s said, fact string, g *guest) bool {
+	isOfTurn := fact == "tag tf-rolling-not-ready" || fact == "tag tf-rolling-in-turn"
+	wasStopped := !g.running && slices.Contains(o.excused["power"], "false")
+	return isOfTurn && wasStopped && s.block["rolling_update"] != nil && s.isMeantToRun()
 }
 
 // resetsTag reports whether the plan shows a tag in a list that a failed update has written. The list is one

@@ -33,10 +33,3 @@ func (g *guest) isOnlyCloudInitDrive(slot string) bool {
 	drives := slices.DeleteFunc(keys(g.config), func(key string) bool { return !strings.Contains(volumeIn(g.config[key]), "cloudinit") })
 	return slices.Equal(drives, []string{slot})
 }
-
-// staysNotReady reports whether a fact is the tag of a failed turn on a member that is stopped. Its checks and its
-// after_command have to wait until it runs again.
-func (s said) staysNotReady(fact string, g *guest) bool {
-	isOfTurn := fact == "tag tf-rolling-not-ready" || fact == "tag tf-rolling-in-turn"
-	return isOfTurn && !g.running && s.block["rolling_update"] != nil && s.isMeantToRun()
-}

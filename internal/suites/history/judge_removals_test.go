@@ -55,14 +55,11 @@ func (r *run) checkUnusedSlots(s said, after *guest) {
 func excuseForUnknownDevices(s said) excuse {
 	isUnfinished := s.Before["provisioned"] != true
 	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && (s.After["reinstall"] != nil || s.restores())
-	hasPendingRemoval := slices.ContainsFunc(keys(members(s.Before, "devices")), func(slot string) bool { return strings.HasSuffix(slot, "_until_reboot") })
 	switch {
 	case mayResumeReinstall:
 		return slotsOfResumedReinstall
 	case keepsSwappedOutDisk(s):
 		return slotsOfRevert
-	case s.Before["status"] == "stopped" && hasPendingRemoval:
-		return slotsOfPendingRemoval
 	}
 	return ""
 }
