@@ -117,6 +117,8 @@ type Change struct {
 	// leavesNodeToApply is set if the apply has to choose among several allowed nodes for a new guest, because the
 	// default node is offline or may have the wrong architecture.
 	leavesNodeToApply bool
+	// finishes is set by [Draft.PlanUnfinished] if the update finishes the work of an earlier run.
+	finishes bool
 	// forcesUpdate is set if the plan has changes even if Plan equals State, for example because State was edited and
 	// differs from the state that the CLI sent.
 	forcesUpdate bool

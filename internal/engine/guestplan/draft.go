@@ -59,9 +59,8 @@ type Draft struct {
 	isReplacementAsked bool
 	// loss describes the old guest that the plan replaces. It is nil unless that guest can be destroyed.
 	loss *losses.Loss
-	// The flag reportsUpdate is set once [Draft.PlanReported] has run for an existing guest. The flag finishes is set
-	// by [Draft.PlanUnfinished] if the update finishes the work of an earlier run.
-	reportsUpdate, finishes bool
+	// reportsUpdate is set once [Draft.PlanReported] has run for an existing guest.
+	reportsUpdate bool
 	// replacesSettings is set by [Draft.PlanReplacedSettings].
 	replacesSettings bool
 }
