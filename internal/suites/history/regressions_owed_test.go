@@ -37,7 +37,7 @@ func TestTwoKilledRestartsLeaveAChangePending(t *testing.T) {
 }
 
 func TestRefreshNamesTheSourceOfAKilledMove(t *testing.T) {
-	replay(t, history{Version: "9.2", Storage: "shared-nfs", Steps: []step{
+	replay(t, history{Version: "9.2", Storage: "shared-nfs", Without: killedInMove, Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`}}, Want: succeeded},
 		{
 			Edits:    []edit{set("proxmox_vm.a", "disks.scsi0.storage", "local-dir")},
@@ -72,7 +72,7 @@ func TestStoppedMemberStaysNotReadyAfterAFailedTurn(t *testing.T) {
 	}})
 }
 
-func TestUnfinishedGuestWithAPendingRemovalListsItsDevices(t *testing.T) {
+func TestResumedReinstallWithAPendingRemovalListsItsDevices(t *testing.T) {
 	replay(t, history{Version: "9.2", Storage: "local-zfs", Steps: []step{
 		{Edits: []edit{
 			{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000}`},
