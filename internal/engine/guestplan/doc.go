@@ -62,7 +62,7 @@
 //
 // # States
 //
-// states.go lists the operations of the update, and asks package gueststate whether the guest's condition, such as a
+// operations.go lists the operations of the update. states.go asks package gueststate whether the guest's condition, such as a
 // lock or hibernation, allows them.
 //
 // # Nodes

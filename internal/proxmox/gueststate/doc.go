@@ -7,7 +7,7 @@
 // # Who reads the table
 //
 //   - The refresh records an unusual state, so that the plan needs no call (engine/guests/states.go).
-//   - The plan lists its operations. It refuses them, or leaves a reboot pending (engine/guestplan/states.go).
+//   - The plan lists its operations. It refuses them, or leaves a reboot pending (engine/guestplan/operations.go and states.go).
 //   - The apply judges that list again before its first change (engine/guestapply/states.go).
 //   - Package lifecycle judges before a shutdown and after PVE has rejected a call for a lock, and does the waiting.
 //   - A fence never waits for a lock (package fencing).
