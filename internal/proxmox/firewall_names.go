@@ -66,9 +66,6 @@ func IndexNames(there []FirewallName) FirewallNames {
 // Has reports whether a name in a rule can refer to one of the indexed names.
 func (index FirewallNames) Has(name FirewallName) bool { return index[name.folded(name.Scope)] }
 
-// MatchesAny is [FirewallNames.Has] for a single name.
-func (n FirewallName) MatchesAny(there []FirewallName) bool { return IndexNames(there).Has(n) }
-
 // folded returns the name in lower case with the given scope. PVE matches aliases
 // case-insensitively.
 func (n FirewallName) folded(scope string) FirewallName {

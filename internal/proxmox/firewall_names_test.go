@@ -103,7 +103,7 @@ func TestNodeUsesClusterFirewallNames(t *testing.T) {
 	names, err := withNames(t, "9.2").Firewall.Names(t.Context(), proxmox.FirewallScope{Kind: proxmox.FirewallNode, Node: "pve1"})
 	pvetest.NoError(t, err)
 	for text, want := range map[string]bool{"office": true, "+dc/admins": true, "+office": false, "guest/office": false, "192.0.2.1": false} {
-		if name, ok := proxmox.ParseFirewallName(text); (ok && name.MatchesAny(names)) != want {
+		if name, ok := proxmox.ParseFirewallName(text); (ok && proxmox.IndexNames(names).Has(name)) != want {
 			t.Errorf("%s among %v: want %t", text, names, want)
 		}
 	}
