@@ -126,9 +126,12 @@ func (s *backupContent) file() string {
 		}
 	}
 	for _, key := range sortedKeys(s.conf) {
-		if key != "description" && key != rawLines {
+		if key != "description" && key != rawLines && key != "env" {
 			fmt.Fprintf(&b, "%s: %s\n", key, s.conf[key])
 		}
+	}
+	for variable := range strings.FieldsFuncSeq(s.conf["env"], func(r rune) bool { return r == 0 }) {
+		fmt.Fprintf(&b, "lxc.environment.runtime: %s\n", variable)
 	}
 	if lines := s.conf[rawLines]; lines != "" {
 		b.WriteString(lines + "\n")

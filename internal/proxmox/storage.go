@@ -298,8 +298,25 @@ func BackupTimeOf(backup string) (BackupTime, bool) {
 	return BackupTime{Clock: clock}, err == nil
 }
 
-// RawLinesKey is the key under which [StorageService.BackupConfig] returns a container's lxc.* lines.
+// RawLinesKey is the key under which [StorageService.BackupConfig] returns a container's lxc.* lines. The
+// values of variables are masked in them.
 const RawLinesKey = "lxc"
+
+// rawVariable matches an lxc.* line that sets an environment variable. The groups are the key, the name with "=", and the value.
+var rawVariable = lazyregexp.New(`^(lxc\.environment[a-z.]*)(?::|\s*=)\s*([^=]*=?)(.*?)\s*$`)
+
+// addRawLine adds an lxc.* line of a container's file to its configuration. PVE stores the key env as such lines.
+func addRawLine(config *guestconfig.Config, line string) {
+	key, separator := RawLinesKey, "\n"
+	switch variable := rawVariable.FindStringSubmatch(line); {
+	case variable == nil:
+	case variable[1] == "lxc.environment.runtime":
+		key, separator, line = "env", "\x00", variable[2]+variable[3]
+	case variable[3] != "":
+		line = variable[1] + ": " + variable[2] + "(sensitive value)"
+	}
+	config.Set(key, strings.TrimPrefix(config.Get(key)+separator+line, separator))
+}
 
 // BackupConfig reads the guest configuration in a backup, omitting VM disks that were excluded from
 // it. Like a restore, it needs VM.Backup on that guest's VMID and Datastore.AllocateSpace on the
@@ -321,7 +338,7 @@ func (s *StorageService) BackupConfig(ctx context.Context, node, volid string) (
 			notes = append(notes, note)
 		}
 		if strings.HasPrefix(line, "lxc.") {
-			config.Set(RawLinesKey, strings.TrimSpace(config.Get(RawLinesKey)+"\n"+line))
+			addRawLine(config, line)
 		} else if key, value, isSetting := strings.Cut(line, ": "); isSetting && !strings.HasPrefix(line, "#") {
 			config.Set(key, value)
 		}
