@@ -11,13 +11,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // checkUnfinished returns an [*UnfinishedError] if an earlier run has left an unfinished guest with the requested
-// name. That happens if the provider is killed during a clone, because PVE continues the clone. It first waits for
-// the clones of other processes in the VMID range, because a guest has no name while it is being cloned.
+// name. That happens if the provider is killed during a clone, because PVE continues the clone. A guest has no name
+// while it is being cloned or restored, so it first waits for each such task that may be an earlier attempt.
 func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*unfinishedCheck, error) {
-	s := &unfinishedCheck{c: c, createRequest: o, holders: map[int]*guestconfig.Config{}}
+	s := &unfinishedCheck{c: c, createRequest: o, holders: map[int]*guestconfig.Config{}, stubs: map[int]bool{}}
 	for first := true; ; first = false {
 		err := s.round(ctx, first)
 		if err == nil && len(s.undecided) == 0 {
@@ -44,12 +45,12 @@ type unfinishedCheck struct {
 
 	c       *proxmox.Client
 	scanned proxmox.Scan
-	// tasksSkipped is set if the running clone tasks were not listed.
-	tasksSkipped bool
 	// undecided are the VMIDs of the guests that, when they were last read, could still turn out to be an unfinished
 	// guest with the new guest's name.
 	undecided map[int]bool
-	warnings  []string
+	// stubs are the VMIDs of the guests that any round has found without a name.
+	stubs    map[int]bool
+	warnings []string
 	// sameName describes the finished, managed guests that have the same name as the new guest.
 	sameName []string
 	// holders are the VMs, by VMID, that own the leftover volumes of earlier attempts to create the guest.
@@ -84,7 +85,7 @@ func (s *unfinishedCheck) round(ctx context.Context, first bool) error {
 		if err != nil {
 			return err
 		}
-		if undecided {
+		if undecided && s.mayBeEarlierAttempt(ctx, vmid) {
 			open[vmid] = true
 		}
 	}
@@ -92,12 +93,29 @@ func (s *unfinishedCheck) round(ctx context.Context, first bool) error {
 	return nil
 }
 
+// mayBeEarlierAttempt reports whether a guest that has no name yet may come from the same request in an earlier run.
+// Nothing else tells it from the guests of other states, such as the temporary one of a restore, which can take hours.
+func (s *unfinishedCheck) mayBeEarlierAttempt(ctx context.Context, vmid int) bool {
+	restore, isRestored := s.scanned.Restoring[vmid]
+	switch {
+	case s.vmid != 0 && vmid != 0:
+		return vmid == s.vmid
+	case !isRestored:
+		return true
+	case !s.restores && !records.IsTemporaryName(s.name):
+		return false
+	}
+	// The temporary guest of a reinstall also follows that of a restore which was killed and then reverted.
+	backedUp := s.c.IDs.RestoredVMID(ctx, restore)
+	isOwnTemporary := s.name == records.ContainerHolderName(backedUp) || s.name == records.TemplateCopyName(backedUp)
+	return backedUp == 0 || isOwnTemporary || slices.Contains(s.scope["source"], strconv.Itoa(backedUp))
+}
+
 // scan lists the guests and the running clone tasks. PVE writes an empty, locked guest (the stub) before it starts
 // cloning, so a token that sees all guests sees a clone from the start. For such a token, the first round reuses the
 // guest list in which the template was found, and running tasks are listed only if there is a stub. A token with
 // privileges through a pool sees a clone only once it is done.
 func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, error) {
-	s.tasksSkipped = false
 	if !first {
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
@@ -105,7 +123,6 @@ func (s *unfinishedCheck) scan(ctx context.Context, first bool) (proxmox.Scan, e
 	if err != nil || !granted.Below("/vms", "VM.Audit") {
 		return s.c.IDs.Scan(ctx, s.taskNode, s.kind)
 	}
-	s.tasksSkipped = true
 	found, err := s.c.IDs.InventoryToCreate(ctx)
 	return proxmox.Scan{Inventory: found}, err
 }
@@ -243,5 +260,7 @@ func (s *unfinishedCheck) examineConfig(config *guestconfig.Config) (undecided b
 	}
 	// The guest is an empty, locked stub. If no clone is running for it, either the clone has just ended, or its worker
 	// was killed and the stub will never get an owner. Reading the guest once more shows which.
-	return s.tasksSkipped || s.scanned.Cloning[config.VMID] || !s.undecided[config.VMID], nil
+	isNew := !s.stubs[config.VMID]
+	s.stubs[config.VMID] = true
+	return isNew || s.scanned.Cloning[config.VMID], nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/acctest/clienttest"
+	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
@@ -157,5 +158,54 @@ func TestCreateCloneNamesStubWhenCanceled(t *testing.T) {
 	created, err := CreateClone(ctx, c, webSpec())
 	if err == nil || !strings.Contains(err.Error(), "VM 10005") || created.Guest != (proxmox.Guest{}) {
 		t.Errorf("got %+v, %v; want an error that names the stub", created, err)
+	}
+}
+
+// TestCreationWaitsOnlyForWhatMayBeItsEarlierAttempt runs beside a task of another process that creates guest 10005.
+func TestCreationWaitsOnlyForWhatMayBeItsEarlierAttempt(t *testing.T) {
+	t.Parallel()
+
+	const (
+		archive   = "restore vma archive: zstd -q -d -c /var/lib/vz/dump/vzdump-qemu-100-2026_11_01-02_00_00.vma.zst | vma extract -v -r"
+		snapshot  = "restore proxmox backup image: /usr/bin/pbs-restore --repository u@pbs@host:store vm/100/2026-11-01T02:00:00Z drive-scsi0.img.fidx"
+		container = "recovering backed-up configuration from 'pbs:backup/ct/100/2026-11-01T02:00:00Z'"
+	)
+	restoreOf := func(vmid string) createRequest {
+		return createRequest{name: "web", restores: true, scope: privileges.Scope{"source": {vmid}}}
+	}
+	for name, test := range map[string]struct {
+		task, logged string
+		request      createRequest
+		waits        bool
+	}{
+		"a clone beside a restore":          {"qmrestore", archive, createRequest{name: "web"}, false},
+		"a container beside a trial":        {"vzrestore", container, createRequest{name: "web"}, false},
+		"a restore of the same VM":          {"qmrestore", archive, restoreOf("100"), true},
+		"a restore of another VM":           {"qmrestore", archive, restoreOf("101"), false},
+		"beside another VM's snapshot":      {"qmrestore", snapshot, restoreOf("101"), false},
+		"beside the same VM's snapshot":     {"qmrestore", snapshot, restoreOf("100"), true},
+		"before the backup is logged":       {"qmrestore", "new volume ID is 'tank:vm-10005-disk-0'", restoreOf("101"), true},
+		"a holder beside its guest's trial": {"vzrestore", container, createRequest{name: records.ContainerHolderName(100)}, true},
+		"a holder beside another's trial":   {"vzrestore", container, createRequest{name: records.ContainerHolderName(101)}, false},
+		"another VMID beside an unpacking":  {"vzcreate", "", createRequest{name: "web", vmid: 10006}, false},
+		"the same VMID beside an unpacking": {"vzcreate", "", createRequest{name: "web", vmid: 10005}, true},
+		"any free VMID beside an unpacking": {"vzcreate", "", createRequest{name: "web"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			request, task := test.request, pvetest.UPIDOf(test.task, "10005")
+			request.kind, request.taskNode = guestconfig.KindVM, "pve1"
+			if strings.HasPrefix(test.task, "vz") {
+				request.kind = guestconfig.KindContainer
+			}
+			n := newFakeNode(t)
+			n.respond("GET /nodes/pve1/tasks", tasksOf(task))
+			n.respond("GET /nodes/pve1/tasks/"+task+"/log", []map[string]any{{"n": 1, "t": test.logged}})
+			n.respond("GET /nodes/pve1/"+string(request.kind)+"/10005/pending", pvetest.StubConfig())
+			check := &unfinishedCheck{c: n.client(), createRequest: request, stubs: map[int]bool{}}
+			if err := check.round(n.ctx, false); err != nil || check.undecided[10005] != test.waits {
+				t.Errorf("it waits for %v (%v), want a wait: %t", check.undecided, err, test.waits)
+			}
+		})
 	}
 }

@@ -20,6 +20,8 @@ var (
 	// textCloneVolume matches the storage's log line for a new volume. PVE 8 does not log the
 	// target before that line, and not at all on storages that log nothing (ZFS, Ceph).
 	textCloneVolume = lazyregexp.New(`^(?:Formatting '.*/|\s*Logical volume ")vm-(\d+)-`)
+	// textRestoredBackup matches a backup's name in the log of its restore: a file, or a snapshot of Proxmox Backup Server.
+	textRestoredBackup = lazyregexp.New(`\b(?:vzdump-(?:qemu|lxc)-(\d+)-|(?:vm|ct)/(\d+)/\d{4}-)`)
 )
 
 // Scan is the cluster state that a create needs before it starts.
@@ -28,6 +30,8 @@ type Scan struct {
 	// token can see them. A token always sees its own tasks. 0 represents a clone that has not
 	// logged its target yet.
 	Cloning map[int]bool
+	// Restoring has the tasks of those that are restored from a backup.
+	Restoring map[int]codec.UPID
 	Inventory
 }
 
@@ -44,35 +48,52 @@ func (a *Allocator) Scan(ctx context.Context, node string, kind guestconfig.Kind
 	}
 	a.mu.Unlock()
 	return shared.Do(ctx, func(ctx context.Context) (Scan, error) {
-		cloning, err := a.pendingTargets(ctx, node, kind)
+		scan, err := a.scanTasks(ctx, node, kind)
 		if err != nil {
 			return Scan{}, err
 		}
-		found, err := a.c.inventory(ctx)
-		return Scan{Cloning: cloning, Inventory: found}, err
+		scan.Inventory, err = a.c.inventory(ctx)
+		return scan, err
 	})
 }
 
-// pendingTargets returns the VMIDs that running tasks of other processes are creating.
-func (a *Allocator) pendingTargets(ctx context.Context, node string, kind guestconfig.Kind) (map[int]bool, error) {
+// scanTasks returns the VMIDs that running tasks of other processes are creating.
+func (a *Allocator) scanTasks(ctx context.Context, node string, kind guestconfig.Kind) (Scan, error) {
 	running, err := a.c.Tasks.Running(ctx, node, "")
 	if err != nil {
-		return nil, err
+		return Scan{}, err
 	}
-	targets := map[int]bool{}
+	scan := Scan{Cloning: map[int]bool{}, Restoring: map[int]codec.UPID{}}
 	for _, upid := range running {
 		if !slices.Contains(createTaskTypes[kind], upid.Type) || a.isOurTask(upid) {
 			continue
 		}
 		vmid, err := a.target(ctx, upid)
 		if err != nil {
-			return nil, err
+			return Scan{}, err
 		}
-		if vmid == 0 || (a.c.options.VMIDRange.Contains(vmid) && !a.IsOurs(vmid)) {
-			targets[vmid] = true
+		if vmid != 0 && (!a.c.options.VMIDRange.Contains(vmid) || a.IsOurs(vmid)) {
+			continue
+		}
+		scan.Cloning[vmid] = true
+		if upid.Type == taskRestoreVM || upid.Type == taskRestoreContainer {
+			scan.Restoring[vmid] = upid
 		}
 	}
-	return targets, nil
+	return scan, nil
+}
+
+// RestoredVMID returns the VMID of the guest whose backup a task restores, or 0 if its log does not show that yet, or
+// cannot be read.
+func (a *Allocator) RestoredVMID(ctx context.Context, restore codec.UPID) int {
+	lines, _, _ := a.c.Tasks.Log(ctx, restore, 0, 100) // The restore of a snapshot first logs each new volume.
+	for _, line := range lines {
+		if match := textRestoredBackup.FindStringSubmatch(line); match != nil {
+			vmid, _ := strconv.Atoi(match[1] + match[2])
+			return vmid
+		}
+	}
+	return 0
 }
 
 // IsBusy reports whether a task on the node is creating, migrating or destroying the guest, no

@@ -117,3 +117,8 @@ func SeedOwner(uid string) string { return uid[:min(len(uid), seedOwnerLength)] 
 
 // SuccessorUID returns a new UID for a VM that a later run takes over.
 func SuccessorUID(uid string) string { return uid[:seedOwnerLength] + NewUID()[seedOwnerLength:] }
+
+// IsTemporaryName reports whether a name is that of the temporary guest of a reinstall or restore.
+func IsTemporaryName(name string) bool {
+	return strings.HasPrefix(name, containerHolderPrefix) || strings.HasPrefix(name, templateCopyPrefix)
+}
