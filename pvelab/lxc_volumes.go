@@ -330,6 +330,9 @@ func (m *volumeMove) checkSlots(from, to *guest) (guestconf.Mount, error) {
 		return nil, fail("Storage does not support moving of this disk to another container")
 	case from.run != nil && !guestconf.UnusedRE.MatchString(m.key):
 		return nil, fail("Cannot move in-use volume while the source CT is running - detach or shutdown first")
+	case m.c.lab.blocksReassigning(m.target, mp.Volume()):
+		storage, _, _ := guestconf.VolumeParts(mp.Volume())
+		return nil, fail("Cannot move volume on storage '%s' to a replicated container - missing replication support", storage)
 	}
 	return mp, m.checkProtection(to, fmt.Sprintf("cannot assign a volume to target CT %d", m.target))
 }

@@ -328,6 +328,8 @@ func (m *diskMove) checkReassign() (from, to *guest, d guestconf.Drive, err erro
 		err = fail("Storage does not support moving of this disk to another VM")
 	case from.run != nil && !guestconf.UnusedRE.MatchString(m.slot):
 		err = fail("Cannot move disk to another VM while the source VM is running - detach first")
+	case l.blocksReassigning(m.target, d.File()):
+		err = fail("Cannot move disk to a replicated VM. Storage does not support replication!")
 	}
 	return from, to, d, err
 }

@@ -233,6 +233,14 @@ func (l *Lab) checkNewReplicatable(vmid int, set guestConfig, keys []string) err
 	return nil
 }
 
+// blocksReassigning reports whether a guest's replication keeps it from getting another guest's volume. Unlike for a
+// new volume, neither a shared storage nor replicate=0 helps.
+func (l *Lab) blocksReassigning(vmid int, volid string) bool {
+	id, _, _ := guestconf.VolumeParts(volid)
+	s := l.storages[id]
+	return l.isReplicated(vmid) && s != nil && s.kind != typeZFS
+}
+
 // updateReplicationSources makes the jobs of a migrated guest run on its new node.
 func (l *Lab) updateReplicationSources(vmid int) {
 	for _, j := range l.replications {

@@ -42,7 +42,7 @@ func RestorationOf(config, plan settings.Document, removed []string, vm, backup 
 		switch {
 		case slices.Contains(declined, slot):
 		case canRestoreTo(config, plan, vm, slot):
-			r.Drives[slot] = drives[slot]
+			r.Drives[slot] = keepUnreplicated(drives[slot], vm.Disks()[slot])
 		default:
 			r.LeftOut = append(r.LeftOut, slot)
 		}
@@ -64,6 +64,15 @@ func RestorationOf(config, plan settings.Document, removed []string, vm, backup 
 		r.Settings[GenerationKey] = "1"
 	}
 	return r
+}
+
+// keepUnreplicated gives a backup's drive the replicate=0 of the disk that it replaces. Without it, PVE would reject a
+// replicated VM's disk on a storage that cannot replicate.
+func keepUnreplicated(drive, present codec.Disk) codec.Disk {
+	if replicates, _ := present.Get("replicate"); replicates == "0" {
+		_ = drive.Set("replicate", replicates) // The value is valid.
+	}
+	return drive
 }
 
 // DrivesIn returns the drives whose data a backup has, by slot. PVE backs up an EFI disk only if the firmware uses it.
