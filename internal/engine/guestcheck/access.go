@@ -26,11 +26,11 @@ import (
 // The checks in this file cover storages, bridges and mappings that the Terraform configuration does not name. The
 // guest has them from its template or backup, or from an earlier apply.
 
-// SourceAccess rejects a new guest if the API token may not use the storages, bridges and devices that the guest's
+// sourceAccess rejects a clone or restore if the API token may not use the storages, bridges and devices that its
 // template or backup refers to. PVE checks these privileges even if the configuration replaces those values afterwards.
 // storage is the target storage of all volumes, or "" if each volume keeps its storage.
-func SourceAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config, storage string) {
-	action, cloned := "clone "+c.Kind.String()+" "+strconv.Itoa(source.VMID), !guests.IsRestored(c.Plan)
+func sourceAccess(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, source *guestconfig.Config, storage string) {
+	action, cloned := "clone "+c.Kind.String()+" "+strconv.Itoa(source.VMID), source.VMID != 0 // A backup has no VMID.
 	if !cloned {
 		action = "restore the backup"
 	}

@@ -19,19 +19,21 @@ import (
 	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
-// CloneSource reports what keeps PVE from cloning the template or container that an attribute names.
-func CloneSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, attribute string) {
+// CloneSource has the checks of the template or container that an attribute names, for each clone of it: a new guest, or
+// the temporary one of a reinstall. storage is the target of all volumes, or "" if each keeps its storage.
+func CloneSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, attribute string, source *guestconfig.Config, storage string) {
+	sourceAccess(ctx, c, f, source, storage)
 	if c.AwaitsTemplate(attribute) {
 		return
 	}
-	checkSourceLock(ctx, c, f, settings.At(attribute))
-	checkSourceVolumes(ctx, c, f, settings.At(attribute))
+	checkSourceLock(ctx, c, f, settings.At(attribute), source)
+	CopiedVolumes(ctx, c, f, settings.At(attribute), source, source.Volumes())
 }
 
 // checkSourceLock reports a stale lock on the clone's source, that is, a lock that no task holds. The apply waits for
 // any other lock, such as that of a running backup.
-func checkSourceLock(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path) {
-	source, lock := c.Source, c.Source.Lock()
+func checkSourceLock(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, source *guestconfig.Config) {
+	lock := source.Lock()
 	if lock == "" || handover.IsRepeated(ctx) {
 		return
 	}
@@ -51,14 +53,14 @@ func checkSourceLock(ctx context.Context, c *guestplan.Change, f *guestplan.Find
 	}
 }
 
-// checkSourceVolumes rejects a clone whose source has a volume on a storage that is disabled or inactive on the
-// source's node. It skips the clone's target storages that the cluster does not list as available, because [Storages]
+// CopiedVolumes rejects the copy of a source's volumes, by slot, if one is on a storage that is disabled or inactive on
+// the source's node. It skips the target storages that the cluster does not list as available, because [Storages]
 // checks those.
-func checkSourceVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path) {
+func CopiedVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, source *guestconfig.Config, volumes map[string]string) {
 	if f.HasError() {
 		return
 	}
-	node, volumes := c.Source.Node, c.Source.Volumes()
+	node := source.Node
 	// The cluster's list of storages may be minutes old, so the node itself is queried if an old guest will be
 	// destroyed.
 	asksNode := c.OldVMID() != 0 && !handover.IsRepeated(ctx)
@@ -80,7 +82,7 @@ func checkSourceVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.F
 			return
 		}
 		if storage, isListed := storages.Lookup(name); isListed && !bool(storage.Enabled && storage.Active) {
-			f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Cannot clone %s: storage %s is not active on node %s", proxmox.NameGuest(c.Kind.Kind, c.Source.VMID, "", ""), name, node),
+			f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Cannot clone %s: storage %s is not active on node %s", proxmox.NameGuest(c.Kind.Kind, source.VMID, "", ""), name, node),
 				fmt.Sprintf("Its %s is on that storage. Enable the storage, or let the node reach it again; `pvesm status` shows the cause.", slot)))
 			return
 		}

@@ -3,7 +3,6 @@ package guestcheck
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,11 +66,9 @@ func checkAccessAfterDestroy(ctx context.Context, c *guestplan.Change, f *guestp
 		guests.ExplainLostPrivilege(privilege, old, remedy))
 }
 
-// warnOfUnusedBackupParts warns of the parts of a backup that the restored guest does not use: a container's lxc.*
-// lines, and the copies of volumes for which an existing volume is configured.
-func warnOfUnusedBackupParts(c *guestplan.Change, diags *diag.Diagnostics) {
+// warnOfUnusedCopies warns of the volumes that a new guest gets from its backup, although an existing volume is configured.
+func warnOfUnusedCopies(c *guestplan.Change, diags *diag.Diagnostics) {
 	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
-	WarnOfDroppedRawLines(c, c.Source, diags)
 	for _, slot := range c.After().Copied {
 		if name := guests.ExistingVolumeAttribute(c.Kind.DeviceIn(c.Config, slot)); name != "" {
 			noun, device := "proxmox_volume", "disk"
@@ -88,8 +85,8 @@ func warnOfUnusedBackupParts(c *guestplan.Change, diags *diag.Diagnostics) {
 	}
 }
 
-// WarnOfDroppedRawLines warns of the lxc.* lines in a container's backup, unless the login can restore them.
-func WarnOfDroppedRawLines(c *guestplan.Change, backup *guestconfig.Config, diags *diag.Diagnostics) {
+// warnOfDroppedRawLines warns of the lxc.* lines in a container's backup, unless the login can restore them.
+func warnOfDroppedRawLines(c *guestplan.Change, backup *guestconfig.Config, diags *diag.Diagnostics) {
 	here, who := settings.At(guestschema.RestoreFromName), fmt.Sprintf("%s %q", c.Kind, c.Config.Text(c.Kind.NameAttribute))
 	if lines := backup.Get(proxmox.RawLinesKey); lines != "" && !c.Client.IsRoot() {
 		diags.AddAttributeWarning(here, "The restore drops the container's lxc.* lines",
@@ -114,57 +111,85 @@ func warnOfUncheckedRestore(c *guestplan.Change, f *guestplan.Findings) {
 // configuration in it. storage is the target for the volumes; "" means their original storages. It
 // returns nil on error, and while the backup is unknown.
 func Backup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, storage string) *guestconfig.Config {
-	here := settings.At(guestschema.RestoreFromName)
 	if !NodeOfNew(ctx, c, f) || !settings.IsKnown(c.Config.Values[guestschema.RestoreFromName]) {
 		return nil
 	}
-	volid := c.Config.Text(guestschema.RestoreFromName)
-	if kind := proxmox.BackupKind(volid); kind != c.Kind.Kind {
-		found := fmt.Sprintf("%q is not a backup", volid)
-		if kind != "" {
-			found = fmt.Sprintf("%s is the backup of a %s", volid, kind)
-		}
-		f.AddAttributeError(here, found, fmt.Sprintf("Set restore_from to the volume id of a backup of a %s. The data source proxmox_backups lists them.", c.Kind))
+	volid, backup := c.Config.Text(guestschema.RestoreFromName), c.Source
+	if !isBackupOfKind(c, f, volid) || !CanRestore(ctx, c, f, volid) {
 		return nil
 	}
-	if !CanRestore(ctx, c, f, volid) {
+	if backup == nil {
+		explain.AddAttributeError(&f.Diagnostics, settings.At(guestschema.RestoreFromName), fmt.Sprintf("read the backup %s on node %s", volid, c.Node), c.SourceError)
 		return nil
 	}
-	backup := c.Source
-	if err := c.SourceError; backup == nil {
-		explain.AddAttributeError(&f.Diagnostics, here, fmt.Sprintf("read the backup %s on node %s", volid, c.Node), err)
+	if !BackupSource(ctx, c, f, volid, backup, StoragesOfRestore(backup, storage)) {
 		return nil
-	}
-	if backup.Template() {
-		f.AddAttributeError(here, volid+" is the backup of a template", "Restoring it would create a template. Restore it in Proxmox VE, and clone the result.")
-		return nil
-	}
-	if storage == "" {
-		checkOriginalStorages(ctx, c, f, backup)
 	}
 	checkAccessAfterDestroy(ctx, c, f, volid)
-	warnOfUnusedBackupParts(c, &f.Diagnostics)
+	warnOfUnusedCopies(c, &f.Diagnostics)
 	warnOfEmptyVolumes(c, f)
 	warnOfRestoredAddresses(ctx, c, &f.Diagnostics)
 	f.Backup = guests.BackupPlace{Node: c.Node, VolID: volid, VMID: c.Config.VMID()}
 	return backup
 }
 
-// checkOriginalStorages checks that the original storages of the backed-up guest can still be used.
-func checkOriginalStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, backup *guestconfig.Config) {
+// BackupSource has the checks of a backup for each restore of it, to a new guest or in place. storages are those on
+// which the restore creates volumes. It reports whether the backup is of any use.
+func BackupSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, volid string, backup *guestconfig.Config, storages []string) bool {
+	if backup.Template() {
+		f.AddAttributeError(settings.At(guestschema.RestoreFromName), volid+" is the backup of a template",
+			"Restoring it would create a template. Choose another backup, or restore this one in Proxmox VE, and clone the result.")
+		return false
+	}
+	checkUnnamedStorages(ctx, c, f, storages)
+	sourceAccess(ctx, c, f, backup, "")
+	warnOfDroppedRawLines(c, backup, &f.Diagnostics)
+	return true
+}
+
+func isBackupOfKind(c *guestplan.Change, f *guestplan.Findings, volid string) bool {
+	kind := proxmox.BackupKind(volid)
+	if kind == c.Kind.Kind {
+		return true
+	}
+	found := fmt.Sprintf("%q is not a backup", volid)
+	if kind != "" {
+		found = fmt.Sprintf("%s is the backup of a %s", volid, kind)
+	}
+	f.AddAttributeError(settings.At(guestschema.RestoreFromName), found,
+		fmt.Sprintf("Set restore_from to the volume id of a backup of a %s. The data source proxmox_backups lists them.", c.Kind))
+	return false
+}
+
+// StoragesOfRestore returns the storages to which PVE restores a backup: the given one, or those that the backup names.
+func StoragesOfRestore(backup *guestconfig.Config, storage string) []string {
+	if storage != "" {
+		return []string{storage}
+	}
+	names := []string{codec.ParseMount(backup.Get("rootfs")).Storage()}
+	for slot, volid := range backup.Volumes() {
+		if backup.Kind == guestconfig.KindVM && !guests.IsDetached(slot) {
+			names = append(names, codec.Disk{Volume: volid}.Storage())
+		}
+	}
+	return names
+}
+
+// checkUnnamedStorages checks that the storages of a restore can be used. It leaves those that an attribute names to [Storages].
+func checkUnnamedStorages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, names []string) {
+	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool {
+		_, isNamed := c.Storages[name]
+		return name == "" || isNamed
+	})
+	if len(names) == 0 {
+		return
+	}
 	storages, err := c.Client.View.Storages(ctx, c.Node)
 	if err != nil {
 		ExplainNode(ctx, c, f, forecast.Storage, err)
 		return
 	}
-	names := map[string]bool{codec.ParseMount(backup.Get("rootfs")).Storage(): true}
-	for slot, volid := range backup.Volumes() {
-		if backup.Kind == guestconfig.KindVM && !guests.IsDetached(slot) {
-			names[codec.Disk{Volume: volid}.Storage()] = true
-		}
-	}
-	delete(names, "")
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	for _, name := range names {
 		_, found := clustercheck.FindStorage(ctx, c.Client, storages, c.Node, name, c.Kind.Content, settings.At(guestschema.RestoreFromName), &f.Diagnostics)
 		if found && !storageIsUnknown(c) {
 			requirePrivileges(ctx, c, f, "restore the backup", []privileges.Need{needSpace(name, "restore volumes to their original storage")}, nil)

@@ -5,6 +5,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -16,6 +17,10 @@ func checkArchitecture(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 	case c.Creates() && c.Source != nil:
 		guestcheck.ForeignSystem(ctx, c, f, guestcheck.System{
 			At: settings.At(c.Kind.SourceName(c.Config, c.Plan)), Name: "its source", Architecture: proxmox.ArchitectureNamed(c.Source.Get("arch")),
+		})
+	case c.Backup != nil:
+		guestcheck.ForeignSystem(ctx, c, f, guestcheck.System{
+			At: settings.At(guestschema.RestoreFromName), Name: "its backup", Architecture: proxmox.ArchitectureNamed(c.Backup.Get("arch")),
 		})
 	case unpacksTemplate(c):
 		guestcheck.ForeignSystem(ctx, c, f, guestcheck.System{At: settings.At("template"), Name: "the template " + template, Architecture: proxmox.ArchitectureOfFile(template)})

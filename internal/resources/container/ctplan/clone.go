@@ -146,7 +146,6 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	checkSizes(ctx, c, f)
-	guestcheck.SourceAccess(ctx, c, f, backup, ctmodel.StorageOfClone(c.Config, c.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(c.Config.Values["unprivileged"]) && ctmodel.IsUnprivileged(c.Config) != (backup.Get("unprivileged") == "1") {
 		f.AddAttributeError(here, "Cannot change unprivileged when restoring a backup", "A restored container keeps the unprivileged setting of its backup. Remove the unprivileged attribute, or restore another backup.")
 	}
@@ -180,8 +179,7 @@ func checkClone(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 	if c.Source == nil {
 		return
 	}
-	guestcheck.SourceAccess(ctx, c, f, c.Source, ctmodel.StorageOfClone(c.Config, c.Defaults))
-	guestcheck.CloneSource(ctx, c, f, "clone_from")
+	guestcheck.CloneSource(ctx, c, f, "clone_from", c.Source, ctmodel.StorageOfClone(c.Config, c.Defaults))
 	if here := settings.At("unprivileged"); !settings.IsNull(c.Config.Values["unprivileged"]) && ctmodel.IsUnprivileged(c.Config) != (c.Source.Get("unprivileged") == "1") {
 		f.AddAttributeError(here, fmt.Sprintf("Cannot change unprivileged when cloning container %d", c.Source.VMID), "A clone keeps the unprivileged setting of its source. Remove the unprivileged attribute, or clone another container.")
 	}

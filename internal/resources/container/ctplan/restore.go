@@ -154,14 +154,16 @@ func checkRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		return
 	}
 	here := settings.At(guestschema.RestoreFromName)
-	if isUnprivileged := c.Backup.Get("unprivileged") == "1"; isUnprivileged != ctmodel.IsUnprivileged(c.State) {
-		reject(c, f, here, "the container: its backup has another value of unprivileged", "The files on the kept volumes would get other owners. Choose another backup.")
-	}
 	values, err := ctmodel.RestoreSettings(c.Config, c.Backup, c.State.VMID(), guests.DevicesIn(c.State))
 	if explain.AddAttributeError(&f.Diagnostics, here, "restore "+c.Decided.Rebuild.Backup, err); err != nil {
 		return
 	}
-	guestcheck.WarnOfDroppedRawLines(c, c.Backup, &f.Diagnostics)
+	if !guestcheck.BackupSource(ctx, c, f, c.Decided.Rebuild.Backup, c.Backup, storagesIn(values)) {
+		return
+	}
+	if isUnprivileged := c.Backup.Get("unprivileged") == "1"; isUnprivileged != ctmodel.IsUnprivileged(c.State) {
+		reject(c, f, here, "the container: its backup has another value of unprivileged", "The files on the kept volumes would get other owners. Choose another backup.")
+	}
 	for slot, mount := range c.Elements("mount_points") {
 		if ctmodel.HasData(c.Backup, slot) && !isRestored(c, slot) {
 			f.AddAttributeWarning(here, "A mounted volume is not restored from the backup",
@@ -173,6 +175,16 @@ func checkRestore(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 		return
 	}
 	guestcheck.RoomForRestore(ctx, c, f, ctreinstall.RoomForTrial(c.State.Node(), c.Decided.Rebuild.Backup, values, guests.DevicesIn(c.State)))
+}
+
+// storagesIn returns the storages of the volumes among a container's keys.
+func storagesIn(values map[string]string) (storages []string) {
+	for key, value := range values {
+		if guestconfig.IsMount(key) {
+			storages = append(storages, codec.ParseMount(value).Storage())
+		}
+	}
+	return storages
 }
 
 // writeBackup gives the predicted container the settings in its backup. Its volumes are predicted like those of a

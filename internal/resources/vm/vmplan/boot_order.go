@@ -25,6 +25,45 @@ func (v *vmFacts) systemDisk(c *guestplan.Change) string {
 	return vmmodel.FirstToBoot(images)
 }
 
+// otherSystemDisk returns a disk that may have the system although the boot order starts with another one, or "". A VM
+// skips a data disk that cannot boot, so its order may start with one. The reinstall must not guess which disk loses its data.
+func (v *vmFacts) otherSystemDisk(c *guestplan.Change) string {
+	if !v.sourcesKnown || v.reinstalls.HasSwapped(c.Plan) {
+		return ""
+	}
+	system := v.systemDisk(c)
+	isErased := slices.Contains(vmmodel.ErasedDisks(c.Plan), system)
+	for _, slot := range v.suggestedSystemDisks(c, system) {
+		mayBeReplaced := vmmodel.HasOwnDisk(c.Config, v.reinstalled, slot) && !slices.Contains(c.Removed("disks"), slot)
+		isSettled := slices.Contains(vmmodel.KeptDisks(c.Plan), slot) || (isErased && c.ReplacesDisk(slot))
+		if slot != system && mayBeReplaced && !isSettled {
+			return slot
+		}
+	}
+	return ""
+}
+
+// suggestedSystemDisks returns the slots for which the reinstall's source speaks more than for the one that boots first.
+func (v *vmFacts) suggestedSystemDisks(c *guestplan.Change, first string) []string {
+	template, images := v.reinstallFrom, vmmodel.ConfiguredImages(c.Plan)
+	if template == nil {
+		if _, hasImage := images[first]; hasImage {
+			return nil
+		}
+		return slices.Sorted(maps.Keys(images))
+	}
+	theirs, _ := template.BootDisk()
+	switch order := c.Config.List("boot_order"); {
+	case theirs == first:
+		return nil
+	case len(order) > 0:
+		return append([]string{theirs}, order...)
+	case slices.Contains(v.reinstalled.BootOrder(), theirs):
+		return []string{theirs}
+	}
+	return nil // The new template only has its system in another slot than the former one.
+}
+
 // warnBootDisk warns if a reinstalled VM does not boot from its system disk.
 func (v *vmFacts) warnBootDisk(c *guestplan.Change, f *guestplan.Findings) {
 	if system, boot := v.systemDisk(c), vmmodel.BootDisk(v.reinstalled, c.Plan); boot != "" && boot != system {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -53,11 +51,8 @@ func (v *vmFacts) checkTemplate(ctx context.Context, c *guestplan.Change, f *gue
 		return
 	}
 	checkInherited(c, f)
-	guestcheck.SourceAccess(ctx, c, f, template, targetStorage(c))
 	checkLinked(c, f, template)
-	checkPassthrough(c, f, template)
-	checkHostDisks(c, f, template)
-	guestcheck.CloneSource(ctx, c, f, "template")
+	checkClonedTemplate(ctx, c, f, template, targetStorage(c))
 	switch {
 	case c.Node == "" || c.Node == template.Node:
 		if !vmmodel.IsLinked(c.Plan) && !c.HasUnknown("linked_clone") && !c.HasUnknown("storage") {
@@ -67,34 +62,6 @@ func (v *vmFacts) checkTemplate(ctx context.Context, c *guestplan.Change, f *gue
 		checkCrossNodeClone(ctx, c, f, template)
 	default:
 		f.Halt()
-	}
-}
-
-// checkPassthrough rejects a template or backup with a host PCI or USB device, which only root@pam can
-// clone or restore.
-func checkPassthrough(c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
-	for _, slot := range slices.Sorted(maps.Keys(template.Current)) {
-		switch {
-		case !vmmodel.IsPassthrough(slot, template.Get(slot)) || c.Client.IsRoot():
-		case guests.IsRestored(c.Plan):
-			f.Forecast(forecast.Privileges.Finds(settings.At("restore_from"), "Only root@pam can restore the backup: it has a host device",
-				fmt.Sprintf("The backup has %s: %s, which Proxmox VE denies to every API token. Log in as root@pam with its password. Or remove restore_from, "+
-					"and restore the backup over the VM in Proxmox VE as root; the VM stays managed.", slot, template.Get(slot))))
-		default:
-			f.Forecast(forecast.Privileges.Finds(settings.At("template"), fmt.Sprintf("Only root@pam can clone template %d: it has a host device", template.VMID),
-				fmt.Sprintf("The template has %s: %s. Give the template that device through a resource mapping, or log in as root@pam with its password.", slot, template.Get(slot))))
-		}
-	}
-}
-
-// checkHostDisks rejects a template with a disk that is a path on its node, which not even root@pam can clone.
-func checkHostDisks(c *guestplan.Change, f *guestplan.Findings, template *guestconfig.Config) {
-	disks := template.Disks()
-	for _, slot := range slices.Sorted(maps.Keys(disks)) {
-		if volume := disks[slot].Volume; strings.HasPrefix(volume, "/") && !c.AwaitsTemplate("template") {
-			f.Forecast(forecast.Storage.Finds(settings.At("template"), fmt.Sprintf("Cannot clone template %d: it has a passed-through host disk", template.VMID),
-				fmt.Sprintf("Its %s is %s, and Proxmox VE clones only the volumes of a storage. Detach that disk from the template, and give it to the VM with host_device.", slot, volume)))
-		}
 	}
 }
 
@@ -108,10 +75,8 @@ func checkBackup(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 		return
 	}
 	checkInherited(c, f)
-	guestcheck.SourceAccess(ctx, c, f, backup, targetStorage(c))
-	checkBackupDrives(f, c.Inherited)
+	checkRestoredBackup(c, f, backup, c.Inherited)
 	checkBackupEFIDisk(f, backup)
-	checkPassthrough(c, f, backup)
 	for slot, disk := range c.Elements("disks") {
 		_, inBackup := backup.Disks()[slot]
 		device, at := !settings.IsNull(disk["host_device"]), settings.At("disks").AtMapKey(slot).AtName("host_device")
@@ -143,7 +108,7 @@ func checkInherited(c *guestplan.Change, f *guestplan.Findings) {
 
 // origin describes the source for messages: a template, or the backup, which has no VMID.
 func origin(template *guestconfig.Config) string {
-	if template.VMID == 0 {
+	if isBackup(template) {
 		return "the backup"
 	}
 	return fmt.Sprintf("template %d", template.VMID)
@@ -152,9 +117,7 @@ func origin(template *guestconfig.Config) string {
 // usableTemplate returns the template's configuration, or reports why it cannot be cloned.
 func (v *vmFacts) usableTemplate(c *guestplan.Change, f *guestplan.Findings, vmid int) (*guestconfig.Config, bool) {
 	here := settings.At("template")
-	if c.Data.VMIDRange.Contains(vmid) {
-		f.AddAttributeError(here, fmt.Sprintf("Template %d is inside the vmid_range", vmid),
-			fmt.Sprintf("The range %s is for guests that the provider creates and destroys. Add %d to vmid_range.except, or use a template whose VMID is outside that range.", c.Data.VMIDRange, vmid))
+	if !isOutsideRange(c, f, vmid) {
 		return nil, false
 	}
 	config, err := v.cloned.config, v.cloned.err

@@ -230,12 +230,15 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 		f.AddAttributeError(settings.At(vmsettings.ReinstallGroup.Name), fmt.Sprintf("Cannot reinstall VM %d: %s", v.reinstalled.VMID, cause), remedy)
 	}
 	v.warnBootDisk(c, f)
-	boot := v.systemDisk(c)
+	boot, other := v.systemDisk(c), v.otherSystemDisk(c)
 	spares := slices.DeleteFunc(vmreinstall.SpareSlots(v.reinstalled), c.ReplacesDisk)
 	switch {
 	case slices.Contains(vmmodel.KeptDisks(c.Plan), boot):
 		reject("its system disk "+boot+" is in reinstall.keep", "A reinstall replaces the disk that the VM boots from. If "+boot+" is a data disk, "+
 			"set boot_order to start with the system disk. Otherwise remove it from reinstall.keep.")
+	case other != "":
+		reject("its system disk may be "+boot+" or "+other, fmt.Sprintf("The reinstall would replace %s, which is first in the boot order, but its source suggests another disk. "+
+			"If %s has the system, put it first in boot_order. If it is a data disk, add it to reinstall.keep, or add both disks to reinstall.erase.", boot, other))
 	case v.sourcesKnown && !c.ReplacesDisk(boot) && !settings.IsNull(settings.Field(c.Config.Disks()[boot], "attach")):
 		reject("its system disk has no source (template or image)", "A reinstall keeps each disk that has attach. Remove attach from "+boot+", and set its import_from unless the VM has a template.")
 	case v.sourcesKnown && !c.ReplacesDisk(boot):
@@ -254,7 +257,7 @@ func (v *vmFacts) checkReinstall(ctx context.Context, c *guestplan.Change, f *gu
 	v.checkChoice(c, reject)
 	v.checkErased(ctx, c, f, reject)
 	v.checkNewDisks(ctx, c, f, reject)
-	v.checkTemplateElsewhere(ctx, c, f, reject)
+	v.checkTemplateOfReinstall(ctx, c, f, reject)
 	v.checkStillLinked(c, f)
 	v.rejectSnapshots(ctx, c, f, reject)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -13,16 +15,24 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// checkTemplateElsewhere checks that a template on another node can be brought to the VM's.
-func (v *vmFacts) checkTemplateElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, reject func(cause, remedy string)) {
+// checkTemplateOfReinstall checks that the template's disks can be copied. On another node, that takes a temporary clone.
+func (v *vmFacts) checkTemplateOfReinstall(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, reject func(cause, remedy string)) {
 	template, node := v.reinstallFrom, c.Node
-	if template == nil || node == "" || template.Node == node {
+	if template == nil || node == "" || v.reinstalls.HasSwapped(c.Plan) {
+		return
+	}
+	if template.Node == node {
+		copied := template.Volumes()
+		maps.DeleteFunc(copied, func(_, volid string) bool { return !slices.Contains(slices.Collect(maps.Values(c.NewDisks)), volid) })
+		guestcheck.CopiedVolumes(ctx, c, f, settings.At("template"), template, copied)
 		return
 	}
 	guestcheck.CloneTarget(ctx, c, f, template)
-	if _, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err != nil {
+	if way, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err != nil {
 		reject(fmt.Sprintf("template %d cannot be copied from %s to %s", template.VMID, template.Node, node),
 			fmt.Sprintf("The cause: %s. Put the template on a shared storage, or use import_from with a disk image that the node can read.", err))
+	} else if isOutsideRange(c, f, template.VMID) {
+		checkClonedTemplate(ctx, c, f, template, way.Storage)
 	}
 	guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary clone of the reinstall")
 }
@@ -35,7 +45,7 @@ func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *
 		return
 	}
 	route, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, c.Node)
-	if err != nil || route.Local == "" { // checkTemplateElsewhere reports an error.
+	if err != nil || route.Local == "" { // checkTemplateOfReinstall reports an error.
 		return
 	}
 	way := guestcheck.CloneRoute{Source: template, Beside: route.Storage, Landing: route.Landing, Stays: func(slot, storage string) bool {
@@ -59,7 +69,7 @@ func (v *vmFacts) usesOfCopy(ctx context.Context, c *guestplan.Change) []tfbase.
 		{Capability: "vm.create", Action: "clone the template for the reinstall"},
 		{Capability: "vm.copy-disk", Action: "copy the disks of the reinstall's temporary clone, which is created in the VM's pool", LikeGuest: "source"},
 	}
-	if way, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err == nil && way.Local != "" { // checkTemplateElsewhere reports an error.
+	if way, err := vmmodel.FindCopyRoute(ctx, c.Client, template, v.reinstalled, node); err == nil && way.Local != "" { // checkTemplateOfReinstall reports an error.
 		uses = append(uses, tfbase.Use{Capability: "vm.migrate", Action: "migrate the template's clone to " + node})
 	}
 	return uses

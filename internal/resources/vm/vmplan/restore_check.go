@@ -27,14 +27,21 @@ func (v *vmFacts) checkRestore(ctx context.Context, c *guestplan.Change, f *gues
 	if v.restore.backup == nil {
 		return
 	}
+	backup, route := v.restore.backup, v.restore.route
+	storages := guestcheck.StoragesOfRestore(backup, route.Storage)
+	for _, target := range route.Targets {
+		storages = append(storages, target.Storage)
+	}
+	if !guestcheck.BackupSource(ctx, c, f, c.Plan.Text(guestschema.RestoreFromName), backup, storages) {
+		return
+	}
+	checkRestoredBackup(c, f, backup, backup)
 	vm, disks := v.reinstalled, v.restore.Disks()
 	reject := func(cause, remedy string) {
 		f.AddAttributeError(restoreFrom, fmt.Sprintf("Cannot restore VM %d: %s", vm.VMID, cause), remedy)
 	}
 	spares := slices.DeleteFunc(vmreinstall.SpareSlots(vm), c.ReplacesDisk)
 	switch {
-	case v.restore.backup.Template():
-		reject("the backup is one of a template", "Choose another backup.")
 	case len(disks) == 0:
 		reject("the backup has no disk for it", "Choose another backup, or free the slots of this one's disks."+explain.TaintRemedy("VM"))
 	case vm.Get("protection") == "1" && !c.MayTurnProtectionOff():
@@ -43,11 +50,9 @@ func (v *vmFacts) checkRestore(ctx context.Context, c *guestplan.Change, f *gues
 		reject("it has too few free slots", "Each restored disk needs a free SATA or IDE slot until the VM is shut down. Free a slot first, in a separate apply."+explain.TaintRemedy("VM"))
 	}
 	v.warnOfStagingOnIDE(c, f, spares)
-	checkBackupDrives(f, v.restore.backup)
 	v.checkRestoredDrives(ctx, c, f, reject)
 	v.checkRestoreRecord(c, reject)
 	v.rejectSnapshots(ctx, c, f, func(cause, remedy string) { reject(cause, remedy+explain.TaintRemedy("VM")) })
-	guestcheck.SourceAccess(ctx, c, f, v.restore.backup, v.restore.route.Storage)
 	guestcheck.AllowedVMIDIsLeft(ctx, c, f, "the temporary VM of the restore")
 	if !v.reinstalls.Unfinished {
 		guestcheck.RoomForRestore(ctx, c, f, v.restore.route.Room(c.Node, c.Plan.Text(guestschema.RestoreFromName)))
