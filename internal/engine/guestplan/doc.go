@@ -62,8 +62,8 @@
 //
 // # States
 //
-// operations.go lists the operations of the update. states.go asks package gueststate whether the guest's condition, such as a
-// lock or hibernation, allows them.
+// operations.go lists the operations of the update. states.go asks package gueststate whether the guest's condition,
+// such as a lock or hibernation, allows them.
 //
 // # Nodes
 //
