@@ -25,7 +25,7 @@ func TestBackupWithAHostDeviceIsRejectedForEachRestore(t *testing.T) {
 	d, base := newDevice(t, "9.2"), database(block{"power": "stopped", "wait_for": nil})
 	d.apply(t, base)
 	d.configureAsRoot(t, "20000", map[string]string{"usb0": "host=0403:6001"})
-	restoring := base.With(t, "restore_from", d.backUp(t, 20000))
+	restoring := base.With(t, "restore_from", d.backUp(t, 20000)).With(t, "restore_trigger", "1")
 	const summary = "Only root@pam can restore the backup: it has a host device"
 	d.wantPlanError(t, restoring, summary, "usb0")
 	_, said := d.lab.Manage(t, "proxmox_vm").Plan(t, restoring.With(t, "name", "copy"))
