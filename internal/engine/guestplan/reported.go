@@ -136,7 +136,7 @@ func (c *Change) reinstallChangesPower() bool {
 func (c *Change) nicsChange() bool {
 	actual := c.State.Addresses()
 	if actual == nil {
-		return c.Differs("network") // The state is from an earlier release.
+		return c.Differs("network") // No refresh or apply has read the guest's addresses yet.
 	}
 	for slot := range c.Plan.Network() {
 		if _, exists := actual[slot]; !exists {

@@ -138,7 +138,7 @@ func RestoreMarker(kind, identity string) settings.Setting {
 func StopGroup(kind, whose string) *settings.Group {
 	return &settings.Group{
 		Name: "stop", Doc: fmt.Sprintf("How the %s is stopped, also for a reboot.", kind),
-		// An import writes the values with which a destroy stops the guest, as earlier releases did for every guest.
+		// An import writes the values with which a destroy stops the guest.
 		Settings: []settings.Setting{
 			{
 				Name: "shutdown_timeout", Source: settings.Local, Form: duration, Imported: types.StringValue("60s"),

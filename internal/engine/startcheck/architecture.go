@@ -206,8 +206,7 @@ func foreignMachine(g *guest) string {
 func foreignCPUModel(g *guest) string {
 	switch model := g.cpuModel(); {
 	case proxmox.ArchitectureOfCPUModel(model) == proxmox.X86 && g.isARM():
-		// The VM has no CPU type in PVE, so the configured type can simply be removed. An earlier release wrote kvm64
-		// into the Terraform configuration that it generated when such a VM was imported.
+		// The VM has no CPU type in PVE, so the configured type can simply be removed.
 		if g.before != nil && g.before.value("cpu").Exists() == predict.No {
 			return fmt.Sprintf("The CPU type is %s, but the VM is an ARM VM. Remove cpu.type to keep the CPU that the VM has now.", model)
 		}

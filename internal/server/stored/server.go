@@ -5,8 +5,14 @@
 //   - Canary: TestAccReleasedExamples fails if a released state no longer opens.
 //   - Remove: never, because stored data must open.
 //
-// An old form that only the configuration or the cluster can decide stays with its resource: a null device entry,
-// a firewall's stored defaults, an image without a recorded format, and a CA without its key.
+// An old form that only the configuration or the cluster can decide stays with its resource:
+//
+//   - the configuration: a null device entry, an applied option of a device that is no longer listed, a line whose
+//     removal was ignored, and the stored defaults of a guest's stop, a firewall and a fence.
+//   - the cluster or a server: a guest without recorded inherited values or hot-plug inputs, an image without a
+//     recorded format, and a CA without its key.
+//
+// A firewall converts its record of added rules itself, in loadShared, because that takes its decoded rules.
 package stored
 
 import (
