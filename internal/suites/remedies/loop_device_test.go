@@ -69,8 +69,14 @@ func TestPlanWarnsOfAMoveWhoseDataDoesNotFit(t *testing.T) {
 	story(t, vm, hasDirectory, movedDisk, filesHaveFree(2*dataMiB), isNotTold(warning), apply, isSettled, guestHas("scsi0", fileStorage))
 }
 
-// PVE writes a VM's image file itself, and so notices a full storage.
+// PVE writes a VM's image file itself, and so notices a full local storage.
 func TestCloneOfAVMMayNearlyFillADirectory(t *testing.T) {
 	t.Parallel()
 	story(t, vm, hasDirectory, hasData("-9000-"), set("storage", fileStorage), filesHaveFree(dataMiB+32), apply, isSettled, hasNoDamagedVolume)
+}
+
+func TestCloneThatFillsAServerIsDiscarded(t *testing.T) {
+	t.Parallel()
+	story(t, vm, hasFileStorage("nfs", params{"server": "192.0.2.9", "export": "/files"}), hasData("-9000-"), set("storage", fileStorage),
+		filesHaveFree(tooFewMiB), failsWithoutTrace(mayBeDamaged, "Free space on storage files"), freeSpace, apply, isSettled, hasNoDamagedVolume)
 }
