@@ -23,9 +23,9 @@ func exceptionFor(name, fault string) *exception {
 
 // forceReplacement are the attributes of guests and images in which another value forces replacement.
 const forceReplacement = `
-	vm/vmid vm/template vm/linked_clone vm/restore_from vm/restore_trigger vm/disks["scsi1"].import_from
+	vm/vmid vm/template vm/linked_clone vm/disks["scsi1"].import_from
 
-	container/vmid container/template container/clone_from container/linked_clone container/restore_from container/restore_trigger container/unprivileged
+	container/vmid container/template container/clone_from container/linked_clone container/unprivileged
 
 	template/vmid template/storage
 	template/disks["scsi1"].format template/disks["scsi1"].import_from template/disks["scsi1"].size_gib template/disks["scsi1"].storage
@@ -166,6 +166,18 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 	{
 		`(vm|container)/power/(removed|unknown, then null)`, `^the plan showed a removal that has not happened: \[power\]$`,
 		"Without power, the provider leaves the power state alone. An import shows that state as power.",
+	},
+	{
+		`(vm|container)/restore_from/(added|unknown, then (added|different))`, `^the (plan refuses|next plan is not empty: refused).*without a new restore_trigger`,
+		"An added or older backup needs a trigger, so that no recovery succeeds without restoring.",
+	},
+	{
+		`(vm|container)/restore_trigger/unknown, then (added|different)`, `^the next plan is not empty: replace `,
+		"Nothing is restored on a guess, so the plan keeps the guest, and warns that the next one decides.",
+	},
+	{
+		`(vm|container)/restore_(from|trigger)/unknown, then null`, `^the next plan is not empty: update \[restore_\w+: \S+ -> <nil>\] $`,
+		"The plan keeps the prior value, since another may restore or replace the guest. The next only records that the line is gone.",
 	},
 	{
 		`container/as_template/.*unknown.*`, `^the plan refuses.*must be known in the plan`,

@@ -25,7 +25,7 @@ func TestContainerRunsAgainAfterARestoreWhoseShutdownTimedOut(t *testing.T) {
 			Troubles: []trouble{{Is: "a task outlasts the timeout", After: 1}},
 			Want:     failed + "Cannot update container: timed out",
 		},
-		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from"}}, Want: succeeded},
+		{Edits: []edit{{Of: "proxmox_container.c", Path: "restore_from"}, {Of: "proxmox_container.c", Path: "restore_trigger"}}, Want: succeeded},
 	}})
 }
 
