@@ -17,10 +17,10 @@ const secondStopTimeout = 45 * time.Second
 // ErrLeftDisabled reports that a restart has disabled a guest's HA resource, and could not enable it again.
 var ErrLeftDisabled = errors.New("its HA resource is left disabled")
 
-// stopForRestart stops a guest that is started again next. If HA's shutdown fails, HA gives the guest up, and rejects
-// that start. So stopForRestart clears the error, for which HA tries the shutdown once more.
-func stopForRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o PowerOptions) error {
-	_, err := Power(ctx, c, guest, nil, PowerStopped, o)
+// StopForRestart stops a guest that is started again next. If HA's shutdown fails, HA gives the guest up, and rejects
+// that start. So StopForRestart clears the error, for which HA tries the shutdown once more.
+func StopForRestart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o PowerOptions) error {
+	_, err := Power(ctx, c, guest, own, PowerStopped, o)
 	task, hasTaskFailed := errors.AsType[*apierrors.TaskError](err)
 	if !hasTaskFailed {
 		return err

@@ -102,7 +102,7 @@ func stopAndStart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o
 	if err != nil {
 		return err
 	}
-	stopErr := stopForRestart(ctx, c, guest, o)
+	stopErr := StopForRestart(ctx, c, guest, nil, o)
 	completion, err := StartNew(ctx, c, guest, nil, o)
 	if err == nil && reopened {
 		_, err = c.Complete(ctx, guest, completion)

@@ -319,10 +319,14 @@ func exerciseContainer(privileged bool) func(context.Context, *subject) error {
 		}
 		delete(spec.Settings, "mp0")
 		spec.Template, spec.Source = pvetest.NewTemplate, "new"
-		done, err := ctreinstall.Reinstall(ctx, s.Client, ctreinstall.ReinstallSpec{Guest: guest, Keep: []string{"mp0"}, Power: lifecycle.PowerOptions{ForceStop: true}, New: spec})
-		if err != nil {
+		reinstall := ctreinstall.New(s.Client, ctreinstall.ReinstallSpec{Guest: guest, Keep: []string{"mp0"}, Power: lifecycle.PowerOptions{ForceStop: true}, New: spec})
+		if err := reinstall.Stage(ctx); err != nil {
 			return err
 		}
+		if err = reinstall.Exchange(ctx); err != nil {
+			return err
+		}
+		done := reinstall.Created()
 		_, err = lifecycle.Destroy(ctx, s.Client, done.Guest, lifecycle.DestroyOptions{ForceStop: true})
 		return err
 	}

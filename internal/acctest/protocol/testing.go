@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/pvelab"
@@ -76,6 +77,29 @@ func (l *Lab) InjectFault(t testing.TB, fault pvelab.Fault) (removeFault func())
 	t.Helper()
 
 	return labtest.Inject(t, l.Lab, fault)
+}
+
+// InterruptAt returns t with a context that ends, as by Ctrl-C, at the first request that a fault matches. That request has
+// no effect.
+func (l *Lab) InterruptAt(t testing.TB, at pvelab.Fault) testing.TB {
+	t.Helper()
+
+	at.Delay, at.Drop = 1000*time.Hour, pvelab.DropBefore
+	id, err := l.Faults().Add(at)
+	Must(t, err)
+	ctx, interrupt := context.WithCancel(t.Context())
+	go func() {
+		defer interrupt()
+		for ctx.Err() == nil && l.Faults().Hits(id) == 0 {
+			time.Sleep(5 * time.Millisecond)
+		}
+	}()
+	t.Cleanup(func() {
+		if l.Faults().Hits(id) == 0 {
+			t.Errorf("no request matched %s %s", at.Method, at.Path)
+		}
+	})
+	return WithContext(ctx, t)
 }
 
 // WantConsistentFinalPlan plans with unknown values, and again once they are known, as the CLI does. It checks

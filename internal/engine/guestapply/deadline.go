@@ -88,8 +88,8 @@ func (d *Deadline) recordFailure(err error) {
 // HasLeftTask reports whether a task of the failed apply may still change the guest.
 func (d *Deadline) HasLeftTask() bool { return d.stoppedWaiting }
 
-// RollbackTimeout returns how long a VM may take to become ready after its reinstall was rolled back.
-func (d *Deadline) RollbackTimeout() time.Duration {
+// rollbackTimeout returns how long a guest may take to become ready after a rollback.
+func (d *Deadline) rollbackTimeout() time.Duration {
 	policy := guests.PolicyOf(d.Plan)
 	return max(d.timeout, policy.ReadyTimeout) + policy.Pause
 }
@@ -98,7 +98,7 @@ func (d *Deadline) RollbackTimeout() time.Duration {
 // the run is interrupted, or if the guest's node goes down during the guest's turn in a rolling update.
 func (d *Deadline) Afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
 	const least = 5 * time.Minute
-	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(d.RollbackTimeout(), least))
+	again, cancel := context.WithTimeout(proxmox.Recovering(context.WithoutCancel(ctx)), max(d.rollbackTimeout(), least))
 	var nodeDown <-chan struct{}
 	if d.member != nil {
 		nodeDown = d.member.NodeDown()

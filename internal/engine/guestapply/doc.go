@@ -77,8 +77,8 @@
 // also on other nodes, which undo_ha.go allows for.
 //
 // An undo changes no data: a grown or moved volume stays, a new one is detached, and the deletion of a removed one waits
-// for the guest. The pool, the node, HA and replication stay as they are written. A reinstall has a rollback of its own
-// (swap.go).
+// for the guest. The pool, the node, HA and replication stay as they are written. The abort of a reinstall or restore uses
+// it to start the guest, and to put settings back (rebuild.go).
 //
 // # Protection
 //

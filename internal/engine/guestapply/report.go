@@ -30,6 +30,9 @@ func reporterOf(err error) reporter {
 	if undone, ok := errors.AsType[*undoneError](err); ok {
 		return undone
 	}
+	if aborted, ok := errors.AsType[earlyAbort](err); ok {
+		return aborted
+	}
 	if rolling.Halts(err) {
 		return haltedError{err}
 	}
@@ -68,10 +71,10 @@ type ending struct {
 
 // canResume reports whether the apply can end with a warning, and leave the rest of a creation to the next one. The plan
 // is then saved as the state. That state would not show the settings that were removed from the Terraform configuration
-// but are still in PVE, so there must be none.
+// but are still in PVE, so there must be none. It would also show a rebuild as done.
 func (e ending) canResume() bool {
 	hasNothingToRemove := e.Configured || len(e.Decided.Removed) == 0
-	return e.Unprovisioned && e.Guest.VMID != 0 && hasNothingToRemove
+	return e.Unprovisioned && e.Guest.VMID != 0 && hasNothingToRemove && !e.Decided.Rebuild.Runs()
 }
 
 // leavesInterruptedCreation reports whether the user has interrupted a creation that the next apply can resume.

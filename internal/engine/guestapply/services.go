@@ -100,8 +100,8 @@ func (s *Services) diff(g *settings.Group, at path.Path, has map[string]string, 
 	return w.Update(), errors.Join(w.Problems...)
 }
 
-// Return undoes [Services.Release] for a guest that was not recreated after all.
-func (s *Services) Return(ctx context.Context) error {
+// restore undoes [Services.Release] for a guest that was not recreated after all.
+func (s *Services) restore(ctx context.Context) error {
 	if !s.released {
 		return nil
 	}

@@ -16,8 +16,8 @@ type Shared struct {
 	Guest proxmox.Guest
 	// Latest is the guest's configuration in PVE, as it was last read.
 	Latest *guestconfig.Config
-	// Unprovisioned is set until the guest has been fully provisioned once. While it is set, the guest's first start is
-	// still due.
+	// Unprovisioned is set if the apply finishes a guest that an earlier step has created: its first start, its services
+	// and the last write of its marker are due. Only [Shared.RecordProvisioned] changes it.
 	Unprovisioned bool
 	// Configured is set once all planned settings have been written.
 	Configured bool
@@ -40,9 +40,9 @@ func (s *Shared) recordJobIDs(jobs proxmox.KnownJobs) { s.Guest.Jobs = jobs }
 // RecordLatest records the guest's configuration, from which the new state is built.
 func (s *Shared) RecordLatest(config *guestconfig.Config) { s.Latest = config }
 
-// SetUnprovisioned sets whether the guest counts as one whose first start is still due. It is for operations, and no
-// part calls it.
-func (s *Shared) SetUnprovisioned(isUnprovisioned bool) { s.Unprovisioned = isUnprovisioned }
+// RecordProvisioned records that a guest whose state is not provisioned needs no finishing after all. It is for
+// operations, and no part calls it.
+func (s *Shared) RecordProvisioned() { s.Unprovisioned = false }
 
 // SetConfigured sets whether all planned settings count as written. It is for operations, and no part calls it.
 func (s *Shared) SetConfigured(isConfigured bool) { s.Configured = isConfigured }

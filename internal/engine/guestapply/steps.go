@@ -89,7 +89,9 @@ func (a *Apply) Relocate(ctx context.Context, storage string) (*guestconfig.Conf
 	marker, _ := config.Marker()
 	a.Power.recordMarker(marker)
 	a.Undo.resume(marker)
-	a.SetUnprovisioned(a.Unprovisioned && !marker.IsReopened())
+	if marker.IsReopened() {
+		a.RecordProvisioned()
+	}
 	return config, a.Volumes.checkRestored(ctx, config)
 }
 

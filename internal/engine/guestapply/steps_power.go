@@ -51,7 +51,9 @@ func (a *Apply) startWithServices(ctx context.Context) error {
 	if err := a.Undo.clearHAError(ctx); err != nil {
 		return err
 	}
-	a.Undo.returnWhileDown(ctx)
+	if a.Undo.owesStart {
+		a.Undo.returnWhileDown(ctx)
+	}
 	if err := a.Power.start(ctx); err != nil {
 		return err
 	}

@@ -2,11 +2,9 @@ package guestapply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -15,8 +13,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/gueststate"
-	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // DiskSwap is the part of an apply that stops a VM during its reinstall, replaces its disks, and starts it again.
@@ -41,50 +37,51 @@ type DiskSwap struct {
 	backup *vmreinstall.Backup
 	// OwesStart is set once the swap has begun to stop a VM that is to run afterwards.
 	OwesStart bool
+	// wasStopped is set if the VM did not run before the rebuild.
+	wasStopped bool
 }
 
 // TakeFromBackup records that the new disks come from a backup.
 func (s *DiskSwap) TakeFromBackup(backup *vmreinstall.Backup) { s.backup = backup }
 
-// SwapIn stops a VM whose new disks are prepared, and attaches them in place of the old disks. It returns the swap as
-// recorded in the ownership marker. The argument resumed is set if an earlier run started the reinstall, and so may
-// have stopped the VM. The other arguments are passed to [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
-func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) (vmreinstall.Swap, error) {
+// SwapIn stops a VM whose new disks are prepared, and attaches them in place of the old disks. The argument resumed is set
+// if an earlier run started the rebuild, and so may have stopped the VM. The other arguments are passed to
+// [vmreinstall.SwapDisks] and [vmreinstall.SwapBack].
+func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinstall.Additions, staying []string) error {
 	config, err := s.ReadStaged(ctx)
 	if err != nil {
-		return vmreinstall.Swap{}, err
+		return err
 	}
 	swap, _ := vmreinstall.SwapOf(config)
 	// A VM that is stopped as configured stays stopped, even if an earlier attempt found it running.
 	isStoppedAsConfigured := s.Plan.Power() == guests.PowerStopped && s.State.Status() == guests.PowerStopped
-	swap.Stopped = swap.Stopped || isStoppedAsConfigured || s.mustStayStopped()
+	s.wasStopped = swap.Stopped || isStoppedAsConfigured || s.mustStayStopped()
 	if !vmreinstall.HasStaged(config) && !s.Decided.Rebuild.Returns() {
-		return swap, nil
+		return nil
 	}
 	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
-		return swap, err
+		return err
 	}
 	outgoing := s.readOutgoing(ctx, config, s.Decided.Rebuild.Returns())
 	if err := s.Turn.takeIf(ctx, func() error { return s.reserveRoom(ctx, config) }); err != nil {
-		return swap, err
+		return err
 	}
 	// Copying the new disks may have taken a long time. A VM that was stopped or fenced in the meantime is not started.
-	s.OwesStart = !swap.Stopped
 	wasUp, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, s.Permission.Take(), s.Power.DiscardOptions(ctx))
-	if err != nil {
-		return swap, fmt.Errorf("stop the VM to attach its new disks: %w", err)
+	if s.OwesStart = wasUp; err != nil {
+		return fmt.Errorf("stop the VM to attach its new disks: %w", err)
 	}
-	stoppedByEarlierRun := resumed && !swap.Stopped
+	stoppedByEarlierRun := resumed && !s.wasStopped
 	wasAlreadyStopped := !wasUp && !stoppedByEarlierRun
-	swap.Stopped = wasAlreadyStopped || s.mustStayStopped()
+	s.wasStopped = wasAlreadyStopped || s.mustStayStopped()
 	s.Power.recordReached(guests.PowerStopped)
-	s.OwesStart = !swap.Stopped
-	if swap.Stopped && s.Decided.ChecksNewDisks {
-		return swap, guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
+	s.OwesStart = !s.wasStopped
+	if s.wasStopped && s.Decided.ChecksNewDisks {
+		return guests.NewChangedError([]string{"it was running, and is stopped now, so its old disks would be deleted without the planned check of the new system"})
 	}
 	fingerprints := outgoing.AfterStop(ctx)
 	s.HasProvisionalFingerprints = outgoing.IsProvisional
-	return swap, s.exchange(ctx, config, fingerprints, additions, staying, swap.Stopped)
+	return s.exchange(ctx, config, fingerprints, additions, staying, s.wasStopped)
 }
 
 // exchange gives the stopped VM its other disks.
@@ -149,11 +146,11 @@ func (s *DiskSwap) mustStayStopped() bool {
 }
 
 // Start brings a reinstalled VM to the planned power state, or else to its power state from before the reinstall.
-func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
+func (s *DiskSwap) Start(ctx context.Context) error {
 	want := s.Plan.Power()
 	switch {
 	case guests.ChangesPower(s.Plan, s.State):
-	case swap.Stopped:
+	case s.wasStopped:
 		want = s.Power.Status()
 	case want != guests.PowerPaused:
 		want = guests.PowerRunning
@@ -171,31 +168,25 @@ func (s *DiskSwap) Start(ctx context.Context, swap vmreinstall.Swap) error {
 	return s.Services.apply(ctx)
 }
 
-// RollBack attaches the disks that a VM had before its reinstall again, and starts the VM if the argument runs is set. It
-// returns the VM's configuration from before the rollback.
-func (s *DiskSwap) RollBack(ctx context.Context, staying []string, runs bool) (*guestconfig.Config, error) {
+// SwapBack attaches the disks that a VM had before its rebuild again. The other arguments are passed to
+// [vmreinstall.SwapBack].
+func (s *DiskSwap) SwapBack(ctx context.Context, staying []string, staysStopped bool) error {
 	before, options := s.lastRead(), s.Power.DiscardOptions(ctx)
 	options.ForceStop = true // The new system may be too broken to shut down.
 	s.Permission.Forget()
 	outgoing := s.readOutgoing(ctx, before, true)
 	if _, err := vmreinstall.StopIfUp(ctx, s.Client, s.Guest, nil, options); err != nil {
-		return nil, fmt.Errorf("stop it: %w", err)
+		return fmt.Errorf("stop it: %w", err)
 	}
 	s.Power.recordReached(guests.PowerStopped)
-	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, outgoing.AfterStop(ctx), staying, !runs); err != nil {
-		return nil, fmt.Errorf("attach its old disks: %w", err)
+	if err := vmreinstall.SwapBack(ctx, s.Client, s.Guest, outgoing.AfterStop(ctx), staying, staysStopped); err != nil {
+		return fmt.Errorf("attach its old disks: %w", err)
 	}
 	swap, _ := vmreinstall.SwapOf(before)
 	for _, slot := range swap.ImportedSlots() { // The swap has created these volumes.
 		s.staged = append(s.staged, codec.VolumeIn(before.Get(slot)))
 	}
-	if !runs {
-		return before, nil
-	}
-	if err := lifecycle.ClearHAError(ctx, s.Client, s.Guest, options); err != nil {
-		return nil, fmt.Errorf("clear the HA error that its failed starts have caused: %w", err)
-	}
-	return before, s.Power.Set(ctx, lifecycle.PowerRunning)
+	return nil
 }
 
 // Finish deletes the disks that a reinstall has replaced, except those in the argument spared. It is the last API call
@@ -208,45 +199,6 @@ func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
 	}
 	s.RecordLatest(config)
 	return nil
-}
-
-// RolledBackError reports that a VM did not become ready after its reinstall.
-type RolledBackError struct {
-	// Cause is why the VM did not become ready.
-	// Err is the error of the rollback, or nil.
-	Cause, Err error
-	// OldSystemNotReady is why the VM's turn in the rolling update has not ended, although the VM runs with its old disks again.
-	// It may be nil.
-	OldSystemNotReady error
-}
-
-func (e *RolledBackError) Error() string {
-	return errors.Join(e.Cause, e.OldSystemNotReady, e.Err).Error()
-}
-
-// report adds the failed reinstall, and the result of its rollback, to the apply's diagnostics.
-func (e *RolledBackError) report(end ending) bool {
-	cause := describeFailure(e.Cause) + "." + explain.TaskLog(e.Cause)
-	if e.Err == nil {
-		cause = strings.ReplaceAll(cause, lifecycle.HAErrorSuffix, "")
-	}
-	switch {
-	case e.Err != nil:
-		remedy := "Revert the configuration and apply, which goes on from here."
-		if strings.Contains(e.Err.Error(), gueststate.HAErrorRemedy) {
-			remedy = "Revert the configuration in the same apply that clears the HA error, or that apply reinstalls the VM again."
-		}
-		end.fail("the reinstall failed, and so did its rollback",
-			fmt.Sprintf("%s\n\nThe rollback: %s.\n\nNo old disk was deleted. %s", cause, errors.Join(e.OldSystemNotReady, e.Err), remedy))
-	case e.OldSystemNotReady != nil:
-		end.fail("the reinstall failed, and was rolled back, but the old system is not ready",
-			fmt.Sprintf("%s\n\nThe VM runs with its old disks again, and the new ones are deleted. %s.\n\n"+
-				"The old system may only need more time. Revert the configuration and apply.", cause, describeFailure(e.OldSystemNotReady))+end.quorumRemedy)
-	default:
-		end.fail("the reinstall failed, and was rolled back",
-			cause+"\n\nThe VM runs with its old disks again, and the new ones are deleted. Fix the image or revert the configuration, and apply again.")
-	}
-	return false
 }
 
 // ReadStaged reads the VM, and records the new disks that are prepared for it, so that [DiskSwap.Finish] may delete

@@ -215,6 +215,11 @@ func (u *Undo) restart(ctx context.Context, result *undoneError) error {
 	if err := u.stopEarlyStart(ctx); err != nil {
 		return err
 	}
+	return u.startAgain(ctx, result)
+}
+
+// startAgain starts the guest on its own node, also if HA has given up on it.
+func (u *Undo) startAgain(ctx context.Context, result *undoneError) error {
 	if err := lifecycle.ClearHAError(ctx, u.Client, u.Guest, u.Power.Options(ctx)); err != nil {
 		result.isInHAError = true
 		return err

@@ -62,7 +62,7 @@ func (u *Undo) clearHAError(ctx context.Context) error {
 // returnWhileDown moves a guest that HA has left stopped on another node back to its own, so that it starts only once.
 // If that fails, the guest is started where it is, and the move after its start reports the cause.
 func (u *Undo) returnWhileDown(ctx context.Context) {
-	if !u.owesStart || !u.isElsewhere() {
+	if !u.isElsewhere() {
 		return
 	}
 	status, err := u.Client.Status(ctx, u.Kind.Kind, u.Guest.Node, u.Guest.VMID)

@@ -1,5 +1,7 @@
 package guests
 
+import "terraform-provider-proxmox/internal/engine/settings"
+
 // Rebuild is the decision to give a guest another system in place, by a reinstall or a restore. It is zero for any other
 // update. The apply carries it out in guestapply/rebuild.go.
 type Rebuild struct {
@@ -10,6 +12,8 @@ type Rebuild struct {
 	// Backup is the backup that a container is restored from. An unfinished restore may have another than the
 	// configuration.
 	Backup string `json:",omitempty"`
+	// ClearsHAError is set if HA has given up on a VM that an unfinished rebuild has yet to start.
+	ClearsHAError bool `json:",omitempty"`
 }
 
 // RebuildSource is where the system comes from.
@@ -52,5 +56,16 @@ func (r Rebuild) Exchanges() bool { return r.Step == Begins || r.Step == Resumes
 // Restores reports whether the system comes from a backup.
 func (r Rebuild) Restores() bool { return r.Source == FromBackup }
 
+// Noun returns "restore" or "reinstall".
+func (r Rebuild) Noun() string {
+	if r.Restores() {
+		return "restore"
+	}
+	return "reinstall"
+}
+
 // Returns reports whether the guest gets its old volumes back.
 func (r Rebuild) Returns() bool { return r.Source == FromOldVolumes }
+
+// RollsBack reports whether reinstall.rollback is set.
+func RollsBack(d settings.Document) bool { return settings.IsTrue(d.Reinstall()["rollback"]) }

@@ -69,6 +69,9 @@ func ShouldRun(d settings.Document) bool {
 	return power != PowerStopped && power != PowerPaused && HAPower(d) != PowerStopped
 }
 
+// MayRun reports whether a guest is not configured as stopped.
+func MayRun(d settings.Document) bool { return d.Power() != PowerStopped && HAPower(d) != PowerStopped }
+
 // SetRolling sets one attribute of rolling_update in a plan or state, unless rolling_update is null.
 func SetRolling(d settings.Document, name string, value attr.Value) {
 	if fields := RollingFields(d); fields != nil {

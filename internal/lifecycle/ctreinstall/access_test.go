@@ -80,11 +80,11 @@ func TestResumedReinstallRestoresFromTheHolder(t *testing.T) {
 		New: lifecycle.ContainerSpec{Template: pvetest.NewTemplate, Name: "db", Source: "new", Settings: map[string]string{"rootfs": "local-zfs:1"}},
 	}
 	labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: http.StatusInternalServerError, Text: "not now"})
-	if _, err := Reinstall(t.Context(), c, spec); err == nil || !strings.Contains(err.Error(), "not now") {
+	if _, err := reinstall(t.Context(), c, spec); err == nil || !strings.Contains(err.Error(), "not now") {
 		t.Fatalf("the first run ends with %v", err)
 	}
 	spec.OldConfig, c = nil, clienttest.OnLab(t, lab)
-	_, err := Reinstall(t.Context(), c, spec)
+	_, err := reinstall(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 
 	config, err := c.Containers.Pending(t.Context(), "pve1", 20000)

@@ -77,7 +77,7 @@ const addressAttempts = 3
 
 // restoreAddresses gives the new container the addresses that the holder container's notes record, unless a device has
 // moved to another network. A failure is only a warning, because the container is down, and works with another address.
-func (r *reinstallation) restoreAddresses(ctx context.Context) error {
+func (r *Reinstallation) restoreAddresses(ctx context.Context) error {
 	if len(r.addresses) == 0 {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (r *reinstallation) restoreAddresses(ctx context.Context) error {
 }
 
 // writeAddress makes an entry the only one of its MAC address and family. It resumes an interrupted attempt.
-func (r *reinstallation) writeAddress(ctx context.Context, wanted proxmox.IPAMEntry) error {
+func (r *Reinstallation) writeAddress(ctx context.Context, wanted proxmox.IPAMEntry) error {
 	entries, err := r.c.Cluster.IPAMEntries(ctx)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (r *reinstallation) writeAddress(ctx context.Context, wanted proxmox.IPAMEn
 
 // freeAddress deletes an entry if it belongs to another container in the middle of its reinstall, which has not started
 // yet and gets other addresses back. Any other guest keeps its address.
-func (r *reinstallation) freeAddress(ctx context.Context, entry proxmox.IPAMEntry) error {
+func (r *Reinstallation) freeAddress(ctx context.Context, entry proxmox.IPAMEntry) error {
 	holders, err := Holders(ctx, r.c, proxmox.Guest{Kind: guestconfig.KindContainer, VMID: int(entry.VMID), Node: r.guest.Node, UID: anyUID})
 	for _, holder := range holders {
 		if holder.returnsOtherAddress(entry) {

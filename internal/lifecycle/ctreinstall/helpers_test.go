@@ -1,6 +1,7 @@
 package ctreinstall
 
 import (
+	"context"
 	"testing"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -28,4 +29,14 @@ func destroyed(t *testing.T, c *proxmox.Client, guest proxmox.Guest) {
 	t.Helper()
 	_, err := lifecycle.Destroy(t.Context(), c, guest, lifecycle.DestroyOptions{})
 	pvetest.NoError(t, err)
+}
+
+// reinstall runs both steps of a reinstall.
+func reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (lifecycle.Created, error) {
+	r := New(c, spec)
+	err := r.Stage(ctx)
+	if err == nil {
+		err = r.Exchange(ctx)
+	}
+	return r.Created(), err
 }

@@ -169,7 +169,7 @@ func mayHold(c *proxmox.Client, r proxmox.Resource, guest proxmox.Guest) bool {
 
 // findHolder finds the holder container that an earlier run has left, and continues with it. It destroys any surplus
 // holders that are empty.
-func (r *reinstallation) findHolder(ctx context.Context) error {
+func (r *Reinstallation) findHolder(ctx context.Context) error {
 	holders, err := Holders(ctx, r.c, r.guest)
 	if err != nil {
 		return err
@@ -179,7 +179,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 		r.wasRunning = r.wasRunning || holder.WasRunning
 		if r.holder.VMID == 0 && (len(holder.Slots) > 0 || len(holders) == 1) {
 			r.holder, r.holdsAccess, r.savedConfig, r.replicas = holder.Guest, holder.HasAccess, holder.OldConfig, holder.replicas
-			r.recordsStopped, r.addresses = !holder.WasRunning, holder.addresses
+			r.recordsStopped, r.addresses, r.copies = !holder.WasRunning, holder.addresses, holder.Backup.Copies
 			r.spec.Keep = slices.Compact(slices.Sorted(slices.Values(append(mountSlots(holder.Slots), r.spec.Keep...))))
 			continue
 		}
@@ -198,7 +198,7 @@ func (r *reinstallation) findHolder(ctx context.Context) error {
 
 // migrateHolderToGuest migrates the holder container to the reinstalled container's node if they are on different
 // nodes, because PVE reassigns volumes only within a node.
-func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
+func (r *Reinstallation) migrateHolderToGuest(ctx context.Context) error {
 	if r.holder.VMID == 0 || r.holder.Node == r.guest.Node {
 		return nil
 	}
@@ -211,7 +211,7 @@ func (r *reinstallation) migrateHolderToGuest(ctx context.Context) error {
 
 // prepareHolder creates the holder container if the reinstall needs one, and copies the old container's firewall and
 // ACL to it. The argument config is the old container's configuration.
-func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.Config) error {
+func (r *Reinstallation) prepareHolder(ctx context.Context, config *guestconfig.Config) error {
 	marker, _ := config.Marker()
 	if r.holdsAccess && marker.Creating && !marker.IsReopened() {
 		// The existing container is not the original: an interrupted reinstall has created it. So the holder
@@ -248,7 +248,7 @@ func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.
 		}
 	}
 	if r.restores() { // Even an empty firewall has to replace the one in the backup.
-		if err := r.emptyTrial(ctx); err != nil {
+		if err := r.endTrial(ctx, config); err != nil {
 			return err
 		}
 	} else if access.isEmpty() && !r.holdsAccess {
@@ -266,7 +266,7 @@ func (r *reinstallation) prepareHolder(ctx context.Context, config *guestconfig.
 
 // recordRunning updates the holder container's notes if they say that the reinstalled container was stopped, but that
 // container has been started since an earlier run wrote them.
-func (r *reinstallation) recordRunning(ctx context.Context) error {
+func (r *Reinstallation) recordRunning(ctx context.Context) error {
 	if !r.wasRunning || !r.recordsStopped {
 		return nil
 	}
@@ -287,7 +287,7 @@ func (r *reinstallation) recordRunning(ctx context.Context) error {
 }
 
 // restoreAccess copies the firewall and the ACL from the holder container to the new container.
-func (r *reinstallation) restoreAccess(ctx context.Context) error {
+func (r *Reinstallation) restoreAccess(ctx context.Context) error {
 	if !r.holdsAccess {
 		return nil
 	}
@@ -301,7 +301,7 @@ func (r *reinstallation) restoreAccess(ctx context.Context) error {
 }
 
 // createNeededHolder creates a holder container that the reinstall cannot do without, once no other guest counts on its room.
-func (r *reinstallation) createNeededHolder(ctx context.Context) error {
+func (r *Reinstallation) createNeededHolder(ctx context.Context) error {
 	root, err := r.holderRoot(ctx)
 	if err != nil {
 		return err
@@ -316,7 +316,7 @@ func (r *reinstallation) createNeededHolder(ctx context.Context) error {
 
 // holderSpec describes the holder container, in the same pool and on the same node as the old container. Its notes get
 // the given records too.
-func (r *reinstallation) holderSpec(lines ...string) lifecycle.ContainerSpec {
+func (r *Reinstallation) holderSpec(lines ...string) lifecycle.ContainerSpec {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, records.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
@@ -340,7 +340,7 @@ func (r *reinstallation) holderSpec(lines ...string) lifecycle.ContainerSpec {
 }
 
 // createHolder creates the holder container from the new template.
-func (r *reinstallation) createHolder(ctx context.Context, root string) error {
+func (r *Reinstallation) createHolder(ctx context.Context, root string) error {
 	spec := r.holderSpec()
 	spec.Settings = map[string]string{rootSlot: root, "memory": "16", "swap": "0"}
 	if system := r.spec.New.Settings["ostype"]; system == unmanagedSystem {
@@ -359,7 +359,7 @@ func (r *reinstallation) createHolder(ctx context.Context, root string) error {
 
 // adoptHolder takes over a holder container that an earlier run started to create. If that is of no use, it is destroyed,
 // and the function again creates another.
-func (r *reinstallation) adoptHolder(ctx context.Context, cause error, again func() error) error {
+func (r *Reinstallation) adoptHolder(ctx context.Context, cause error, again func() error) error {
 	if err := r.findHolder(ctx); err != nil {
 		return err
 	}
@@ -372,7 +372,7 @@ func (r *reinstallation) adoptHolder(ctx context.Context, cause error, again fun
 	return again()
 }
 
-func (r *reinstallation) destroyHolder(ctx context.Context) error {
+func (r *Reinstallation) destroyHolder(ctx context.Context) error {
 	err := destroyEmpty(ctx, r.c, r.holder)
 	if err == nil {
 		r.holder = proxmox.Guest{}

@@ -14,11 +14,12 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // dropPending reverts pending changes to the kept mount points. Stopping would apply them, and a
 // pending removal would detach the volume. The new container gets its settings anyway.
-func (r *reinstallation) dropPending(ctx context.Context, config *guestconfig.Config) error {
+func (r *Reinstallation) dropPending(ctx context.Context, config *guestconfig.Config) error {
 	waiting := func(config *guestconfig.Config) []string {
 		return slices.DeleteFunc(config.PendingKeys(), func(key string) bool { return !slices.Contains(r.spec.Keep, key) })
 	}
@@ -46,7 +47,7 @@ func (e *KeptVolumeMissingError) Error() string {
 }
 
 // checkKeptVolumes returns an error if a kept mount point is missing or is not a volume.
-func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconfig.Config) error {
+func (r *Reinstallation) checkKeptVolumes(ctx context.Context, config *guestconfig.Config) error {
 	var held []string
 	if r.holder.VMID != 0 {
 		holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
@@ -61,6 +62,8 @@ func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconf
 		switch {
 		case !here && !there:
 			return &KeptVolumeMissingError{Slot: slot}
+		case here && r.holder.VMID != 0 && slices.Contains(r.copies, slot): // It would be taken for a copy, and deleted with the holder.
+			return fmt.Errorf("%s is to be kept, but the unfinished restore was to replace it: apply again, which begins the restore anew", slot)
 		case here && !mount.IsVolume():
 			return fmt.Errorf("%s is to be kept, but it mounts %s, which is not a storage volume", slot, mount.Volume)
 		case here && mount.IsDirectorySubvolume():
@@ -76,13 +79,13 @@ func (r *reinstallation) checkKeptVolumes(ctx context.Context, config *guestconf
 }
 
 // checkHolderVolumes returns an error if the holder container lacks a kept volume.
-func (r *reinstallation) checkHolderVolumes(ctx context.Context) error {
+func (r *Reinstallation) checkHolderVolumes(ctx context.Context) error {
 	return r.checkKeptVolumes(ctx, &guestconfig.Config{Kind: guestconfig.KindContainer, Node: r.guest.Node, VMID: r.guest.VMID})
 }
 
 // excludeForeignVolumes removes bind mounts, devices and the volumes of other guests from the list of volumes to move,
 // and records them in r.foreign.
-func (r *reinstallation) excludeForeignVolumes() {
+func (r *Reinstallation) excludeForeignVolumes() {
 	r.foreign = map[string]string{}
 	r.spec.Keep = slices.DeleteFunc(slices.Clone(r.spec.Keep), func(slot string) bool {
 		line := cmp.Or(r.spec.OldConfig[slot], r.savedConfig[slot])
@@ -96,7 +99,7 @@ func (r *reinstallation) excludeForeignVolumes() {
 }
 
 // mountForeign mounts the kept volumes of other guests in the new container.
-func (r *reinstallation) mountForeign(ctx context.Context) error {
+func (r *Reinstallation) mountForeign(ctx context.Context) error {
 	if len(r.foreign) == 0 {
 		return nil
 	}
@@ -132,11 +135,14 @@ func mountSlots(slots []string) []string {
 }
 
 // moveKept moves the kept mount points and all unused volumes between the container and its holder container.
-func (r *reinstallation) moveKept(ctx context.Context, from, to proxmox.Guest) error {
+func (r *Reinstallation) moveKept(ctx context.Context, from, to proxmox.Guest) error {
 	if r.holder.VMID == 0 {
 		return nil
 	}
 	for _, slot := range r.spec.Keep {
+		if isCopy := from.VMID == r.holder.VMID && slices.Contains(r.copies, slot); isCopy {
+			continue
+		}
 		if err := r.move(ctx, from, to, slot); err != nil {
 			return err
 		}
@@ -155,7 +161,7 @@ func (r *reinstallation) moveKept(ctx context.Context, from, to proxmox.Guest) e
 
 // move reassigns a volume from one container to the other. If a user or HA has started the source container in the
 // meantime, it is stopped again.
-func (r *reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
+func (r *Reinstallation) move(ctx context.Context, from, to proxmox.Guest, slot string) error {
 	// A kept volume whose slot the backup has filled becomes an unused one.
 	mayBeUnused := guestconfig.UnusedSlots.Has(slot) || (r.restores() && to.VMID == r.guest.VMID)
 	err := moveVolume(ctx, r.c, from, to, slot, mayBeUnused)
@@ -180,7 +186,8 @@ func heldSlots(config *guestconfig.Config) []string {
 	if isTrialOfBackup(config) {
 		return nil
 	}
-	return volumeSlots(config)
+	copies := records.TriedBackupIn(config.Description()).Copies
+	return slices.DeleteFunc(volumeSlots(config), func(slot string) bool { return slices.Contains(copies, slot) })
 }
 
 // volumeSlots returns the slots of a container's volumes, except its root volume.

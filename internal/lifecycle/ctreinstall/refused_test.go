@@ -104,7 +104,7 @@ func TestReinstallRejectsBeforeAnyChange(t *testing.T) {
 				spec.Keep = test.keep
 			}
 			before := lab.Counters().Snapshot()
-			_, err := Reinstall(t.Context(), clienttest.OnLab(t, lab), spec)
+			_, err := reinstall(t.Context(), clienttest.OnLab(t, lab), spec)
 			if err == nil || test.is != nil && !test.is(err) || !strings.Contains(err.Error(), test.says) {
 				t.Errorf("got %v", err)
 			}
@@ -138,7 +138,7 @@ func TestReinstallResumesWithExistingHolder(t *testing.T) {
 		t.Errorf("with two holders: got %v, %v, want true", held, err)
 	}
 	destroyed(t, c, guest)
-	done, err := Reinstall(t.Context(), c, rebuilt(guest))
+	done, err := reinstall(t.Context(), c, rebuilt(guest))
 	pvetest.NoError(t, err)
 	if got := lab.Contents(guest.VMID)["mp0"]; got != kept || kept == "" || done.Guest.VMID != guest.VMID {
 		t.Errorf("mp0 contains %q, want %q", got, kept)
@@ -194,13 +194,13 @@ func TestReinstallReturnsNodeOnFailure(t *testing.T) {
 	before := lab.Contents(guest.VMID)
 	// The first request creates the holder.
 	labtest.Inject(t, lab, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1, Status: 500, Text: "the node has a bad day"})
-	done, err := Reinstall(t.Context(), c, rebuilt(guest))
+	done, err := reinstall(t.Context(), c, rebuilt(guest))
 	if err == nil || done.Guest.VMID != guest.VMID || done.Guest.UID != pvetest.UIDA || done.Guest.Node != "pve1" {
 		t.Errorf("got %+v, %v", done.Guest, err)
 	}
 	spec := rebuilt(done.Guest)
 	spec.WasRunning = true
-	_, err = Reinstall(t.Context(), c, spec)
+	_, err = reinstall(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 	checkRebuilt(t, lab, c, guest, before, false)
 }
@@ -268,7 +268,7 @@ func TestReinstallStopsRestartedContainer(t *testing.T) {
 					pvetest.NoError(t, err)
 				}}
 			})
-			_, err := Reinstall(t.Context(), late, rebuilt(guest))
+			_, err := reinstall(t.Context(), late, rebuilt(guest))
 			pvetest.NoError(t, err)
 			checkRebuilt(t, lab, c, guest, before, false)
 			if moves := movesOf(lab); moves != 3 || started != 1 {
@@ -286,7 +286,7 @@ func TestReinstallReturnsAHeldVolumeThatIsNotListed(t *testing.T) {
 	guest := database(t, c)
 	holder := createTestHolder(t, c, guest, map[string]string{"mp3": "local-lvm:1,mp=/a"})
 	before := lab.Contents(holder.VMID)["mp3"]
-	_, err := Reinstall(t.Context(), c, rebuilt(guest))
+	_, err := reinstall(t.Context(), c, rebuilt(guest))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -311,14 +311,14 @@ func TestReinstallRunsCheckBeforeDestroy(t *testing.T) {
 		}
 		return refusal
 	}
-	if _, err := Reinstall(t.Context(), c, spec); !errors.Is(err, refusal) {
+	if _, err := reinstall(t.Context(), c, spec); !errors.Is(err, refusal) {
 		t.Errorf("got %v", err)
 	}
 	if after := lab.Contents(guest.VMID); after["mp1"] != before["mp1"] || after["rootfs"] != before["rootfs"] {
 		t.Errorf("the container was destroyed despite the failed check: %v", after)
 	}
 	spec.Check = nil
-	_, err := Reinstall(t.Context(), c, spec)
+	_, err := reinstall(t.Context(), c, spec)
 	pvetest.NoError(t, err)
 	checkRebuilt(t, lab, c, guest, before, false)
 }
@@ -345,7 +345,7 @@ func TestReinstallWithPendingChanges(t *testing.T) {
 			if !slices.Equal(config.PendingKeys(), []string{"mp0"}) {
 				t.Fatalf("got the pending keys %v, want mp0", config.PendingKeys())
 			}
-			_, err = Reinstall(t.Context(), c, rebuilt(guest))
+			_, err = reinstall(t.Context(), c, rebuilt(guest))
 			pvetest.NoError(t, err)
 			checkRebuilt(t, lab, c, guest, before, false)
 		})
@@ -385,7 +385,7 @@ func TestReinstallAdoptsAHolder(t *testing.T) {
 			pvetest.NoError(t, err)
 		}}
 	})
-	_, err := Reinstall(t.Context(), c, rebuilt(guest))
+	_, err := reinstall(t.Context(), c, rebuilt(guest))
 	pvetest.NoError(t, err)
 	checkRebuilt(t, lab, c, guest, before, false)
 }
@@ -396,20 +396,20 @@ func TestReinstallReportsStaleStub(t *testing.T) {
 
 	stub := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{"lock": "create"}))
 	c := clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), stub, pvetest.On(listTasks).Data(nil), stub, pvetest.On(listTasks).Data(nil))...)
-	_, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}})
+	_, err := reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}})
 	var abandoned *lifecycle.StaleLockError
 	if !errors.As(err, &abandoned) || !strings.Contains(err.Error(), "pct unlock 10000") {
 		t.Errorf("got %v", err)
 	}
 	c = clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), ctForeign)...)
-	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasOwnership(err, proxmox.Unmanaged) {
+	if _, err := reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); !proxmox.HasOwnership(err, proxmox.Unmanaged) {
 		t.Errorf("an unmanaged container: got %v, want an ownership error", err)
 	}
 	bound := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{
 		"hostname": "db", "description": records.Marker{UID: pvetest.UIDA, VMID: 10000}.String(), "mp0": "/srv/data,mp=/data",
 	}))
 	c = clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), bound)...)
-	if _, err := Reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); err == nil || !strings.Contains(err.Error(), "it mounts /srv/data, which is not a storage volume") {
+	if _, err := reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}}); err == nil || !strings.Contains(err.Error(), "it mounts /srv/data, which is not a storage volume") {
 		t.Errorf("a bind mount: %v", err)
 	}
 }

@@ -78,27 +78,33 @@ type ReinstallSpec struct {
 	Power lifecycle.PowerOptions
 }
 
-// Reinstall rebuilds a container from a template and moves the kept volumes back into it. Until the caller's last
-// write, its ownership marker contains "creating" and records whether the container should stay stopped because it was
-// not running. Reinstall finishes what an earlier run started, and can be repeated after any error.
-func Reinstall(ctx context.Context, c *proxmox.Client, spec ReinstallSpec) (lifecycle.Created, error) {
+// New returns a reinstall that has not begun. Call [Reinstallation.Stage], and then [Reinstallation.Exchange]. They finish
+// what an earlier run started, and can be repeated by a new reinstall after any error.
+func New(c *proxmox.Client, spec ReinstallSpec) *Reinstallation {
 	spec.New.VMID, spec.New.UID = spec.Guest.VMID, spec.Guest.UID
 	c.IDs.Keep(spec.Guest.VMID)
-	r := &reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.WasRunning}
-	err := r.run(ctx)
-	if err != nil {
-		err = fmt.Errorf("%s %s: %w", r.verb(), r.guest, err)
-	}
-	return r.created, err
+	r := &Reinstallation{c: c, spec: spec, guest: spec.Guest, wasRunning: spec.WasRunning}
+	r.guest.MACs = "" // The recreated container will not have the old one's MAC addresses.
+	r.created.Guest = r.guest
+	return r
 }
 
-type reinstallation struct {
+// Reinstallation rebuilds a container from a template or a backup, and moves the kept volumes back into it.
+type Reinstallation struct {
 	c    *proxmox.Client
 	spec ReinstallSpec
 	// guest is the container being reinstalled.
 	// holder is the temporary container that keeps its volumes meanwhile. Its VMID is 0 if there is none.
 	guest, holder proxmox.Guest
 	created       lifecycle.Created
+	// old is the container that is to be destroyed, or nil if there is none.
+	old *guestconfig.Config
+	// hasNew is set if an earlier run has created the new container.
+	hasNew bool
+	// hadHolder is set if an earlier run has created the holder container.
+	hadHolder bool
+	// isStopping is set once this run has begun to stop the old container, and isPastDestroy once that is gone.
+	isStopping, isPastDestroy bool
 	// wasRunning reports whether the container was running when the reinstall started.
 	wasRunning bool
 	// recordsStopped is set while the notes of an earlier run's holder container say that the container was not
@@ -110,6 +116,8 @@ type reinstallation struct {
 	isTrial bool
 	// triedSizes has the space that the mount points of a backup have used in its trial, by storage.
 	triedSizes map[string]codec.Size
+	// copies are the mount points in which an earlier run's holder container may have copies from its trial.
+	copies []string
 	// savedConfig is the old container's PVE configuration, as saved in the holder container's notes.
 	savedConfig map[string]string
 	// replicas are the old container's replication jobs, as saved in the holder container's notes.
@@ -120,30 +128,60 @@ type reinstallation struct {
 	foreign map[string]string
 }
 
-func (r *reinstallation) run(ctx context.Context) error {
-	// The recreated container will not have the old one's MAC addresses.
-	r.guest.MACs = ""
-	r.created.Guest = r.guest
+// Stage creates the holder container while the old container runs.
+func (r *Reinstallation) Stage(ctx context.Context) error {
 	if err := r.findHolder(ctx); err != nil {
-		return err
+		return r.describe(err)
 	}
 	r.excludeForeignVolumes()
-	err := r.resume(ctx)
+	return r.describe(r.persist(ctx, r.observe(ctx), r.observe))
+}
+
+// Exchange destroys the old container, creates the new one, and destroys the holder container. Until the caller's last
+// write, the new container's ownership marker contains "creating", and records whether it should stay stopped because it
+// was not running.
+func (r *Reinstallation) Exchange(ctx context.Context) error {
+	return r.describe(r.persist(ctx, r.exchange(ctx), func(ctx context.Context) error {
+		if err := r.observe(ctx); err != nil {
+			return err
+		}
+		return r.exchange(ctx)
+	}))
+}
+
+// Created returns the new container, as far as it is known, and the warnings so far.
+func (r *Reinstallation) Created() lifecycle.Created { return r.created }
+
+// HasDestroyed reports whether this run has seen the old container gone.
+func (r *Reinstallation) HasDestroyed() bool { return r.isPastDestroy }
+
+// OwesStart reports whether this run may have stopped a running container. The receiver may be nil.
+func (r *Reinstallation) OwesStart() bool { return r != nil && r.isStopping && r.wasRunning }
+
+func (r *Reinstallation) describe(err error) error {
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", r.verb(), r.guest, err)
+	}
+	return nil
+}
+
+// persist calls the function again if the error of a first attempt comes from what an earlier run has left.
+func (r *Reinstallation) persist(ctx context.Context, err error, again func(context.Context) error) error {
 	if found, failed := lifecycle.FinishFailedAttempt(ctx, r.c, r.guest, err); failed != nil {
 		return failed
 	} else if found {
-		err = r.resume(ctx)
+		err = again(ctx)
 	}
 	// After a killed run, PVE may still be destroying the container, so it can disappear between
 	// two reads.
 	if r.holder.VMID != 0 && r.isGone(err) {
-		err = r.resume(ctx)
+		err = again(ctx)
 	}
 	return err
 }
 
 // tag calls [ReinstallSpec.Tag] for a container, unless the container does not exist.
-func (r *reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
+func (r *Reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
 	if r.spec.Tag == nil || guest.VMID == 0 {
 		return nil
 	}
@@ -151,15 +189,14 @@ func (r *reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
 }
 
 // isGone reports whether err means that the container no longer exists.
-func (r *reinstallation) isGone(err error) bool {
+func (r *Reinstallation) isGone(err error) bool {
 	var refused *proxmox.OwnershipError
 	isReportedGone := errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
 	return apierrors.IsNotFound(err) || isReportedGone
 }
 
-// resume performs the remaining steps of the reinstall, based on the state of the container and of its holder
-// container.
-func (r *reinstallation) resume(ctx context.Context) error {
+// observe finds out how far the reinstall has come, and prepares the destroy of an old container.
+func (r *Reinstallation) observe(ctx context.Context) error {
 	s, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node)
 	if err != nil {
 		return err
@@ -167,15 +204,17 @@ func (r *reinstallation) resume(ctx context.Context) error {
 	if s.Ownership() != proxmox.Gone && s.Node() != "" {
 		r.guest.Node = s.Node()
 	}
+	r.old, r.hasNew = nil, s.Ownership() == proxmox.Unfinished && r.isNew(s.Config())
 	switch {
-	case s.Ownership() == proxmox.Unfinished && r.isNew(s.Config()):
-		return r.moveBack(ctx)
+	case r.hasNew:
+		return nil
 	case s.Ownership().Owned():
-		return r.replace(ctx, s.Config())
+		r.old = s.Config()
+		return r.prepare(ctx, r.old)
 	case s.Ownership() == proxmox.Gone && r.holder.VMID == 0:
 		return r.c.Gate.Refusal(r.guest, s)
 	case s.Ownership() == proxmox.Gone:
-		return r.build(ctx)
+		return nil
 	case lifecycle.IsUnsettled(s):
 		return &lifecycle.StaleLockError{Kind: guestconfig.KindContainer, VMID: r.guest.VMID, Node: s.Node(), IsIncomplete: true, Err: r.c.Gate.Refusal(r.guest, s)}
 	}
@@ -184,14 +223,24 @@ func (r *reinstallation) resume(ctx context.Context) error {
 
 // isNew reports whether a container is the one that this reinstall creates: its ownership marker shows it as
 // unfinished, and as created from the wanted source, such as an OS template.
-func (r *reinstallation) isNew(config *guestconfig.Config) bool {
+func (r *Reinstallation) isNew(config *guestconfig.Config) bool {
 	marker, _ := config.Marker()
 	wanted := records.SourceIn(r.spec.New.Source)
 	return marker.Creating && records.SourceIn(marker.Progress) == wanted && wanted != ""
 }
 
-// replace moves the kept volumes out of the container, destroys it and recreates it.
-func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config) error {
+func (r *Reinstallation) exchange(ctx context.Context) error {
+	switch {
+	case r.hasNew:
+		return r.moveBack(ctx)
+	case r.old != nil:
+		return r.replace(ctx, r.old)
+	}
+	return r.build(ctx)
+}
+
+// prepare checks the old container, and gives it a holder container if it needs one.
+func (r *Reinstallation) prepare(ctx context.Context, config *guestconfig.Config) error {
 	if lifecycle.IsProtected(config) && r.spec.BeforeStop == nil {
 		return lifecycle.ErrProtected
 	}
@@ -211,21 +260,26 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.discardUselessHolder(ctx); err != nil {
 		return err
 	}
-	hadHolder := r.holder.VMID != 0
-	if err := r.prepareHolder(ctx, config); err != nil {
-		return err
-	}
-	claimed, err := r.claimRoom(ctx, config, hadHolder)
+	r.hadHolder = r.holder.VMID != 0
+	return r.prepareHolder(ctx, config)
+}
+
+// replace moves the kept volumes out of the container, destroys it and recreates it.
+func (r *Reinstallation) replace(ctx context.Context, config *guestconfig.Config) error {
+	claimed, err := r.claimRoom(ctx, config, r.hadHolder)
 	if err == nil && r.spec.BeforeStop != nil {
 		claimed.Release() // The member of a rolling update that has the turn may be waiting for this room.
 		if err = r.beforeStop(ctx); err == nil {
-			claimed, err = r.claimRoom(ctx, config, hadHolder)
+			claimed, err = r.claimRoom(ctx, config, r.hadHolder)
 		}
 	}
 	if err != nil {
 		return err
 	}
 	defer claimed.Release()
+	if err := r.requireBackup(ctx); err != nil {
+		return err
+	}
 	if err := r.recordRunning(ctx); err != nil {
 		return err
 	}
@@ -238,10 +292,14 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 	if err := r.dropPending(ctx, config); err != nil {
 		return err
 	}
+	r.isStopping = true
 	if _, err := lifecycle.Stop(ctx, r.c, r.guest, nil, r.spec.Power); err != nil {
 		return fmt.Errorf("cannot stop the container: %w", err)
 	}
 	if err := r.moveKept(ctx, r.guest, r.holder); err != nil {
+		return err
+	}
+	if err := r.requireBackup(ctx); err != nil { // The shutdown may have taken minutes.
 		return err
 	}
 	claimed.RecordFreeing()
@@ -260,7 +318,7 @@ func (r *reinstallation) replace(ctx context.Context, config *guestconfig.Config
 }
 
 // beforeStop calls [ReinstallSpec.BeforeStop]. It first reads the power state again, because a trial may take hours.
-func (r *reinstallation) beforeStop(ctx context.Context) error {
+func (r *Reinstallation) beforeStop(ctx context.Context) error {
 	status, err := lifecycle.AwaitIdle(ctx, r.c, r.guest, r.spec.Power.Progress)
 	if err != nil {
 		return err
@@ -272,7 +330,7 @@ func (r *reinstallation) beforeStop(ctx context.Context) error {
 }
 
 // checkDestroyable returns an error if the container still has a kept volume.
-func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
+func (r *Reinstallation) checkDestroyable(config *guestconfig.Config) error {
 	for _, slot := range r.spec.Keep {
 		if config.Get(slot) != "" || config.Pending[slot] != "" {
 			return fmt.Errorf("%s is to be kept, but is still attached to the container", slot)
@@ -290,7 +348,8 @@ func (r *reinstallation) checkDestroyable(config *guestconfig.Config) error {
 }
 
 // build recreates the container under its VMID.
-func (r *reinstallation) build(ctx context.Context) error {
+func (r *Reinstallation) build(ctx context.Context) error {
+	r.isPastDestroy = true
 	spec := r.spec.New
 	spec.Node, spec.Stopped = r.guest.Node, !r.wasRunning
 	// Volumes cannot be moved into a protected container. The caller's last write enables
@@ -309,7 +368,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 	r.created.Guest.VMID, r.created.Guest.UID = r.guest.VMID, r.guest.UID
 	r.created.Guest.Node = cmp.Or(r.created.Guest.Node, spec.Node) // After a failure, the next run resumes on this node.
 	if err != nil && r.holder.VMID != 0 {
-		return fmt.Errorf("%w. Its kept volumes and settings are safe in container %d, from which the next apply continues", err, r.holder.VMID)
+		return fmt.Errorf("%w. Its kept volumes and settings are safe in container %d, from which the next apply continues%s", err, r.holder.VMID, r.describeCopies(ctx))
 	}
 	if err != nil {
 		return err
@@ -320,7 +379,7 @@ func (r *reinstallation) build(ctx context.Context) error {
 
 // moveBack restores the addresses, the firewall, the ACL and the kept volumes from the holder container to the new container, and
 // destroys the holder.
-func (r *reinstallation) moveBack(ctx context.Context) error {
+func (r *Reinstallation) moveBack(ctx context.Context) error {
 	if err := r.restoreTags(ctx); err != nil {
 		return err
 	}
@@ -356,7 +415,7 @@ func (r *reinstallation) moveBack(ctx context.Context) error {
 }
 
 // restoreTags writes the tags of a new container that is in a pool, because such a container is created without tags.
-func (r *reinstallation) restoreTags(ctx context.Context) error {
+func (r *Reinstallation) restoreTags(ctx context.Context) error {
 	tags := r.spec.New.Settings["tags"]
 	if tags == "" && r.created.Own == nil { // An earlier run has created the container.
 		tags = r.savedConfig["tags"]

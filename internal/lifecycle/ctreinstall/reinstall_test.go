@@ -117,7 +117,7 @@ func TestReinstall(t *testing.T) {
 		before := lab.Contents(guest.VMID)
 		spec := rebuilt(guest)
 		spec.New.Settings["protection"] = "1" // The caller writes this once mp0 is back.
-		done, err := Reinstall(t.Context(), c, spec)
+		done, err := reinstall(t.Context(), c, spec)
 		pvetest.NoError(t, err)
 		if done.Guest.VMID != guest.VMID || done.Guest.UID != pvetest.UIDA {
 			t.Errorf("got %+v", done)
@@ -216,7 +216,7 @@ func killReinstall(t *testing.T, to killPoint, stopped bool) string {
 		k.next = next
 		return k
 	})
-	_, err := Reinstall(ctx, killed, rebuilt(guest))
+	_, err := reinstall(ctx, killed, rebuilt(guest))
 	if k.call == "" {
 		pvetest.NoError(t, err)
 		return ""
@@ -225,7 +225,7 @@ func killReinstall(t *testing.T, to killPoint, stopped bool) string {
 		t.Errorf("killed at %s: no container has the kept volume", k.call)
 	}
 	c := clienttest.OnLab(t, lab)
-	if _, err := Reinstall(t.Context(), c, rebuilt(guest)); err != nil {
+	if _, err := reinstall(t.Context(), c, rebuilt(guest)); err != nil {
 		t.Errorf("killed at %s: the next run fails: %v", k.call, err)
 	}
 	checkRebuilt(t, lab, c, guest, before, stopped)

@@ -15,7 +15,7 @@ import (
 // same ID.
 
 // findReplicas lists the container's replication jobs, to be recorded in the notes of a new holder container.
-func (r *reinstallation) findReplicas(ctx context.Context) error {
+func (r *Reinstallation) findReplicas(ctx context.Context) error {
 	jobs, err := r.c.Replication.Jobs(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot list the replication jobs: %w", err)
@@ -30,7 +30,7 @@ func (r *reinstallation) findReplicas(ctx context.Context) error {
 }
 
 // stopReplicas removes the replication jobs that the holder container's notes record, and their replicas.
-func (r *reinstallation) stopReplicas(ctx context.Context) error {
+func (r *Reinstallation) stopReplicas(ctx context.Context) error {
 	targets := make([]string, len(r.replicas))
 	for i, job := range r.replicas {
 		targets[i] = job.Target
@@ -41,7 +41,7 @@ func (r *reinstallation) stopReplicas(ctx context.Context) error {
 // restoreReplicas recreates the replication jobs that the holder container's notes record. A job also counts as
 // existing if only its number matches: when a container migrates to a job's target, PVE reverses the job, and the job
 // keeps its number.
-func (r *reinstallation) restoreReplicas(ctx context.Context) error {
+func (r *Reinstallation) restoreReplicas(ctx context.Context) error {
 	for _, job := range r.replicas {
 		err := lifecycle.ChangeJobs(ctx, r.c, &r.guest, func(own *proxmox.Owned, all []proxmox.ReplicationJob) error {
 			if slices.ContainsFunc(all, func(has proxmox.ReplicationJob) bool {

@@ -15,7 +15,7 @@ func TestOnlyTheGuestsLastingJobsAreRecorded(t *testing.T) {
 	t.Parallel()
 	cluster := clienttest.NewCluster()
 	cluster.Find("/cluster/replication", "101-0")["remove_job"] = "full"
-	r := &reinstallation{c: cluster.Client(t), guest: proxmox.Guest{VMID: 101}}
+	r := &Reinstallation{c: cluster.Client(t), guest: proxmox.Guest{VMID: 101}}
 	pvetest.NoError(t, r.findReplicas(t.Context()))
 	if len(r.replicas) != 1 || r.replicas[0].Number != 1 || r.replicas[0].Target != "pve3" {
 		t.Errorf("got %v, want only job 1 to pve3", r.replicas)

@@ -18,8 +18,8 @@ import (
 
 // A restore in place is a reinstall whose source is a backup. PVE's own restore over a container deletes all of its
 // volumes before it has read the backup. So the holder is restored first, as a trial, while the container still runs.
-// Its mount points are copies until its marker is complete: they are deleted before it gets the kept volumes. PVE cannot
-// reassign a root volume, so the backup is then restored a second time, under the container's VMID.
+// PVE cannot reassign a root volume, so the backup is then restored a second time, under the container's VMID. The
+// holder's copies stay until that has succeeded, unless they take its room, or the slot of a kept volume.
 
 // Backup is the source of a restore in place.
 type Backup struct {
@@ -32,10 +32,10 @@ type Backup struct {
 	IgnoresRoom bool
 }
 
-func (r *reinstallation) restores() bool { return r.spec.Backup.VolID != "" }
+func (r *Reinstallation) restores() bool { return r.spec.Backup.VolID != "" }
 
 // verb names the operation in messages.
-func (r *reinstallation) verb() string {
+func (r *Reinstallation) verb() string {
 	if r.restores() {
 		return "restore"
 	}
@@ -50,14 +50,14 @@ func isTrialOfBackup(config *guestconfig.Config) bool {
 
 // newSettings returns the settings of the new container. A template is not unpacked into a slot that is kept. A backup
 // needs all its slots, or their files would end up on the root volume.
-func (r *reinstallation) newSettings() map[string]string {
+func (r *Reinstallation) newSettings() map[string]string {
 	settings := maps.Clone(r.spec.New.Settings)
 	maps.DeleteFunc(settings, func(slot, _ string) bool { return !r.restores() && slices.Contains(r.spec.Keep, slot) })
 	return settings
 }
 
 // create creates the new container or the holder container from the template or the backup.
-func (r *reinstallation) create(ctx context.Context, s lifecycle.ContainerSpec) (lifecycle.Created, error) {
+func (r *Reinstallation) create(ctx context.Context, s lifecycle.ContainerSpec) (lifecycle.Created, error) {
 	if !r.restores() {
 		return lifecycle.CreateContainer(ctx, r.c, s)
 	}
@@ -70,7 +70,7 @@ func (r *reinstallation) create(ctx context.Context, s lifecycle.ContainerSpec) 
 }
 
 // tryBackup restores the backup to a new holder container. The argument old is the container's ownership marker.
-func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) error {
+func (r *Reinstallation) tryBackup(ctx context.Context, old records.Marker) error {
 	if err := r.checkArchiveSize(ctx); err != nil {
 		return err
 	}
@@ -82,6 +82,7 @@ func (r *reinstallation) tryBackup(ctx context.Context, old records.Marker) erro
 	}
 	defer claimed.Release()
 	tried := records.TriedBackup{VolID: r.spec.Backup.VolID, OldProgress: old.Progress, Config: essentialsOf(r.spec.Backup.Config, r.guest.VMID)}
+	tried.Copies = slices.DeleteFunc(slices.Sorted(maps.Keys(mounts)), func(slot string) bool { return slot == rootSlot || slices.Contains(r.spec.Keep, slot) })
 	spec := r.holderSpec(tried.String())
 	spec.Settings = mounts
 	spec.Settings["onboot"] = codec.FormatBool(false)
@@ -104,7 +105,7 @@ const tarRecord = 10240
 
 // checkArchiveSize rejects an uncompressed backup that is cut short. tar takes a cut between two files for the end of
 // the archive, so its trial would succeed.
-func (r *reinstallation) checkArchiveSize(ctx context.Context) error {
+func (r *Reinstallation) checkArchiveSize(ctx context.Context) error {
 	volid := r.spec.Backup.VolID
 	if !strings.HasSuffix(volid, ".tar") {
 		return nil
@@ -133,7 +134,7 @@ func essentialsOf(backup *guestconfig.Config, vmid int) map[string]string {
 }
 
 // explainFailedTrial adds the remedies to the error of a trial. The argument trial has a VMID if it may still exist.
-func (r *reinstallation) explainFailedTrial(ctx context.Context, trial proxmox.Guest, err error) error {
+func (r *Reinstallation) explainFailedTrial(ctx context.Context, trial proxmox.Guest, err error) error {
 	err = fmt.Errorf("the container was not changed, because its backup cannot be restored to a temporary container: %w", err)
 	if apierrors.IsNoSpace(err) && !apierrors.IsNoSpaceToUnpack(err) {
 		err = fmt.Errorf("%w. %s", err, proxmox.RestoreRoomRemedy)
@@ -148,19 +149,72 @@ func (r *reinstallation) explainFailedTrial(ctx context.Context, trial proxmox.G
 		"pct destroy %[2]d --destroy-unreferenced-disks\" on node %s", err, trial.VMID, trial.Node)
 }
 
-// emptyTrial deletes the mount points of a holder container that has tried a backup. It also removes the backup's group
-// tags, which would make it a member of the container's groups.
-func (r *reinstallation) emptyTrial(ctx context.Context) error {
+// requireBackup fails if the backup is gone since its trial, as after a prune job.
+func (r *Reinstallation) requireBackup(ctx context.Context) error {
+	if !r.restores() {
+		return nil
+	}
+	if _, err := r.c.Storage.BackupConfig(ctx, r.guest.Node, r.spec.Backup.VolID); err != nil {
+		//nolint:errorlint // Its "does not exist" is not about the container.
+		return fmt.Errorf("the container was not destroyed, because its backup %s can no longer be read: %v. If it was pruned, set restore_from to another one", r.spec.Backup.VolID, err)
+	}
+	return nil
+}
+
+// describeCopies returns a sentence about the data that the holder container still has from its trial, or "".
+func (r *Reinstallation) describeCopies(ctx context.Context) string {
+	if !r.restores() {
+		return ""
+	}
+	holder, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
+	if err != nil {
+		return ""
+	}
+	tried := records.TriedBackupIn(holder.Description())
+	if tried.VolID == "" {
+		return ""
+	}
+	copies := slices.DeleteFunc(tried.Copies, func(slot string) bool { return holder.Get(slot) == "" })
+	return fmt.Sprintf(". It also has the data of %s in %s, until the restore is finished. If that backup is lost, copy the data from there first",
+		tried.VolID, strings.Join(append([]string{rootSlot}, copies...), ", "))
+}
+
+// measureTrial records the space that the trial's mount points use. It returns the storages that have room for a second
+// restore beside them.
+func (r *Reinstallation) measureTrial(ctx context.Context, trial, old *guestconfig.Config) (roomy map[string]bool) {
+	r.triedSizes, roomy = map[string]codec.Size{}, map[string]bool{}
+	storages, _ := r.c.View.Storages(ctx, r.holder.Node) // A storage that cannot be listed has no room.
+	needed := map[string]codec.Size{}
+	for slot, volid := range trial.Volumes() {
+		storage := storages.Named(codec.ParseMount(volid).Storage())
+		_, used, _ := r.c.Storage.Usage(ctx, r.holder.Node, volid) // A size that cannot be read does not stop the restore.
+		if slot != rootSlot {
+			r.triedSizes[storage.Storage] += used
+		}
+		if used == 0 || storage.Features().Thick {
+			used = guestconfig.SizeIn(trial.Get(slot))
+		}
+		needed[storage.Storage] += used
+	}
+	for name := range r.triedSizes {
+		freed, _ := r.freedByDestroy(ctx, old, storages.Named(name)) // Room that cannot be read is not counted on.
+		roomy[name] = r.c.HasRoom(ctx, r.holder.Node, name, max(needed[name]-freed, 0))
+	}
+	return roomy
+}
+
+// endTrial deletes those mount points of a holder container that has tried a backup which cannot stay. It also removes the
+// backup's group tags, which would make it a member of the container's groups. The argument old is the container.
+func (r *Reinstallation) endTrial(ctx context.Context, old *guestconfig.Config) error {
 	own, err := r.c.Gate.Own(ctx, r.holder)
 	if err != nil || !isTrialOfBackup(own.Config()) {
 		return err
 	}
-	copies := lifecycle.DeletionsIn(own.Config(), volumeSlots(own.Config())...)
-	r.triedSizes = map[string]codec.Size{}
-	for _, each := range copies {
-		_, used, _ := r.c.Storage.Usage(ctx, r.holder.Node, each.Volume) // A size that cannot be read does not stop the restore.
-		r.triedSizes[codec.ParseMount(each.Volume).Storage()] += used
-	}
+	trial := own.Config()
+	roomy, recorded := r.measureTrial(ctx, trial, old), records.TriedBackupIn(trial.Description()).Copies
+	copies := lifecycle.DeletionsIn(trial, slices.DeleteFunc(volumeSlots(trial), func(slot string) bool {
+		return slices.Contains(recorded, slot) && roomy[codec.ParseMount(trial.Get(slot)).Storage()]
+	})...)
 	_, err = lifecycle.Configure(ctx, r.c, r.holder, nil, func(config *guestconfig.Config) (proxmox.ConfigUpdate, error) {
 		switch user, _ := records.SplitTags(config.Get("tags")); user {
 		case config.Get("tags"):
@@ -171,7 +225,7 @@ func (r *reinstallation) emptyTrial(ctx context.Context) error {
 			return proxmox.ConfigUpdate{Set: map[string]string{"tags": user}}, nil
 		}
 	})
-	if err == nil {
+	if err == nil && len(copies) > 0 {
 		err = lifecycle.DeleteVolumes(ctx, r.c, r.holder, nil, copies)
 	}
 	if err != nil {

@@ -44,7 +44,7 @@ func newReinstallLab(t *testing.T) *reinstallLab {
 
 // reinstall is one run.
 func (l *reinstallLab) reinstall(around ...func(http.RoundTripper) http.RoundTripper) error {
-	_, err := Reinstall(l.t.Context(), clienttest.OnLab(l.t, l.Lab, around...), l.spec)
+	_, err := reinstall(l.t.Context(), clienttest.OnLab(l.t, l.Lab, around...), l.spec)
 	return err
 }
 
@@ -199,7 +199,7 @@ func TestWhenAReinstallHasAHolder(t *testing.T) {
 			if test.isOutOfVMIDs {
 				l.c = l.clientUpTo(20000)
 			}
-			done, err := Reinstall(t.Context(), l.c, l.spec)
+			done, err := reinstall(t.Context(), l.c, l.spec)
 			if (err != nil) != test.isRefused || proxmox.IsOutOfVMIDs(err) != test.isRefused || (len(done.Warnings) > 0) != test.warns || !slices.Equal(tagged, test.tagged) {
 				t.Errorf("got %v with the warnings %q, and tagged %v", err, done.Warnings, tagged)
 			}
@@ -280,7 +280,7 @@ func TestContainerThatChangesBeforeItsDestroyIsKept(t *testing.T) {
 
 func TestPendingVolumeInAKeptSlotPreventsTheDestroy(t *testing.T) {
 	t.Parallel()
-	r := &reinstallation{spec: ReinstallSpec{Keep: []string{"mp0"}}}
+	r := &Reinstallation{spec: ReinstallSpec{Keep: []string{"mp0"}}}
 	if r.checkDestroyable(&guestconfig.Config{Pending: keys{"mp0": "local-lvm:vm-20000-disk-7,mp=/data"}}) == nil {
 		t.Error("the container may be destroyed")
 	}
@@ -293,7 +293,7 @@ func TestNoOtherGuestOfTheRunTakesTheVMID(t *testing.T) {
 	l.failAt("/nodes/pve1/lxc", 1)
 	c := l.clientUpTo(20001)
 	l.spec.Keep = []string{"mp0", "mp7"} // The run ends before it creates the container.
-	if _, err := Reinstall(t.Context(), c, l.spec); !errors.As(err, new(*KeptVolumeMissingError)) {
+	if _, err := reinstall(t.Context(), c, l.spec); !errors.As(err, new(*KeptVolumeMissingError)) {
 		t.Fatalf("the run ends with %v", err)
 	}
 	other, err := lifecycle.CreateVM(t.Context(), c, lifecycle.VMSpec{Node: "pve1", Name: "web", UID: records.NewUID()})

@@ -25,7 +25,7 @@ const (
 // cannot create a container without a template. Unpacking the new template into the holder proves, while the old
 // container still runs, that the template is intact and fits. On a storage that reserves a volume's whole size, the
 // holder's root volume is only large enough for the template: what fits there also fits the new root volume.
-func (r *reinstallation) holderRoot(ctx context.Context) (string, error) {
+func (r *Reinstallation) holderRoot(ctx context.Context) (string, error) {
 	wanted := r.spec.New.Settings[rootSlot]
 	root := codec.ParseMount(wanted)
 	// If the node's storages cannot be listed, the holder container gets a root volume of the full size. checkRoom
@@ -53,7 +53,7 @@ func newVolumes(settings map[string]string) (volumes []proxmox.Arrival) {
 }
 
 // requestedRoom returns the total size of the new container's volumes, by storage.
-func (r *reinstallation) requestedRoom() map[string]codec.Size {
+func (r *Reinstallation) requestedRoom() map[string]codec.Size {
 	requested := map[string]codec.Size{}
 	for _, volume := range newVolumes(r.newSettings()) {
 		requested[volume.Storage] += volume.Size
@@ -74,7 +74,7 @@ func RoomForTrial(node, backup string, settings, present map[string]string) prox
 }
 
 // claimHolder is [proxmox.Client.ClaimRoom] for a holder container with a root volume.
-func (r *reinstallation) claimHolder(ctx context.Context, root string) (*proxmox.RoomClaim, error) {
+func (r *Reinstallation) claimHolder(ctx context.Context, root string) (*proxmox.RoomClaim, error) {
 	return r.c.ClaimRoom(ctx, proxmox.Room{Node: r.guest.Node, Arrivals: newVolumes(map[string]string{rootSlot: root}), IsPassing: r.isTrial})
 }
 
@@ -83,7 +83,7 @@ const oldSizeTimeout = 5 * time.Second
 
 // claimRoom is [proxmox.Client.ClaimRoom] for the new container, and fails if that has no room. hadHolder is set if an
 // earlier run has created the holder container.
-func (r *reinstallation) claimRoom(ctx context.Context, old *guestconfig.Config, hadHolder bool) (*proxmox.RoomClaim, error) {
+func (r *Reinstallation) claimRoom(ctx context.Context, old *guestconfig.Config, hadHolder bool) (*proxmox.RoomClaim, error) {
 	room := proxmox.Room{Node: r.guest.Node, Arrivals: newVolumes(r.newSettings()), Replaced: map[string]codec.Size{}}
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to be thick.
 	for name, size := range r.requestedRoom() {
@@ -113,7 +113,7 @@ func (r *reinstallation) claimRoom(ctx context.Context, old *guestconfig.Config,
 // requireRoom returns an error if a storage would have no room for the new container's volumes even after the old
 // volumes are destroyed. In that case it also destroys the holder container if this run has created it, since it is
 // still empty. A size that cannot be read does not stop the reinstall.
-func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Config, hasNewHolder bool) error {
+func (r *Reinstallation) requireRoom(ctx context.Context, old *guestconfig.Config, hasNewHolder bool) error {
 	requested := r.requestedRoom()
 	storages, _ := r.c.View.FreshStorages(ctx, r.guest.Node)
 	for _, name := range slices.Sorted(maps.Keys(requested)) {
@@ -131,7 +131,7 @@ func (r *reinstallation) requireRoom(ctx context.Context, old *guestconfig.Confi
 // checkRoom returns an error if one storage has no room for the new volumes, whose total size is in the argument
 // requested. On a thin-provisioned storage, the new volumes need only the space that the unpacked template uses in the
 // holder container.
-func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage, requested codec.Size) error {
+func (r *Reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage, requested codec.Size) error {
 	room := codec.Size(storage.Avail)
 	if storage.Total == 0 || requested <= room {
 		return nil
@@ -158,7 +158,7 @@ func (r *reinstallation) checkRoom(ctx context.Context, old *guestconfig.Config,
 }
 
 // unpackedSize returns the space that the holder container's root volume uses on a storage, or 0 if that is not known.
-func (r *reinstallation) unpackedSize(ctx context.Context, storage string) codec.Size {
+func (r *Reinstallation) unpackedSize(ctx context.Context, storage string) codec.Size {
 	if r.holder.VMID == 0 || codec.ParseMount(r.spec.New.Settings[rootSlot]).Storage() != storage {
 		return 0
 	}
@@ -171,7 +171,7 @@ func (r *reinstallation) unpackedSize(ctx context.Context, storage string) codec
 }
 
 // freedByDestroy returns the space that the destroy of the old container frees on a storage.
-func (r *reinstallation) freedByDestroy(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage) (freed codec.Size, isKnown bool) {
+func (r *Reinstallation) freedByDestroy(ctx context.Context, old *guestconfig.Config, storage proxmox.NodeStorage) (freed codec.Size, isKnown bool) {
 	for slot, volid := range old.Volumes() {
 		survives := slices.Contains(r.spec.Keep, slot) || guestconfig.UnusedSlots.Has(slot) || codec.IsForeign(volid, old.VMID)
 		if survives || codec.ParseMount(volid).Storage() != storage.Storage {

@@ -28,7 +28,7 @@ func TestHoldersRootVolumeIsSmallOnlyWhereItIsReserved(t *testing.T) {
 		cluster := clienttest.NewCluster()
 		cluster.Find("/nodes/pve1/storage", "tank")["type"] = test.storage
 		cluster.Add("/nodes/pve1/storage/tank/content", clienttest.Entry{"volid": template, "content": "vztmpl", "size": test.templateSize})
-		r := &reinstallation{c: cluster.Client(t), guest: listedGuest, spec: ReinstallSpec{New: lifecycle.ContainerSpec{Template: template, Settings: keys{rootSlot: test.root}}}}
+		r := &Reinstallation{c: cluster.Client(t), guest: listedGuest, spec: ReinstallSpec{New: lifecycle.ContainerSpec{Template: template, Settings: keys{rootSlot: test.root}}}}
 		if got, err := r.holderRoot(t.Context()); err != nil || got != test.want {
 			t.Errorf("%s: got %s, %v, want %s", name, got, err, test.want)
 		}
@@ -80,7 +80,7 @@ func TestReinstallNeedsRoomForItsNewVolumes(t *testing.T) {
 			if test.hasUnknownUsage {
 				report(old.Get(rootSlot), 0)
 			}
-			r := &reinstallation{guest: listedGuest, spec: ReinstallSpec{New: lifecycle.ContainerSpec{Settings: test.wanted}}}
+			r := &Reinstallation{guest: listedGuest, spec: ReinstallSpec{New: lifecycle.ContainerSpec{Settings: test.wanted}}}
 			if test.isKept {
 				r.spec.Keep = []string{"mp0"}
 			}

@@ -21,7 +21,7 @@ var errNoSystem = errors.New("no operating system")
 
 // lacksSystem reports whether the holder container is empty, and was unpacked from a new template in which PVE has
 // looked for an operating system and found none.
-func (r *reinstallation) lacksSystem(ctx context.Context) (bool, error) {
+func (r *Reinstallation) lacksSystem(ctx context.Context) (bool, error) {
 	if r.holder.VMID == 0 || !r.spec.ChangesTemplate || r.spec.New.Settings["ostype"] == unmanagedSystem {
 		return false, nil
 	}
@@ -34,7 +34,7 @@ func (r *reinstallation) lacksSystem(ctx context.Context) (bool, error) {
 }
 
 // requireSystem returns an error, and destroys the new holder container, if the new template has no operating system.
-func (r *reinstallation) requireSystem(ctx context.Context) error {
+func (r *Reinstallation) requireSystem(ctx context.Context) error {
 	if lacks, err := r.lacksSystem(ctx); !lacks {
 		return err
 	}
@@ -44,8 +44,8 @@ func (r *reinstallation) requireSystem(ctx context.Context) error {
 }
 
 // discardUselessHolder destroys an earlier run's empty holder container that proves nothing about the configured
-// source: the trial of another backup, or one that has not passed [reinstallation.requireSystem].
-func (r *reinstallation) discardUselessHolder(ctx context.Context) error {
+// source: the trial of another backup, or one that has not passed [Reinstallation.requireSystem].
+func (r *Reinstallation) discardUselessHolder(ctx context.Context) error {
 	if r.holder.VMID == 0 {
 		return nil
 	}

@@ -36,7 +36,7 @@ func (t *trial) isConclusive() bool {
 
 // tryTemplate proves that PVE can unpack the new template, by creating a holder container unless another reinstall of
 // the run does. If there is no VMID or no room for it, the reinstall goes on with a warning.
-func (r *reinstallation) tryTemplate(ctx context.Context) error {
+func (r *Reinstallation) tryTemplate(ctx context.Context) error {
 	root, err := r.holderRoot(ctx)
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func (r *reinstallation) tryTemplate(ctx context.Context) error {
 	return shared.failure
 }
 
-func (r *reinstallation) runTrial(ctx context.Context, holderRoot string) (skipped, failure error) {
+func (r *Reinstallation) runTrial(ctx context.Context, holderRoot string) (skipped, failure error) {
 	r.isTrial = true
 	root := codec.ParseMount(r.spec.New.Settings[rootSlot])
 	storages, _ := r.c.View.Storages(ctx, r.guest.Node) // A storage that cannot be listed is not known to lack room.
@@ -109,7 +109,7 @@ func halfOfTimeLeft(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // mayFillThinStorage reports whether a holder container may fill a thin-provisioned storage, on which the destroy of
 // the old root volume would make room for the new one. A full storage also stops its other guests.
-func (r *reinstallation) mayFillThinStorage(ctx context.Context, storage proxmox.NodeStorage, root codec.Mount) bool {
+func (r *Reinstallation) mayFillThinStorage(ctx context.Context, storage proxmox.NodeStorage, root codec.Mount) bool {
 	hasOldRoot := codec.ParseMount(r.spec.OldConfig[rootSlot]).Storage() == storage.Storage
 	if storage.Total == 0 || storage.Features().Thick || !hasOldRoot || codec.RequestedSize(root.Volume) <= codec.Size(storage.Avail) {
 		return false

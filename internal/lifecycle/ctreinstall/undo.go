@@ -55,7 +55,7 @@ var errUndoTooLate = errors.New("the old container has been destroyed since the 
 // container, and recreates the container's replication jobs. Call [FinishUndo] afterwards. Both can be repeated after
 // any error.
 func BeginUndo(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, holder Holder, o lifecycle.PowerOptions) (warnings []string, _ error) {
-	r := &reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
+	r := &Reinstallation{c: c, spec: ReinstallSpec{Power: o}, guest: guest, holder: holder.Guest, replicas: holder.replicas}
 	err := r.undo(ctx, holder)
 	return r.created.Warnings, undoError(guest, holder, err)
 }
@@ -86,7 +86,7 @@ func undoError(guest proxmox.Guest, holder Holder, err error) error {
 	return nil
 }
 
-func (r *reinstallation) undo(ctx context.Context, holder Holder) error {
+func (r *Reinstallation) undo(ctx context.Context, holder Holder) error {
 	// After a killed run, PVE may still be destroying the container.
 	if _, err := lifecycle.AwaitSettled(ctx, r.c, r.guest, r.guest.Node); err != nil {
 		return err

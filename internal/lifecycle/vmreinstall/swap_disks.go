@@ -351,7 +351,7 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 func StopIfUp(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, o lifecycle.PowerOptions) (wasUp bool, _ error) {
 	own, found, err := lifecycle.AwaitState(ctx, c, guest, own, o.Steps(gueststate.Reinstall))
 	if err == nil && found.IsUp {
-		_, err = lifecycle.Stop(ctx, c, guest, own, o)
+		err = lifecycle.StopForRestart(ctx, c, guest, own, o)
 	}
 	return found.IsUp, err
 }

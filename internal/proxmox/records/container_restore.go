@@ -22,12 +22,14 @@ type TriedBackup struct {
 	// Config has those keys of the backup that its restore needs. A token with privileges through a pool cannot read
 	// the backup while the container does not exist.
 	Config map[string]string
+	// Copies are the mount points in which the holder may keep what it has restored, and never has a kept volume.
+	Copies []string
 }
 
 const triedConfigPrefix = "c."
 
 func (b TriedBackup) String() string {
-	values := url.Values{"volid": {b.VolID}, "progress": {b.OldProgress}}
+	values := url.Values{"volid": {b.VolID}, "progress": {b.OldProgress}, "copy": b.Copies}
 	for key, value := range b.Config {
 		values.Set(triedConfigPrefix+key, value)
 	}
@@ -41,7 +43,7 @@ func TriedBackupIn(description string) TriedBackup {
 		if err != nil {
 			continue
 		}
-		tried := TriedBackup{VolID: values.Get("volid"), OldProgress: values.Get("progress"), Config: map[string]string{}}
+		tried := TriedBackup{VolID: values.Get("volid"), OldProgress: values.Get("progress"), Config: map[string]string{}, Copies: values["copy"]}
 		for name := range values {
 			if key, isConfig := strings.CutPrefix(name, triedConfigPrefix); isConfig {
 				tried.Config[key] = values.Get(name)

@@ -157,13 +157,11 @@ func TestReinstallUpdatesInPlace(t *testing.T) {
 	wantRebuilt(t, lab, before)
 }
 
-// Wherever a reinstall fails, the kept data survives, the state shows that it is unfinished, and
+// Wherever a reinstall fails after the destroy, the kept data survives, the state shows that it is unfinished, and
 // the next apply finishes it.
 func TestFailedReinstallIsResumed(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]pvelab.Fault{
-		"moving out":            {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume"},
-		"destroying":            {Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20000"},
 		"recreating":            {Method: http.MethodPost, Path: "/nodes/pve1/lxc", Skip: 1},
 		"moving back":           {Method: http.MethodPost, Path: "/nodes/pve1/lxc/20001/move_volume"},
 		"destroying the holder": {Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20001"},
@@ -233,8 +231,7 @@ func TestMissingKeptVolumeStopsReinstall(t *testing.T) {
 	t.Parallel()
 	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
-	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: "/nodes/pve1/lxc/20000/move_volume", Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, changed).WantContains(t, "not now")
+	failReinstall(t, lab, guest, changed, movingToHolder)
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodDelete, "/nodes/pve1/lxc/20000", nil))
 
 	lab.NextRun(t)

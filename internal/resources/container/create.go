@@ -15,16 +15,18 @@ import (
 	"terraform-provider-proxmox/internal/textfile"
 )
 
-// containerApply is one create or update of a container. It adds the part that only a container has, and its methods
+// containerApply is one create or update of a container. It adds the parts that only a container has, and its methods
 // put the steps of all parts in order. Package guestapply has the rules for a part.
 type containerApply struct {
 	*guestapply.Apply
-	setup *setupWork
+	setup      *setupWork
+	recreation *recreation
 }
 
 func newApply(begun *guestapply.Apply) *containerApply {
 	a := &containerApply{Apply: begun}
 	a.setup = &setupWork{Shared: a.Shared, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Creation: a.Creation}
+	a.recreation = &recreation{Shared: a.Shared}
 	return a
 }
 
@@ -109,6 +111,14 @@ func (a *containerApply) containerSpec(ctx context.Context, had map[string]strin
 
 // finish configures, sets up and starts a new container, waits as configured, and then marks it as finished.
 func (a *containerApply) finish(ctx context.Context) error {
+	if err := a.serve(ctx); err != nil {
+		return err
+	}
+	return a.complete(ctx)
+}
+
+// serve configures, sets up and starts a new container, and waits until it is ready. A template is not started.
+func (a *containerApply) serve(ctx context.Context) error {
 	unconfigured, err := a.Relocate(ctx, "")
 	if err != nil {
 		return err
@@ -116,11 +126,8 @@ func (a *containerApply) finish(ctx context.Context) error {
 	if err := a.configureOnNode(ctx, unconfigured); err != nil {
 		return err
 	}
-	if err := a.setup.runIfDue(ctx, unconfigured); err != nil {
+	if err := a.setup.runIfDue(ctx, unconfigured); err != nil || ctmodel.IsTemplate(a.Plan) {
 		return err
-	}
-	if ctmodel.IsTemplate(a.Plan) {
-		return a.convert(ctx)
 	}
 	if err := a.StartConfigured(ctx); err != nil {
 		return err
@@ -129,8 +136,13 @@ func (a *containerApply) finish(ctx context.Context) error {
 		return err
 	}
 	// Until it is complete, the marker tells a later plan what a member was reinstalled from.
-	if err := a.Turn.AwaitReady(ctx); err != nil {
-		return err
+	return a.Turn.AwaitReady(ctx)
+}
+
+// complete marks a new container as finished, or turns it into a template.
+func (a *containerApply) complete(ctx context.Context) error {
+	if ctmodel.IsTemplate(a.Plan) {
+		return a.convert(ctx)
 	}
 	return a.Complete(ctx)
 }

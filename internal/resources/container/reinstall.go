@@ -18,32 +18,24 @@ import (
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
-// reinstall rebuilds the container, or resumes a reinstall that an earlier run started.
-func (a *containerApply) reinstall(ctx context.Context) error {
-	if err := a.setup.checkScript(); err != nil {
-		return err
-	}
-	if a.Unprovisioned {
-		if err := a.undoOtherSource(ctx); err != nil {
-			return err
-		}
-	}
+// describeReinstall describes the rebuild from a template. It takes the container out of service, so that only the members
+// of a rolling update group that have their turn need a holder.
+func (a *containerApply) describeReinstall(ctx context.Context) (spec ctreinstall.ReinstallSpec, _ error) {
 	had, err := a.previousConfig(ctx)
 	if err != nil {
-		return err
+		return spec, err
 	}
 	made, err := a.newContainer(ctx, had)
 	if err != nil {
-		return err
+		return spec, err
 	}
-	made.Pool, err = a.currentPool(ctx)
-	if err != nil {
-		return err
+	if made.Pool, err = a.currentPool(ctx); err != nil {
+		return spec, err
 	}
 	if err := a.takeOutOfService(ctx, had); err != nil {
-		return err
+		return spec, err
 	}
-	err = a.Creation.Record(ctreinstall.Reinstall(ctx, a.Client, ctreinstall.ReinstallSpec{
+	return ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: a.Decided.Keeps, New: made, Power: a.Power.DiscardOptions(ctx), OldConfig: had, OldSource: ctmodel.SourceDigest(a.State),
 		WasRunning:      a.Power.RunsAfterReinstall(),
 		ForceHolder:     ctmodel.ForcesHolder(a.Plan),
@@ -53,16 +45,7 @@ func (a *containerApply) reinstall(ctx context.Context) error {
 			return a.renew(ctx, had, config, made)
 		},
 		Check: a.Volumes.CheckDeletions,
-	}))
-	if err != nil {
-		return err
-	}
-	ctmodel.PrivateInstalledKeys.Set(ctx, a.Private, ctmodel.SSHKeys(a.Plan), a.Diags)
-	if !a.Unprovisioned { // An earlier run may have renamed the volumes already.
-		a.Volumes.FollowReinstall(ctx, had)
-	}
-	a.resetImageSettings()
-	return a.finish(ctx)
+	}, nil
 }
 
 // takeOutOfService prepares the destroy of the old container, whose configuration is had.

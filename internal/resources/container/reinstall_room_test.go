@@ -75,10 +75,9 @@ func TestReinstallOnAThinStorageMeasuresTheHolder(t *testing.T) {
 		protocol.Must(t, lab.FillVolume("pve1", volid, bytes))
 	}
 
-	// A failed shutdown leaves the holder, so that it can be given the size of a large system.
+	// An interrupt leaves the holder, so that it can be given the size of a large system.
 	next := old.With(t, "template", newTemplate)
-	lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: guestPath + "/status/shutdown", Status: http.StatusForbidden, Text: "no shutdown"})
-	guest.Run(t, protocol.Step{Config: next}).Applying.Errors().WantContains(t, "cannot stop the container")
+	failReinstall(t, lab, guest, old, pvelab.Fault{Method: http.MethodPost, Path: guestPath + "/status/shutdown"})
 	fill(20001, "rootfs", 5*gib)
 	var status struct {
 		Avail int64 `json:"avail"`

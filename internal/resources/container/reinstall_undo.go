@@ -12,26 +12,29 @@ import (
 
 // undoReinstall restores the old container, and applies the rest of the plan as in any update. A container that
 // the plan showed as stopped is changed before it starts, and starts even if a change fails.
-func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstall.Holder) error {
-	if err := a.beginUndo(ctx, holders); err != nil {
+func (a *containerApply) undoReinstall(ctx context.Context) error {
+	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
+	if err != nil {
 		return err
 	}
-	mayStart := a.Plan.Power() != guests.PowerStopped && guests.HAPower(a.Plan) != guests.PowerStopped
+	if err := a.takeBackVolumes(ctx, holders); err != nil {
+		return err
+	}
+	mayStart := guests.MayRun(a.Plan)
 	if len(holders) > 0 && holders[0].Backup.OldProgress != "" { // The container was unfinished before its restore.
 		if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 			return err
 		}
 		return a.change(ctx)
 	}
-	a.SetUnprovisioned(false)
+	a.RecordProvisioned()
 	if guests.WasSeenUp(a.State) {
 		if err := a.finishUndo(ctx, holders, mayStart); err != nil {
 			return err
 		}
 		return a.change(ctx)
 	}
-	err := a.Prepare(ctx)
-	if err == nil {
+	if err = a.Prepare(ctx); err == nil {
 		err = a.configure(ctx)
 	}
 	if err != nil {
@@ -48,8 +51,8 @@ func (a *containerApply) undoReinstall(ctx context.Context, holders []ctreinstal
 	return a.Readiness.Wait(ctx)
 }
 
-// beginUndo gives the old container its volumes back.
-func (a *containerApply) beginUndo(ctx context.Context, holders []ctreinstall.Holder) error {
+// takeBackVolumes gives the old container its volumes back.
+func (a *containerApply) takeBackVolumes(ctx context.Context, holders []ctreinstall.Holder) error {
 	for _, holder := range holders {
 		warnings, err := ctreinstall.BeginUndo(ctx, a.Client, a.Guest, holder, a.Power.DiscardOptions(ctx))
 		for _, warning := range warnings {

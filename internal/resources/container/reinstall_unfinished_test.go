@@ -18,12 +18,10 @@ const (
 	isResumed  = "An unfinished reinstall goes on"
 )
 
-// failReinstall applies config with the new template, and lets that fail at a call.
+// failReinstall applies config with the new template, and interrupts that at a call.
 func failReinstall(t *testing.T, lab *protocol.Lab, guest *protocol.Resource, config object, at pvelab.Fault) {
 	t.Helper()
-	at.Status, at.Text = http.StatusInternalServerError, "not now"
-	lab.InjectFault(t, at)
-	guest.Apply(t, config.With(t, "template", newTemplate)).Errors().WantContains(t, "not now")
+	guest.Apply(lab.InterruptAt(t, at), config.With(t, "template", newTemplate))
 	lab.NextRun(t)
 }
 

@@ -3,9 +3,7 @@ package container
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/guests"
@@ -13,80 +11,43 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
-// restore restores the container in place, or resumes a restore that an earlier run started. If that fails while the
-// old container is intact, it is undone.
-func (a *containerApply) restore(ctx context.Context) error {
-	guest, wasUnprovisioned, wasRunning := a.Guest, a.Unprovisioned, a.Power.RunsAfterReinstall()
-	a.SetUnprovisioned(false) // An interruption would otherwise save the plan, and with it the backup as restored.
-	if err := a.undoOtherSource(ctx); err != nil {
-		return err
-	}
-	if err := a.replaceFromBackup(ctx, wasRunning); err != nil {
-		a.RecordGuest(guest)
-		if isStillShuttingDown(err) { // An undo would take it for running, and delete the holder that has it started again.
-			return err
-		}
-		ctx, cancel := a.Deadline.Afterwards(ctx)
-		defer cancel()
-		isUndone, undoErr := a.undoAttempts(ctx, func(ctreinstall.Holder) bool { return true })
-		if isUndone {
-			undoErr = a.Services.Return(ctx)
-		}
-		return errors.Join(err, undoErr)
-	}
-	a.SetUnprovisioned(wasUnprovisioned)
-	a.Config.RewriteAll()
-	return a.finish(ctx)
-}
-
-// isStillShuttingDown reports whether the apply has stopped waiting for a shutdown.
-func isStillShuttingDown(err error) bool {
-	interrupted, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
-	return isInterrupted && slices.Contains([]string{"vzshutdown", "vzstop"}, interrupted.UPID.Type)
-}
-
-// replaceFromBackup gives the container the backup's volumes and settings, and its kept volumes.
-func (a *containerApply) replaceFromBackup(ctx context.Context, wasRunning bool) error {
+// describeRestore describes the rebuild from a backup. A container that still exists stays in service during the trial.
+func (a *containerApply) describeRestore(ctx context.Context) (spec ctreinstall.ReinstallSpec, _ error) {
 	had, err := a.previousConfig(ctx)
 	if err != nil {
-		return err
+		return spec, err
 	}
-	spec := ctreinstall.ReinstallSpec{
-		Guest: a.Guest, Keep: a.Decided.Keeps, Power: a.Power.DiscardOptions(ctx), OldConfig: had, WasRunning: wasRunning,
-		Backup: ctreinstall.Backup{VolID: a.Decided.Rebuild.Backup, LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name)},
-		New:    lifecycle.ContainerSpec{Source: records.ContainerRestore(a.Decided.Rebuild.Backup), Progress: a.Progress(ctx)},
+	volid := a.Decided.Rebuild.Backup
+	spec = ctreinstall.ReinstallSpec{
+		Guest: a.Guest, Keep: a.Decided.Keeps, Power: a.Power.DiscardOptions(ctx), OldConfig: had, WasRunning: a.Power.RunsAfterReinstall(),
+		Backup: ctreinstall.Backup{VolID: volid, LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name)},
+		New:    lifecycle.ContainerSpec{Source: records.ContainerRestore(volid), Progress: a.Progress(ctx)},
 		Tag:    a.Turn.TagHolderOrNewContainer, Check: a.Volumes.CheckDeletions,
 	}
 	if spec.New.Pool, err = a.currentPool(ctx); err != nil {
-		return err
+		return spec, err
 	}
 	inspection, err := a.Client.Inspect(ctx, a.Guest)
 	if err != nil {
-		return err
+		return spec, err
 	}
 	isRestored := inspection.Ownership.Owned() && ctmodel.IsUnfinishedFrom(inspection.Config, spec.New.Source)
 	if !isRestored {
 		if err := a.readBackup(ctx, &spec); err != nil {
-			return err
+			return spec, err
 		}
 	}
 	if inspection.Ownership.Owned() && !isRestored {
 		spec.BeforeStop = func(ctx context.Context) error { return a.takeOutOfService(ctx, had) }
-	} else if err := a.takeOutOfService(ctx, nil); err != nil {
-		return err
+	} else {
+		err = a.takeOutOfService(ctx, nil)
 	}
 	a.Permission.Forget()
-	if err := a.Creation.Record(ctreinstall.Reinstall(ctx, a.Client, spec)); err != nil {
-		return err
-	}
-	restored := slices.DeleteFunc(slices.Sorted(maps.Keys(spec.New.Settings)), func(key string) bool { return !ctmodel.MountGroup.Has(key) })
-	a.Volumes.AddKnown(restored...)
-	return a.deleteUnwantedCopies(ctx, restored)
+	return spec, err
 }
 
 // readBackup completes the description of a restore from its backup.
@@ -118,29 +79,4 @@ func (a *containerApply) deleteUnwantedCopies(ctx context.Context, restored []st
 	}
 	restored = slices.DeleteFunc(restored, func(slot string) bool { return !a.Kind.IsOwnVolume(config.VMID, slot, config.Get(slot)) })
 	return lifecycle.DeleteVolumes(ctx, a.Client, a.Guest, a.Permission.Take(), lifecycle.DeletionsIn(config, restored...))
-}
-
-// undoOtherSource undoes an earlier run's attempt whose holder proves nothing about the source of this one, so that this
-// source is tried before the old container is destroyed.
-func (a *containerApply) undoOtherSource(ctx context.Context) error {
-	_, err := a.undoAttempts(ctx, func(holder ctreinstall.Holder) bool { return holder.Backup.VolID != a.Decided.Rebuild.Backup })
-	return err
-}
-
-// undoAttempts gives the old container the volumes of the chosen holders back, and starts it if it was running. It
-// reports whether it has done so, which it cannot once that container is destroyed.
-func (a *containerApply) undoAttempts(ctx context.Context, isChosen func(ctreinstall.Holder) bool) (isUndone bool, _ error) {
-	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
-	holders = slices.DeleteFunc(holders, func(holder ctreinstall.Holder) bool { return !isChosen(holder) })
-	if err != nil || len(holders) == 0 {
-		return false, err
-	}
-	if isIntact, err := ctreinstall.CanUndoReinstall(ctx, a.Client, a.Guest, holders[0]); !isIntact {
-		return false, err
-	}
-	if err := a.beginUndo(ctx, holders); err != nil {
-		return false, err
-	}
-	err = a.finishUndo(ctx, holders, true)
-	return err == nil, err
 }

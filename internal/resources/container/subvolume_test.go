@@ -110,7 +110,7 @@ func TestGrowthWithinWhatLVMRounded(t *testing.T) {
 func TestRevertingUndoesAnUnfinishedReinstall(t *testing.T) {
 	t.Parallel()
 	failure := func(method, path string) pvelab.Fault {
-		return pvelab.Fault{Method: method, Path: guestPath + path, Status: http.StatusInternalServerError, Text: "not now"}
+		return pvelab.Fault{Method: method, Path: guestPath + path}
 	}
 	for name, test := range map[string]struct {
 		fault    pvelab.Fault
@@ -126,8 +126,7 @@ func TestRevertingUndoesAnUnfinishedReinstall(t *testing.T) {
 			guest := lab.Manage(t, "proxmox_container")
 			apply(t, guest, keeping(object{"power": nil}))
 			before := lab.Contents(20000)
-			lab.InjectFault(t, test.fault)
-			guest.Apply(t, keeping(object{"power": nil, "template": newTemplate})).Errors().WantContains(t, "not now")
+			failReinstall(t, lab, guest, keeping(object{"power": nil}), test.fault)
 
 			step := protocol.Step{Config: keeping(test.reverted).With(t, "power", nil)}
 			saved := guest.Run(t, step)
@@ -149,8 +148,7 @@ func TestRevertingFinishesAReinstallThatDeletedAVolume(t *testing.T) {
 	lab := labWithVersion(t, "9.2")
 	guest, changed := reinstalled(t, lab)
 	before := lab.Contents(20000)
-	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: guestPath, Status: http.StatusInternalServerError, Text: "not now"})
-	guest.Apply(t, changed).Errors().WantContains(t, "not now")
+	failReinstall(t, lab, guest, changed, destroyingOld)
 	do(t, lab, "DELETE", "/nodes/pve1/storage/local-lvm/content/vm-20000-disk-0")
 
 	saved := guest.Run(t, protocol.Step{Config: keeping(nil)})

@@ -24,7 +24,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 		a.Inheritance.Renew(ctmodel.KeysFromTemplate(a.State.Text("template")))
 	}
 	a.recordInstalledKeys(ctx, req.Private)
-	finished := a.Run(ctx, a.update)
+	finished := a.run(ctx)
 	a.Services.SyncReplicas(ctx)
 	if a.Diags.HasError() {
 		a.SaveFailed(ctx, a.NextBoot.StaleSaver(), a.setup.saveScript)
@@ -33,36 +33,31 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a.Save(ctx, a.Result(ctx, finished))
 }
 
-// update runs the operation that the plan has decided on.
-func (a *containerApply) update(ctx context.Context) error {
-	if a.Unprovisioned && (!settings.IsNull(a.Plan.Values["reinstall"]) || a.Decided.Rebuild.Backup != "") {
+// run runs the operation that the plan has decided on, and reports whether the container is finished.
+func (a *containerApply) run(ctx context.Context) bool {
+	rebuild := a.Decided.Rebuild
+	if a.Unprovisioned && (!settings.IsNull(a.Plan.Values["reinstall"]) || rebuild.Restores()) {
 		ctreinstall.RecordACLRestored(a.Client, a.Guest.VMID)
 	}
 	switch {
-	case a.Decided.Rebuild.Backup != "":
-		return a.restore(ctx)
-	case a.Unprovisioned:
-		return a.resume(ctx)
-	case a.Decided.Rebuild.Exchanges():
-		return a.reinstall(ctx)
+	case rebuild.Returns():
+		return a.Run(ctx, a.undoReinstall)
+	case rebuild.Runs():
+		return a.RunRebuild(ctx, containerRebuild{a}).IsFinished
 	}
-	return a.change(ctx)
+	return a.Run(ctx, a.update)
 }
 
-// resume finishes a create or reinstall that an earlier run started.
-func (a *containerApply) resume(ctx context.Context) error {
-	holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest)
-	if err != nil {
+// update changes a container whose plan has no rebuild.
+func (a *containerApply) update(ctx context.Context) error {
+	if !a.Unprovisioned {
+		return a.change(ctx)
+	}
+	switch holders, err := ctreinstall.Holders(ctx, a.Client, a.Guest); {
+	case err != nil:
 		return err
-	}
-	if a.Decided.Rebuild.Returns() {
-		return a.undoReinstall(ctx, holders)
-	}
-	if len(holders) > 0 && holders[0].Backup.VolID != "" && !a.Decided.Rebuild.Exchanges() {
-		return guests.NewChangedError([]string{"it has an unfinished restore, which the plan did not show"})
-	}
-	if len(holders) > 0 || a.Decided.Rebuild.Exchanges() {
-		return a.reinstall(ctx)
+	case len(holders) > 0:
+		return guests.NewChangedError([]string{"it has an unfinished " + holders[0].Operation() + ", which the plan did not show"})
 	}
 	return a.change(ctx)
 }

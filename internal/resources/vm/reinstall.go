@@ -22,11 +22,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
-	"terraform-provider-proxmox/internal/rolling"
 	"terraform-provider-proxmox/internal/tfbase"
 )
 
-// reinstallWork stages the new disks of a reinstall, and looks after the old ones. [vmApply.reinstallDisks] has the order.
+// reinstallWork stages the new disks of a reinstall, and looks after the old ones. [vmRebuild] calls it.
 type reinstallWork struct {
 	*guestapply.Shared
 	Deadline   *guestapply.Deadline
@@ -36,8 +35,14 @@ type reinstallWork struct {
 	Volumes    *guestapply.Volumes
 	DiskSwap   *guestapply.DiskSwap
 
-	// keepsOldDisks is set if a reinstall has ended before the VM was ready.
-	keepsOldDisks bool
+	// found is the VM as the rebuild has found it.
+	found *guestconfig.Config
+	// wasLeftStopped is set if the VM is to run although it may be stopped, because an earlier run has not started it.
+	wasLeftStopped bool
+	// additions are the staged disks that get their options from the source.
+	additions vmreinstall.Additions
+	// mayHaveLeftClone is set if the temporary clone of a template on another node was not seen destroyed.
+	mayHaveLeftClone bool
 	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
 	hasProvenOldDisks bool
 	// unproven are the old disks that an earlier run has left without a fingerprint.
@@ -53,11 +58,46 @@ func (r *reinstallWork) awaitTasks(ctx context.Context) (*guestconfig.Config, er
 	return r.Permission.Obtain(ctx)
 }
 
-// keepOldDisks records that the reinstall ends before the VM is ready.
-func (r *reinstallWork) keepOldDisks() { r.keepsOldDisks = true }
+// recordOwedStart takes from an earlier run's record whether the VM ran before.
+func (r *reinstallWork) recordOwedStart(config *guestconfig.Config) {
+	begun, isResumed := vmreinstall.SwapOf(config)
+	wasRunning := isResumed && !begun.Stopped && begun.Phase != records.SwapKept
+	r.wasLeftStopped = wasRunning || !r.State.Provisioned()
+}
+
+func (r *reinstallWork) recordFound(config *guestconfig.Config) { r.found = config }
+
+func (r *reinstallWork) recordAdditions(additions vmreinstall.Additions) { r.additions = additions }
+
+// hadNewDisks reports whether an earlier run has swapped other disks in.
+func (r *reinstallWork) hadNewDisks() bool {
+	begun, _ := vmreinstall.SwapOf(r.found)
+	return begun.Again || begun.Swapped(r.found)
+}
+
+// addedSlots returns the slots with new disks that a destroy may delete from now on.
+func (r *reinstallWork) addedSlots() []string {
+	switch begun, _ := vmreinstall.SwapOf(r.found); r.Decided.Rebuild.Source {
+	case guests.FromBackup:
+		return r.slotsOfNewDisks()
+	case guests.FromImage:
+		return slices.AppendSeq(begun.AddedSlots(r.found), maps.Keys(r.additions))
+	default:
+		return nil
+	}
+}
+
+func (r *reinstallWork) swapIn(ctx context.Context) error {
+	return r.DiskSwap.SwapIn(ctx, r.wasLeftStopped, r.additions, r.listedDisks())
+}
 
 // listedDisks returns the slots that keep an added disk if the VM gets its old disks back.
-func (r *reinstallWork) listedDisks() []string { return vmmodel.ListedDisks(r.Managed, r.Applied) }
+func (r *reinstallWork) listedDisks() []string {
+	if r.Decided.Rebuild.Restores() {
+		return nil
+	}
+	return vmmodel.ListedDisks(r.Managed, r.Applied)
+}
 
 func (r *reinstallWork) finishSwap(ctx context.Context) error {
 	if err := r.DiskSwap.Finish(ctx, r.currentIDs(slices.Concat(r.Decided.SparedDisks, r.unproven))); err != nil {
@@ -67,22 +107,21 @@ func (r *reinstallWork) finishSwap(ctx context.Context) error {
 	return nil
 }
 
-// stage discards the disks of an abandoned reinstall, and then creates the new disks. It returns those that replace none.
-func (r *reinstallWork) stage(ctx context.Context, config *guestconfig.Config) (vmreinstall.Additions, error) {
+// stage discards the disks of an abandoned reinstall, and then creates the new disks.
+func (r *reinstallWork) stage(ctx context.Context) error {
 	fresh := vmreinstall.Swap{Source: r.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(r.State), Stopped: r.isStopped()}
 	own, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), fresh.Source, r.slotsOfNewDisks()...)
 	if err != nil {
-		return nil, fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
+		return fmt.Errorf("cannot discard the disks of an unfinished reinstall: %w", err)
 	}
 	if !r.Decided.Rebuild.Exchanges() || r.Decided.Rebuild.Returns() {
-		return nil, nil
+		return nil
 	}
 	tfbase.LogInfo(ctx, fmt.Sprintf("copying the new disks of VM %d", r.Guest.VMID))
-	additions, err := r.stageFromSource(ctx, own, fresh, config)
-	if err != nil {
-		return nil, fmt.Errorf("cannot create the new disks: %w", err)
+	if r.additions, err = r.stageFromSource(ctx, own, fresh, r.found); err != nil {
+		return fmt.Errorf("cannot create the new disks: %w", err)
 	}
-	return additions, nil
+	return nil
 }
 
 // isStopped reports whether the reinstall finds the VM stopped, and leaves it so. One that is not provisioned has yet to start.
@@ -180,6 +219,7 @@ func (r *reinstallWork) stageFromElsewhere(
 	if !needed {
 		return vmreinstall.StageDisks(ctx, r.Client, r.Guest, nil, fresh, disks, r.configuredSlots()) // It only proves an earlier run's copies.
 	}
+	r.mayHaveLeftClone = true
 	listed, _, _ := r.Client.View.Guest(ctx, r.Guest.VMID) // Without it, the clone goes into the default pool.
 	clone, copied, err := vmreinstall.CopyTemplate(ctx, r.Client, r.Guest, lifecycle.CloneSpec{
 		TemplateNode: template.Node, Template: template.VMID, Node: way.Node, Storage: way.Storage, Format: way.Format, Linked: way.Linked,
@@ -189,7 +229,8 @@ func (r *reinstallWork) stageFromElsewhere(
 		defer func() {
 			ctx, cancel := r.Deadline.Afterwards(ctx)
 			defer cancel()
-			err = errors.Join(err, vmreinstall.DestroyCopy(ctx, r.Client, clone))
+			left := vmreinstall.DestroyCopy(ctx, r.Client, clone)
+			r.mayHaveLeftClone, err = left != nil, errors.Join(err, left)
 		}()
 	}
 	if err != nil {
@@ -217,42 +258,6 @@ func destroyLeftCopies(ctx context.Context, client *proxmox.Client, guest proxmo
 			"When the node is back, delete the VM named %s in Proxmox VE, if it is one of these:\n%s",
 			guest.VMID, records.TemplateCopyName(guest.VMID), losses.Bullets(names)))
 	return err
-}
-
-// unstageIfHalted deletes the new disks of a VM that gets no turn or no room, or has changed since the plan, so
-// that it is as it was. It returns err.
-// swapped is set if an earlier reinstall of the VM is unfinished, whose record has to stay.
-func (r *reinstallWork) unstageIfHalted(ctx context.Context, err error, swapped, wasStoppedForSwap bool) error {
-	changed := new(guests.ChangedError)
-	isRefused := rolling.Halts(err) || errors.As(err, &changed) || errors.Is(err, vmreinstall.ErrNoRoom)
-	if !isRefused || swapped {
-		return err
-	}
-	ctx = proxmox.Recovering(ctx)
-	config, unread := r.DiskSwap.ReadStaged(ctx)
-	if unread != nil || (wasStoppedForSwap && !vmreinstall.HasStaged(config)) {
-		return errors.Join(err, unread)
-	}
-	r.Permission.Take()
-	if left := r.unstage(ctx); left != nil || !wasStoppedForSwap {
-		return errors.Join(err, left)
-	}
-	return errors.Join(err, r.Power.Set(ctx, lifecycle.PowerRunning))
-}
-
-// discardDamaged deletes new disks that may be damaged, and returns the apply's error. swapped is as in [reinstallWork.unstageIfHalted].
-func (r *reinstallWork) discardDamaged(expired context.Context, cause error, swapped bool) error {
-	ctx, cancel := r.Deadline.Afterwards(expired)
-	defer cancel()
-	ctx = proxmox.Recovering(ctx)
-	if _, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, nil, ""); err != nil {
-		return fmt.Errorf("%w. The VM keeps its old disks. Remove the new ones in Proxmox VE before the next apply, because the provider could not: %w", cause, err)
-	}
-	cause = fmt.Errorf("%w. The new disks were deleted, and the VM keeps its old ones", cause)
-	if swapped {
-		return cause
-	}
-	return errors.Join(cause, r.finishSwap(ctx))
 }
 
 // unstageEarlier deletes the new disks that a killed apply has left on a VM that now gets no turn. A

@@ -2,6 +2,7 @@ package vm_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -17,9 +18,14 @@ func (d *disturbedVM) leaveTemporaryClone(t *testing.T, more block) {
 	t.Helper()
 	elsewhere := merged(block{"node": "pve2"}, more)
 	mustRun(t, d.Resource, awaitedVM("1", elsewhere))
-	d.reject(t, "DELETE .*/qemu/20001")
-	d.wantFailure(t, awaitedVM("2", elsewhere), "temporary clone, VM 20001")
+	d.interrupt(t, awaitedVM("2", elsewhere), pvelab.Fault{Method: http.MethodDelete, Path: ".*/qemu/20001"})
 	d.wantNodeOf(t, 20001, "pve2")
+}
+
+// interrupt applies a configuration until a request.
+func (d *disturbedVM) interrupt(t *testing.T, config block, at pvelab.Fault) {
+	t.Helper()
+	d.savePlan(t, config).Apply(d.lab.InterruptAt(t, at)).Errors().WantContains(t, "cancel")
 }
 
 // addUnreadyMember adds a member to the group "web" that is not ready, so that no other member gets a turn.
@@ -178,16 +184,15 @@ func TestSilentNodeMayHaveATemporaryCloneOnlyBeforeTheSwap(t *testing.T) {
 		failing             string
 		skipsRefresh, warns bool
 	}{
-		"before the swap": {failing: "POST .*/status/shutdown", skipsRefresh: true, warns: true},
-		"after the swap":  {failing: "POST .*/status/start"},
+		"before the swap": {failing: ".*/status/shutdown", skipsRefresh: true, warns: true},
+		"after the swap":  {failing: ".*/status/start"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withDisturbedVM(t, func(t *testing.T, d *disturbedVM) {
 				elsewhere := block{"node": "pve2"}
 				mustRun(t, d.Resource, awaitedVM("1", elsewhere))
-				d.reject(t, test.failing)
-				d.wantFailure(t, awaitedVM("2", elsewhere), "injected")
+				d.interrupt(t, awaitedVM("2", elsewhere), pvelab.Fault{Method: http.MethodPost, Path: test.failing})
 				d.operate(t, "POST /nodes/pve3/qemu", "vmid=20001")
 				protocol.Must(t, d.lab.Faults().NodeOffline("pve3"))
 				time.Sleep(time.Second) // At the lab's speed, the cluster forgets the names of that node's guests.

@@ -5,10 +5,36 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
+
+// leaveOpen tells what becomes of the old disks after a rebuild has failed in a phase, and was not aborted.
+func (r *reinstallWork) leaveOpen(failed guestapply.Phase) {
+	switch rebuild := r.Decided.Rebuild; {
+	case failed != guestapply.Starting && failed != guestapply.Proving:
+	case rebuild.Restores():
+		r.Diags.AddWarning("The VM's restore is unfinished",
+			fmt.Sprintf("No old disk of VM %d was deleted. Apply again to finish the restore. ", r.Guest.VMID)+
+				"To get the VM back as it was, give restore_from and restore_trigger their former values, or remove them, and apply.")
+	case rebuild.Returns(), r.isPastReturn():
+		r.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
+			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
+	default:
+		r.Diags.AddWarning(describeKeptDisks(r.Guest.VMID, r.Latest))
+	}
+}
+
+// isPastReturn reports whether the record no longer names the slots of the old disks.
+func (r *reinstallWork) isPastReturn() bool {
+	begun, isResumed := vmreinstall.SwapOf(r.found)
+	if r.Latest != nil {
+		begun, isResumed = vmreinstall.SwapOf(r.Latest)
+	}
+	return isResumed && begun.From == ""
+}
 
 // describeKeptDisks tells what becomes of the old disks of a VM that is not ready. config may be nil.
 func describeKeptDisks(vmid int, config *guestconfig.Config) (summary, detail string) {

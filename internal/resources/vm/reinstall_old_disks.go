@@ -33,11 +33,6 @@ func (r *reinstallWork) settleOldDisks(ctx context.Context) error {
 	return nil
 }
 
-// mayLeaveOldDisks reports whether the apply is a reinstall or restore whose old disks may be left for a later run.
-func (r *reinstallWork) mayLeaveOldDisks(finished bool) bool {
-	return r.Decided.Rebuild.Runs() && (!finished || r.keepsOldDisks || r.Decided.OldDisks == guests.KeepOldDisks)
-}
-
 // dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no
 // longer an old disk, because PVE gives that name to the next volume. It returns the configuration.
 func (r *reinstallWork) dropOutdatedNames(ctx context.Context) (*guestconfig.Config, error) {

@@ -248,9 +248,7 @@ func TestReinstallWhoseCopyFails(t *testing.T) {
 // failReinstall fails a reinstall at a call, and refreshes.
 func (d *device) failReinstall(t *testing.T, config block, method, path string) {
 	t.Helper()
-	fix := d.lab.InjectFault(t, pvelab.Fault{Method: method, Path: "/nodes/pve1/qemu/20000" + path, Status: http.StatusBadRequest, Text: "injected"})
-	d.Apply(t, config).Errors().WantContains(t, "injected")
-	fix()
+	d.Apply(d.lab.InterruptAt(t, pvelab.Fault{Method: method, Path: "/nodes/pve1/qemu/20000" + path}), config).Errors().WantContains(t, "cancel")
 	d.Refresh(t)
 }
 

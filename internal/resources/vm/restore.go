@@ -15,11 +15,10 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 )
 
-// restoreWork stages the disks and settings of a backup for an existing VM. [vmApply.restoreInPlace] has the order.
+// restoreWork stages the disks and settings of a backup for an existing VM. [vmRebuild] calls it.
 type restoreWork struct {
 	*guestapply.Shared
 	Deadline   *guestapply.Deadline
@@ -31,15 +30,12 @@ type restoreWork struct {
 	backup *vmreinstall.Backup
 	// temporary is the VM that the backup is restored to. It has a VMID while it may exist.
 	temporary proxmox.Guest
-	// wasLeftStopped is set if the VM is to run although it may be stopped, because an earlier run has not started it.
-	wasLeftStopped bool
 }
 
-// prepare cleans up after earlier runs, except for what this restore can continue. It returns the VM's configuration
+// dropOtherRecord cleans up after earlier runs, except for what this restore can continue. It returns the VM's configuration
 // afterwards.
-func (r *restoreWork) prepare(ctx context.Context, config *guestconfig.Config) (*guestconfig.Config, error) {
+func (r *restoreWork) dropOtherRecord(ctx context.Context, config *guestconfig.Config) (*guestconfig.Config, error) {
 	begun, isResumed := vmreinstall.SwapOf(config)
-	r.wasLeftStopped = (isResumed && !begun.Stopped && begun.Phase != records.SwapKept) || !r.State.Provisioned()
 	hasOtherRecord := isResumed && begun.Source != r.Decided.Rebuild.Digest
 	if !hasOtherRecord && (isResumed || !vmreinstall.HasStaged(config)) {
 		return config, nil
@@ -55,7 +51,8 @@ func (r *restoreWork) prepare(ctx context.Context, config *guestconfig.Config) (
 }
 
 // stageBackup restores the backup to a temporary VM, and stages its disks.
-func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Config) error {
+func (r *restoreWork) stageBackup(ctx context.Context) error {
+	config := r.reinstall.found
 	volid := r.Plan.Text(guestschema.RestoreFromName)
 	backup, err := guests.ReadBackup(ctx, r.Client, config.Node, volid)
 	if err != nil {
@@ -70,6 +67,7 @@ func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Confi
 	route := vmmodel.FindRestoreRoute(ctx, r.Client, storageRule(r.Job), config.Node, restored, config, backup)
 	r.backup = &vmreinstall.Backup{Disks: restored.Disks(), Imports: map[string]string{}, Settings: restored.Settings}
 	r.DiskSwap.TakeFromBackup(r.backup)
+	r.reinstall.recordAdditions(r.backup.Disks)
 	// The disks that an earlier run has staged are not reused, because nothing proves that they were restored completely.
 	if _, err := vmreinstall.DiscardStaged(ctx, r.Client, r.Guest, r.Permission.Take(), ""); err != nil {
 		return fmt.Errorf("cannot discard the disks of an unfinished restore: %w", err)
@@ -80,7 +78,7 @@ func (r *restoreWork) stageBackup(ctx context.Context, config *guestconfig.Confi
 	}
 	defer claim.Release()
 	fresh := vmreinstall.Swap{Source: r.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(r.State)}
-	fresh.Stopped = r.reinstall.isStopped() && (!r.wasLeftStopped || r.Plan.Power() == guests.PowerStopped)
+	fresh.Stopped = r.reinstall.isStopped() && (!r.reinstall.wasLeftStopped || r.Plan.Power() == guests.PowerStopped)
 	disks := map[string]string{}
 	for slot := range restored.Disks() {
 		disks[slot] = route.Targets[slot].Storage + ":0"

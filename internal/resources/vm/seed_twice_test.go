@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/pvelab"
 )
 
 // wantOneSeed checks that the seed in the state is the only one in a drive and on the storage.
@@ -27,7 +28,9 @@ func TestSeedOfAFailedApplyKeepsItsDrive(t *testing.T) {
 	t.Parallel()
 	d, running := newDevice(t, "9.2"), block{"power": "running", "node": "pve1"}
 	d.apply(t, config(block{"node": "pve1"}))
-	d.failReinstall(t, seeded(nil, running), http.MethodPost, "/status/start")
+	d.lab.InjectFault(t, pvelab.Fault{Path: ".*/status/start", Status: http.StatusBadRequest, Text: "injected"})
+	d.Apply(t, seeded(nil, running)).Errors().WantContains(t, "injected")
+	d.Refresh(t)
 	d.converge(t, seeded(nil, running))
 	d.wantOneSeed(t)
 	d.State.At(t, "seed").Want(t, block{"slot": "ide2"})

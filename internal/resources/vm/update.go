@@ -23,23 +23,21 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	a.seed.load(ctx, saved)
 	r.Data.Run().RecordApplying()
 
+	var outcome guestapply.Outcome
 	if a.Decided.Rebuild.Runs() {
-		a.Turn.OnHalt(a.reinstall.unstageEarlier)
-		a.SetUnprovisioned(false) // The end of the reinstall also marks the VM as finished.
-	}
-	finished := a.Run(ctx, a.update)
-	if a.reinstall.mayLeaveOldDisks(finished) {
-		a.reinstall.renewFingerprints(context.WithoutCancel(ctx), restoreTimeout)
+		outcome = a.rebuild(ctx)
+	} else {
+		outcome.IsFinished = a.Run(ctx, a.update)
 	}
 	a.Services.SyncReplicas(ctx)
-	if finished {
+	if outcome.IsFinished {
 		cleanUp, cancel := a.Deadline.Afterwards(ctx)
 		defer cancel()
 		a.seed.dropOutdated(cleanUp)
-	} else if !a.Unprovisioned && !a.Decided.Rebuild.Runs() && !a.Deadline.HasLeftTask() {
+	} else if !a.Unprovisioned && !outcome.IsOpen && !a.Deadline.HasLeftTask() {
 		a.seed.deleteRejected(ctx)
 	}
-	a.saveUpdate(ctx, finished)
+	a.saveUpdate(ctx, outcome)
 }
 
 // update applies the plan to the VM, and finishes one that an earlier run left incomplete.
@@ -47,12 +45,7 @@ func (a *vmApply) update(ctx context.Context) error {
 	if err := a.checkAttachedFree(ctx); err != nil {
 		return err
 	}
-	switch {
-	case a.Decided.Rebuild.Restores():
-		return a.restoreInPlace(ctx)
-	case a.Decided.Rebuild.Runs():
-		return a.reinstallDisks(ctx)
-	case a.Unprovisioned:
+	if a.Unprovisioned {
 		if err := a.Creation.Resume(ctx); err != nil {
 			return err
 		}
@@ -101,17 +94,17 @@ func (a *vmApply) wait(ctx context.Context) error {
 }
 
 // saveUpdate writes the result of an update to the state, also after an error.
-func (a *vmApply) saveUpdate(ctx context.Context, finished bool) {
+func (a *vmApply) saveUpdate(ctx context.Context, outcome guestapply.Outcome) {
 	if a.Diags.HasError() {
 		a.seed.forgetUploadTime()
 		a.SaveFailed(ctx, a.seed.saveSwapped)
 		a.seed.savePrivate(ctx)
 		return
 	}
-	if a.reinstall.keepsOldDisks && a.Latest != nil { // The next plan may have no refresh.
+	if outcome.IsOpen && a.Latest != nil { // The next plan may have no refresh.
 		saveReinstallPrivate(ctx, a.Private, a.Latest, a.State, a.Diags)
 	}
-	a.save(ctx, finished)
+	a.save(ctx, outcome.IsFinished)
 }
 
 // save writes the planned and the computed values to the state.

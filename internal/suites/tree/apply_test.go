@@ -9,7 +9,7 @@ import (
 )
 
 // operations are the types that have all parts of an apply, and put their steps in order.
-var operations = []string{"Apply", "vmApply", "containerApply"}
+var operations = []string{"Apply", "vmApply", "containerApply", "vmRebuild", "containerRebuild"}
 
 // applyCode has the structs and methods of the packages that apply guests.
 type applyCode struct {

@@ -85,6 +85,9 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.planUndo(ctx)
 	d.planHolder()
 	d.planResumedDeletions(ctx)
+	if d.HasHolder && d.Decided.Rebuild.Step == 0 { // The old container is gone, and the state has the new source.
+		d.Decided.Rebuild.Step = guests.Finishes
+	}
 	d.checkResumedKeep()
 	d.planKeeps()
 	d.RejectOtherVolumes(ctx, d.isRefilled)

@@ -74,7 +74,8 @@ func (d *containerDraft) planRestore(ctx context.Context, volid string) {
 	backup, err := guests.ReadBackup(ctx, d.Client, d.State.Node(), volid)
 	if err != nil {
 		explain.AddError(d.Diags, "read the backup "+volid, err,
-			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups, with a new restore_trigger.")
+			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups, with a new restore_trigger. "+
+			"That deletes its temporary container, which may have the only copy of the lost backup's data.")
 		return
 	}
 	d.Backup, d.Decided.Rebuild.Step, d.Reinstall.Happens = backup, guests.Begins, predict.Yes

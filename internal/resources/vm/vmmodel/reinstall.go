@@ -87,11 +87,6 @@ func imagesExcept(d settings.Document, kept []string) map[string]string {
 	return images
 }
 
-// RollsBack reports whether reinstall.rollback is set.
-func RollsBack(d settings.Document) bool {
-	return settings.IsTrue(d.Reinstall()["rollback"])
-}
-
 // CopyRoute is how the temporary clone of a template on another node gets to a VM's node.
 type CopyRoute struct {
 	CloneRoute
@@ -339,9 +334,11 @@ func (r *ReinstallDecision) compare(want, had attr.Value) {
 
 // StartsAgain reports whether the next apply starts the VM, because an unfinished reinstall found it running, or it is
 // not provisioned.
-func (r *ReinstallDecision) StartsAgain() bool {
-	wasRunning := r.Unfinished && !r.Saved.Stopped && !r.Saved.Kept
-	return wasRunning || r.awaitsStart
+func (r *ReinstallDecision) StartsAgain() bool { return r.OwesStart() || r.awaitsStart }
+
+// OwesStart reports whether an unfinished reinstall found the VM running.
+func (r *ReinstallDecision) OwesStart() bool {
+	return r.Unfinished && !r.Saved.Stopped && !r.Saved.Kept
 }
 
 // HasSwapped reports whether an earlier run already swapped in the planned disks.

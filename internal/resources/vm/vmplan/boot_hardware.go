@@ -103,7 +103,7 @@ func (v *vmFacts) warnOfOtherFirmware(ctx context.Context, c *guestplan.Change, 
 // warnOfRollbackHardware warns that a rollback starts the old disks with the new firmware or controller.
 func (v *vmFacts) warnOfRollbackHardware(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	staysStopped := c.State.Status() == guests.PowerStopped && !v.reinstalls.StartsAgain()
-	staysOnNewDisks := !vmmodel.RollsBack(c.Plan) || staysStopped
+	staysOnNewDisks := !guests.RollsBack(c.Plan) || staysStopped
 	if v.reinstalled == nil || c.Decided.Rebuild.Returns() || c.Decided.Rebuild.Restores() || staysOnNewDisks {
 		return
 	}

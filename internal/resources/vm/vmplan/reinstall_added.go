@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/predict"
@@ -60,7 +61,7 @@ func (d *vmDraft) planExtraDisks(effects map[string]attr.Value) (lines []string)
 			d.PlanDeletion(slot, "which the unfinished reinstall has added")
 		case d.mayRestoreOldDisks():
 			d.PlanDeletion(slot, "if the VM gets its old disks back")
-		case vmmodel.RollsBack(d.Plan):
+		case guests.RollsBack(d.Plan):
 			d.PlanDeletion(slot, "if the VM is rolled back")
 		}
 	}

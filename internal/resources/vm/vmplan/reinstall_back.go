@@ -13,7 +13,7 @@ import (
 
 // warnBlindRollback warns that nothing tells a broken system from a working one.
 func warnBlindRollback(c *guestplan.Change, f *guestplan.Findings) {
-	if vmmodel.RollsBack(c.Plan) && !guestplan.ChecksReadiness(c.Plan) {
+	if guests.RollsBack(c.Plan) && !guestplan.ChecksReadiness(c.Plan) {
 		f.AddAttributeWarning(settings.At(vmsettings.ReinstallGroup.Name).AtName("rollback"), "rollback cannot tell whether the new system works",
 			fmt.Sprintf("%s is rolled back only if it fails to start. Set wait_for, or a ready check in rolling_update.", vmmodel.Kind.Describe(c.State)))
 	}
@@ -65,7 +65,7 @@ func (v *vmFacts) wayBack(c *guestplan.Change) string {
 		return "Nothing checks that the new system works, so there is no way back."
 	case c.State.Status() == guests.PowerStopped && !resumes:
 		return "If it does not become ready, its old disks are kept. A VM that was stopped is not rolled back. Once it is ready, there is no way back."
-	case vmmodel.RollsBack(c.Plan):
+	case guests.RollsBack(c.Plan):
 		return "If it does not become ready, it is rolled back to its old disks (reinstall.rollback). Once it is ready, there is no way back."
 	}
 	return "If it does not become ready, its old disks are kept; reinstall.rollback would also start it with them. Once it is ready, there is no way back."

@@ -108,7 +108,7 @@ func (d *vmDraft) planReplacedDisk(slot string) {
 	r := d.reinstalls
 	d.Decided.Touches = append(d.Decided.Touches, slot)
 	switch {
-	case !r.ReplacesDisks(d.Plan) && vmmodel.RollsBack(d.Plan):
+	case !r.ReplacesDisks(d.Plan) && guests.RollsBack(d.Plan):
 		d.planDeletionOnReturn(slot, "if the VM is rolled back")
 	case !r.ReplacesDisks(d.Plan), d.Decided.OldDisks == guests.KeepOldDisks:
 	case d.isSparedByRevert(d.OwnVolume(slot)):
@@ -133,7 +133,7 @@ func (d *vmDraft) planKeptDisk(slot string) string {
 	case d.mayRestoreOldDisks():
 		d.planDeletionOnReturn(slot, "if the VM gets its old disks back")
 		return ", unless the VM gets its old disks back" + detail
-	case vmmodel.RollsBack(d.Plan) && d.Decided.OldDisks != guests.KeepOldDisks:
+	case guests.RollsBack(d.Plan) && d.Decided.OldDisks != guests.KeepOldDisks:
 		d.planDeletionOnReturn(slot, "if the VM is rolled back")
 		return ", unless a rollback gives the slot its old disk back" + detail
 	}

@@ -40,7 +40,7 @@ var ReinstallGroup = &settings.Group{
 		{
 			Name: "rollback", Source: settings.Local, Form: settings.Boolean{}, Absent: types.BoolValue(false),
 			Doc: "Whether a VM that does not become ready, by `wait_for` and the checks of `rolling_update`, gets its old disks back and runs again. The apply fails either way, " +
-				"and other changes to the VM stay.",
+				"and other changes to the VM stay, unless it does not start with them.",
 		},
 	},
 }

@@ -1,0 +1,11 @@
+package guestplan
+
+import (
+	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/proxmox"
+)
+
+// PlanOwedStart decides that the apply clears HA's error, which the failed starts of an unfinished rebuild have caused.
+func (d *Draft) PlanOwedStart() {
+	d.Decided.Rebuild.ClearsHAError = d.Decided.Rebuild.Runs() && d.states.HA == proxmox.HAError && guests.ShouldRun(d.Config)
+}
