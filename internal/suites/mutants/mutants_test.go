@@ -166,7 +166,7 @@ var mutants = []mutant{
 
 	// Reinstalls.
 	{name: "old-disks-go-without-readiness", edits: []edit{
-		{"resources/vm/reinstall_steps.go", "return a.goBack(ctx, swap, err)", `if PLANTED {
+		{"resources/vm/rebuild.go", "if _, isNotReady := errors.AsType[*guestapply.WaitError](err); isNotReady && a.Decided.Rebuild.Restores() {", `if PLANTED && err != nil {
 				later, cancel := a.Deadline.Afterwards(ctx)
 				defer cancel()
 				return errors.Join(a.reinstall.finishSwap(later), err)
