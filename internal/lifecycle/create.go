@@ -173,6 +173,8 @@ type ContainerSpec struct {
 	UID, Source string
 	// Stopped records in the ownership marker that the container is to stay stopped.
 	Stopped bool
+	// Changes is the record of the update in whose reinstall the container is created.
+	Changes records.Changes
 	// VMID is a free VMID in the client's range, or 0 to allocate one.
 	VMID int
 	// IsOptional is set for a temporary container that the run can do without: see [proxmox.Allocator.TakeSpare].
@@ -189,7 +191,7 @@ type ContainerSpec struct {
 // caller's last configuration write.
 func CreateContainer(ctx context.Context, c *proxmox.Client, s ContainerSpec) (Created, error) {
 	o := createRequest{
-		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description,
+		kind: guestconfig.KindContainer, node: s.Node, taskNode: s.Node, name: s.Name, description: s.Description, changes: s.Changes,
 		uid: s.UID, source: s.Source, stopped: s.Stopped, vmid: s.VMID, isOptional: s.IsOptional, pool: s.Pool, progress: s.Progress,
 		operation: "extract " + s.Template + " to", capability: "container.create", scope: privileges.Scope{}, filled: StoragesOfVolumes,
 		call: func(ctx context.Context, vmid int, description string) (codec.UPID, error) {
@@ -232,6 +234,8 @@ type createRequest struct {
 	pool string
 	// source identifies what the guest is created from. It is written to the guest's ownership marker.
 	source string
+	// changes is the record of an update for the guest's notes.
+	changes records.Changes
 	// stopped records in the ownership marker that the guest is to stay stopped.
 	stopped bool
 	// filled is a function that returns the storages to which the create task has copied data, so that the copies can
@@ -277,7 +281,7 @@ func checkCreateRequest(c *proxmox.Client, o createRequest) error {
 
 // marker returns the ownership marker that the new guest has under vmid until its creation is finished.
 func (o createRequest) marker(vmid int) records.Marker {
-	return records.Marker{UID: o.uid, VMID: vmid, Creating: true, Progress: o.source, Stopped: o.stopped}
+	return records.Marker{UID: o.uid, VMID: vmid, Creating: true, Progress: o.source, Stopped: o.stopped}.Recording(o.changes)
 }
 
 // createGuest validates the request, checks for unfinished guests and creates the guest.

@@ -179,7 +179,7 @@ func (s *GuestService) CancelStart(ctx context.Context, p PowerPermission, confi
 	if !marker.IsReopened() {
 		return nil
 	}
-	description, err := records.Finished(config.Description(), marker.UID, marker.VMID)
+	description, err := records.Finished(config.Description(), records.Marker{UID: marker.UID, VMID: marker.VMID}, records.Ending{})
 	if err != nil {
 		return err
 	}

@@ -101,8 +101,13 @@ func (o *Owned) Completion() *Completion {
 // Complete finishes a create and must be its last call. Until then, a killed run leaves a guest
 // that is marked as unfinished. It gets a new permission from the gate if completion is nil or the
 // configuration has changed since. It returns the configuration that the gate read before the
-// write. It also closes the record of an update that owes a start or a wait, and records a [records.RestoreHistory].
-func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completion, restores ...string) (*guestconfig.Config, error) {
+// write. It also closes the record of an update that owes a start or a wait.
+func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completion) (*guestconfig.Config, error) {
+	return c.CompleteWith(ctx, guest, completion, records.Ending{})
+}
+
+// CompleteWith is like [Client.Complete] for a guest that may have been rebuilt.
+func (c *Client) CompleteWith(ctx context.Context, guest Guest, completion *Completion, end records.Ending) (*guestconfig.Config, error) {
 	var own *Owned
 	if completion != nil {
 		own = completion.own
@@ -112,7 +117,7 @@ func (c *Client) Complete(ctx context.Context, guest Guest, completion *Completi
 		if marker, _ := config.Marker(); !marker.Creating && !config.Update().IsOpen() {
 			return nil // The response to an earlier attempt was lost.
 		}
-		description, err := records.Finished(config.Description(), guest.UID, guest.VMID, restores...)
+		description, err := records.Finished(config.Description(), records.Marker{UID: guest.UID, VMID: guest.VMID}, end)
 		if err != nil {
 			return err
 		}

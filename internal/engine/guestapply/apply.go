@@ -61,7 +61,7 @@ func New(s *Shared) *Apply {
 	a.drift = &drift{Shared: s, Permission: a.Permission, Config: a.Config, Volumes: a.Volumes}
 	a.Turn = &Turn{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Config: a.Config, drift: a.drift}
 	a.Readiness = &Readiness{Shared: s, Permission: a.Permission, Notes: a.Notes, Power: a.Power, Turn: a.Turn}
-	a.DiskSwap = &DiskSwap{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Services: a.Services, Volumes: a.Volumes, Turn: a.Turn}
+	a.DiskSwap = &DiskSwap{Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, Notes: a.Notes, Services: a.Services, Volumes: a.Volumes, Turn: a.Turn}
 	a.Undo = &Undo{
 		Shared: s, Deadline: a.Deadline, Permission: a.Permission, Power: a.Power, NextBoot: a.NextBoot, Location: a.Location,
 		Notes: a.Notes, Config: a.Config, Volumes: a.Volumes, Turn: a.Turn, Readiness: a.Readiness,

@@ -28,6 +28,8 @@ type Notes struct {
 	prior settings.Bookkeeping
 	// sent are the changes of the last record that the apply has sent, or nil.
 	sent *records.Changes
+	// endingSerial is the number of the record that the last write of a rebuild has, or 0.
+	endingSerial int
 	// isRollingBack is set once the writes put the earlier values back.
 	isRollingBack bool
 	// undone is the value for [records.Changes.Undone].
@@ -67,10 +69,12 @@ func (n *Notes) inherited(config *guestconfig.Config) records.Update {
 	return records.Update{}
 }
 
-// isOrdinaryUpdate reports whether the apply changes a finished guest, and keeps its system. A creation, a reinstall
-// and a restore have records of their own.
+// keepsRecord reports whether the apply changes a guest that has got its settings. A creation has a record of its own.
+func (n *Notes) keepsRecord() bool { return n.State.Exists() && n.WasConfigured }
+
+// isOrdinaryUpdate reports whether the apply changes such a guest, and keeps its system.
 func (n *Notes) isOrdinaryUpdate() bool {
-	return n.State.Exists() && n.WasConfigured && n.Decided.Rebuild == guests.Rebuild{}
+	return n.keepsRecord() && n.Decided.Rebuild == guests.Rebuild{}
 }
 
 // recordRollback makes the following writes count as those of a rollback.
@@ -83,26 +87,19 @@ func (n *Notes) addTo(ctx context.Context, config *guestconfig.Config, update pr
 		description = config.Description()
 	}
 	marker, isMarked := records.ParseMarker(description, config.VMID)
-	hasOtherProgress := marker.Creating && !marker.IsReopened()
-	if !n.isOrdinaryUpdate() || n.isDenied || !isMarked || hasOtherProgress || len(update.Set)+len(update.Delete) == 0 {
+	hasOtherProgress := marker.Creating && !marker.IsReopened() && !n.isRebuild()
+	isDue := len(update.Set)+len(update.Delete) > 0 || (n.isRebuild() && n.lacksServices())
+	if !n.keepsRecord() || n.isDenied || !isMarked || hasOtherProgress || !isDue {
 		return update
 	}
-	if n.sent == nil {
+	if n.sent == nil && n.isOrdinaryUpdate() {
 		n.foundUnread = n.NextBoot.takeOver(ctx, config)
 	}
-	record, next := records.UpdateIn(description, config.VMID), proxmox.Write{Op: proxmox.OpConfigure, Update: update, Before: config}
-	writes := append(n.writes(), next)
-	record.Changes, record.SeedStorage = n.changes(writes), n.seedStorage
-	n.sent = &record.Changes
-	if record.Unread = n.unread(writes); len(record.Unread) > 0 {
-		n.unreadSince = cmp.Or(n.unreadSince, n.Client.Clock.Now().Unix())
-	}
-	record.UnreadSince = n.unreadSince
-	if n.found(config).OwesWait && !n.prior.IsOpen && !n.Power.Started {
-		record.OwesWait = false // The guest was stopped when the plan read it.
-	}
-	if record.OwesStart {
-		record.Earlier = n.withoutSecrets(n.earlierValues(config, next))
+	record := records.UpdateIn(description, config.VMID)
+	writes := append(n.writes(), proxmox.Write{Op: proxmox.OpConfigure, Update: update, Before: config})
+	record.Changes = n.changes(writes)
+	if n.sent = &record.Changes; n.isOrdinaryUpdate() {
+		n.addOwed(&record, writes)
 	}
 	description, err := records.WithUpdate(description, marker, record)
 	if err != nil || (!writesNotes && description == strings.TrimRight(config.Description(), "\n")) {
@@ -111,6 +108,21 @@ func (n *Notes) addTo(ctx context.Context, config *guestconfig.Config, update pr
 	update.Set = maps.Collect(maps.All(update.Set))
 	update.Set[notesKey] = description
 	return update
+}
+
+// addOwed brings what an ordinary update owes up to date, for the last of its writes.
+func (n *Notes) addOwed(record *records.Update, writes proxmox.Writes) {
+	next := writes[len(writes)-1]
+	if record.Unread = n.unread(writes); len(record.Unread) > 0 {
+		n.unreadSince = cmp.Or(n.unreadSince, n.Client.Clock.Now().Unix())
+	}
+	record.UnreadSince, record.SeedStorage = n.unreadSince, n.seedStorage
+	if n.found(next.Before).OwesWait && !n.prior.IsOpen && !n.Power.Started {
+		record.OwesWait = false // The guest was stopped when the plan read it.
+	}
+	if record.OwesStart {
+		record.Earlier = n.withoutSecrets(n.earlierValues(next.Before, next))
+	}
 }
 
 // giveUp reports whether a write has failed only because the token may not edit the notes. Later writes then leave
@@ -146,10 +158,14 @@ func (n *Notes) savePrivate(ctx context.Context) {
 
 // takenOver returns the serial number of the last record whose changes the new state has.
 func (n *Notes) takenOver() int {
-	if n.sent == nil || n.stateLacks(n.found(n.lastRead())) {
-		return n.prior.Update
+	switch {
+	case n.stateLacks(n.found(n.lastRead())):
+	case n.endingSerial != 0 && !n.Diags.HasError(): // The state of a failed apply keeps its old source.
+		return n.endingSerial
+	case n.sent != nil:
+		return n.sent.Serial
 	}
-	return n.sent.Serial
+	return n.prior.Update
 }
 
 // stateLacks reports whether the state has yet to take over the changes of a record, because the plan had no refresh.

@@ -162,7 +162,7 @@ func (n *Notes) unread(writes proxmox.Writes) map[string]string {
 // findNewServices finds the HA resource and the replication jobs that the update creates, and the settings that it adds
 // to those in the state. Another one that exists already, or may exist, is not the provider's to remove after a kill.
 func (n *Notes) findNewServices(ctx context.Context) {
-	if !n.isOrdinaryUpdate() || !guests.HasServices(n.Plan) {
+	if !n.keepsRecord() || !guests.HasServices(n.Plan) {
 		return
 	}
 	isCreated := map[string]bool{} // It lacks the services in the state.
@@ -186,7 +186,7 @@ func (n *Notes) findNewServices(ctx context.Context) {
 }
 
 // lacksServices reports whether the update creates services, and has not written the record since.
-func (n *Notes) lacksServices() bool { return len(n.services) > 0 && !n.writes().Sets(notesKey) }
+func (n *Notes) lacksServices() bool { return len(n.services) > 0 && n.sent == nil }
 
 // expectSeed makes the record name the storage of a new seed, and reports whether it has to. A refresh searches the
 // storage of the state's seed by itself.

@@ -187,7 +187,7 @@ func (a *Apply) AppliedWith(slots []string) attr.Value {
 	applied := a.Kind.ConfiguredPaths(a.Managed)
 	maps.DeleteFunc(applied, func(at string, _ bool) bool { return !a.Applied[at] })
 	maps.Copy(applied, a.Decided.Applied)
-	b := settings.Bookkeeping{Applied: applied, Known: a.Volumes.Known, WasConfigured: true, Update: a.Notes.takenOver()}
+	b := settings.Bookkeeping{Applied: applied, Known: a.Volumes.Known, WasConfigured: true, Update: a.Notes.takenOver(), Rebuilt: a.Decided.UnsavedRebuild}
 	b.Known.Slots = slots
 	return b.Value()
 }

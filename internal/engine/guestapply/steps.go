@@ -260,7 +260,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 // so that a run that is killed earlier leaves a guest that the next run finds as unfinished.
 func (a *Apply) Complete(ctx context.Context) error {
 	a.Readiness.readAddressesNow(ctx)
-	before, err := a.Client.Complete(ctx, a.Guest, a.Permission.completion, guests.RestoreHistoryOf(a.Plan)...)
+	before, err := a.Client.CompleteWith(ctx, a.Guest, a.Permission.completion, a.Notes.ending())
 	if err != nil {
 		return &lastWriteError{a.Kind.Kind, err}
 	}

@@ -21,6 +21,7 @@ type DiskSwap struct {
 	Deadline   *Deadline
 	Permission *Permission
 	Power      *Power
+	Notes      *Notes
 	Services   *Services
 	Volumes    *Volumes
 	Turn       *Turn
@@ -192,8 +193,7 @@ func (s *DiskSwap) SwapBack(ctx context.Context, staying []string, staysStopped 
 // Finish deletes the disks that a reinstall has replaced, except those in the argument spared. It is the last API call
 // of the apply.
 func (s *DiskSwap) Finish(ctx context.Context, spared []string) error {
-	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Volumes.Deletes...), spared,
-		guests.RestoreHistoryOf(s.Plan)...)
+	config, err := vmreinstall.FinishSwap(ctx, s.Client, s.Guest, s.Permission.completion, append(proxmox.AsUnused(s.staged...), s.Volumes.Deletes...), spared, s.Notes.ending())
 	if err != nil {
 		return fmt.Errorf("delete the old disks: %w", err)
 	}

@@ -61,6 +61,8 @@ type Draft struct {
 	loss *losses.Loss
 	// reportsUpdate is set once [Draft.PlanReported] has run for an existing guest.
 	reportsUpdate bool
+	// acceptsRebuild is set by [Draft.acceptUnsavedRebuild].
+	acceptsRebuild bool
 	// replacesSettings is set by [Draft.PlanReplacedSettings].
 	replacesSettings bool
 }
@@ -101,6 +103,7 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	}
 	d.keepNullEntries()
 	d.forgetImported()
+	d.acceptUnsavedRebuild()
 	// If a configured volume already exists but is not recorded as known, an update is needed to record it.
 	d.forcesUpdate = d.forcesUpdate || slices.ContainsFunc(d.unrecordedVolumes(), func(slot string) bool { return d.OwnVolume(slot) != "" })
 	d.forgetVanishedVolumes()

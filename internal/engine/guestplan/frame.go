@@ -77,6 +77,7 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 
 	checkReplacement(ctx, r, d, req, resp)
 	d.reportLostMarker()
+	d.announceUnsavedRebuild()
 	d.checkNewSources(ctx)
 	d.checkSkippedBackup()
 	checker{d, planner}.checkOnActualNode(ctx)

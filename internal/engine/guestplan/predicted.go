@@ -79,7 +79,7 @@ func (d *Draft) planPaths() {
 		d.unchanged = d.Kind.Unchanged(d.Config, d.Plan, d.State, d.Decided)
 	}
 	isOrdinaryUpdate := !d.Decided.Rebuild.Runs() && !d.Unfinished() && d.AdoptedUID == ""
-	decided := isOrdinaryUpdate && d.Config.IsFullyKnown()
+	decided := isOrdinaryUpdate && d.Config.IsFullyKnown() && d.unsavedRebuild() == d.Rebuilt
 	keepsAppliedPaths := decided && !settings.IsNull(d.State.Values[settings.AppliedName]) && maps.Equal(applied, d.Applied)
 	if !keepsAppliedPaths || len(d.unrecordedVolumes()) > 0 || d.recordsChangeOfAppliedPath() {
 		d.Plan.SetUnknown(settings.AppliedName)

@@ -90,8 +90,10 @@ func (d *Draft) keepBackupAndTrigger(ctx context.Context) {
 // planReturnedTrigger only records a trigger that the guest has had before, and the backup that it had beside it. Any other
 // backup may be meant for a recovery.
 func (d *Draft) planReturnedTrigger(ctx context.Context) {
-	d.Diags.AddAttributeWarning(settings.At(triggerName), "An earlier restore_trigger restores no guest",
-		fmt.Sprintf("%s has had this value before, so it is only recorded. To restore the guest, give restore_trigger a value that it has never had.", d.Kind.Describe(d.State)))
+	if d.Rebuilt != guests.RestoreRequest(d.Config) { // Otherwise the plan tells of that very restore.
+		d.Diags.AddAttributeWarning(settings.At(triggerName), "An earlier restore_trigger restores no guest",
+			fmt.Sprintf("%s has had this value before, so it is only recorded. To restore the guest, give restore_trigger a value that it has never had.", d.Kind.Describe(d.State)))
+	}
 	isReverted := settings.IsKnown(d.Config.Values[backupName]) && guests.RestoreHistoryOf(d.State).Has(d.Config.Text(triggerName), d.Config.Text(backupName))
 	switch {
 	case !isReverted:

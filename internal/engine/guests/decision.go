@@ -43,6 +43,8 @@ type Decision struct {
 	Rebuild Rebuild `json:",omitzero"`
 	// Keeps lists the mount points that a container keeps while it is destroyed and created again.
 	Keeps []string `json:",omitempty"`
+	// UnsavedRebuild is the value for [settings.Bookkeeping.Rebuilt].
+	UnsavedRebuild string `json:",omitempty"`
 	// ChecksNewDisks is set if a running VM's reinstall has to see the VM ready on its new disks before it deletes the
 	// old disks, and the plan does not change power. The apply then fails if somebody has stopped the VM since the
 	// plan.

@@ -43,6 +43,7 @@ func (f *Refresh) TakeOverUpdate(ctx context.Context) {
 		f.kind.ManageAgain(state, settings.ExpandPaths(changes.Withdrawn), f.Inspection.Config)
 		f.takeOverDetached(ctx, state, changes)
 		f.forgetDeleted(state, changes.Detached)
+		takeOverRebuild(state, changes.Rebuilt)
 	}
 	b := settings.BookkeepingIn(state)
 	b.Update = changes.Serial

@@ -24,6 +24,8 @@ const (
 	// updateMark starts the word with [Bookkeeping.Update], and openWord stands for [Bookkeeping.IsOpen].
 	updateMark = "update:"
 	openWord   = updateMark + "open"
+	// rebuiltMark starts the word with [Bookkeeping.Rebuilt].
+	rebuiltMark = "rebuilt:"
 	// borrowedMark starts a word with one of [Bookkeeping.Borrowed].
 	borrowedMark = "borrowed:"
 	// volumeMark starts a word that records one of the guest's volumes. It is followed by the volume's slot, or by the
@@ -58,6 +60,9 @@ type Bookkeeping struct {
 	// IsOpen is set while the guest runs, and its last update has a wait or a restart to finish. The attribute
 	// provisioned is then false, so that the plan shows this, but the guest is planned like any finished one.
 	IsOpen bool
+	// Rebuilt identifies a reinstall or a restore in place that has ended although no apply has saved it, or is "". The
+	// state's template and triggers are then those from before.
+	Rebuilt string
 }
 
 // IsAsCopied reports whether a guest is new and not configured yet. Such a guest may still have all devices of the
@@ -74,6 +79,8 @@ func BookkeepingIn(state Document) Bookkeeping {
 			b.AdoptedUID = word[len(adoptsMark):]
 		case strings.HasPrefix(word, borrowedMark):
 			b.Borrowed = append(b.Borrowed, word[len(borrowedMark):])
+		case strings.HasPrefix(word, rebuiltMark):
+			b.Rebuilt = word[len(rebuiltMark):]
 		case word == openWord:
 			b.IsOpen = true
 		case strings.HasPrefix(word, updateMark):
@@ -117,6 +124,9 @@ func (b Bookkeeping) Value() attr.Value {
 	}
 	if b.IsOpen {
 		words = append(words, openWord)
+	}
+	if b.Rebuilt != "" {
+		words = append(words, rebuiltMark+b.Rebuilt)
 	}
 	var volumes []string
 	for _, each := range slices.Concat(b.Known.Slots, b.Known.Leftovers) {

@@ -320,7 +320,7 @@ func (r *Reinstallation) holderSpec(lines ...string) lifecycle.ContainerSpec {
 	spec := r.spec.New
 	spec.VMID, spec.UID, spec.Node, spec.Source = 0, records.NewUID(), r.guest.Node, ""
 	spec.Name, spec.Password, spec.SSHKeys = holderName(r.guest), "", nil
-	spec.IsOptional = r.isTrial
+	spec.IsOptional, spec.Changes = r.isTrial, records.Changes{}
 	spec.Description = fmt.Sprintf("It holds %s of container %d while that is reinstalled or restored. Do not destroy it.\n\n%s\n",
 		strings.Join(append(slices.Clone(r.spec.Keep), "the firewall and the ACL"), ", "), r.guest.VMID, keepsLine(r.guest, r.wasRunning))
 	for _, job := range r.replicas {

@@ -314,9 +314,9 @@ func withVolume(disk codec.Disk, volid string) string {
 // does both in one API call, because other volumes can reuse the names afterward. The volumes in the argument spared
 // stay as unused volumes; the argument list must allow the deletion of all others. The argument completion may be nil.
 // FinishSwap returns the VM's resulting configuration in PVE.
-// A VM that keeps its new disks gets restores as its [records.RestoreHistory].
+// The argument end is recorded only if the VM keeps its new disks.
 func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, completion *proxmox.Completion, list proxmox.Deletions, spared []string,
-	restores ...string,
+	end records.Ending,
 ) (*guestconfig.Config, error) {
 	var tried proxmox.ConfigUpdate
 	t := lifecycle.NewVolumeTracker(c, guest)
@@ -325,11 +325,10 @@ func FinishSwap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, com
 		if tried = (proxmox.ConfigUpdate{}); !inProgress {
 			return nil
 		}
-		marker := records.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())}
-		if swap.Swapped(own.Config()) && !swap.Returned {
-			marker.Restores = records.RestoreHistory(restores).Line()
+		if !swap.Swapped(own.Config()) || swap.Returned {
+			end = records.Ending{}
 		}
-		description, err := withMarker(own.Config(), marker)
+		description, err := records.Finished(own.Config().Description(), records.Marker{UID: guest.UID, VMID: guest.VMID, Reinstalls: Count(own.Config())}, end)
 		if err != nil {
 			return err
 		}

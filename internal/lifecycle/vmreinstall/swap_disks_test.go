@@ -84,7 +84,7 @@ func (l swapLab) finish(spared ...string) {
 	l.t.Helper()
 	unproven, err := Unproven(l.t.Context(), l.c, l.config())
 	pvetest.NoError(l.t, err)
-	returned, err := FinishSwap(l.t.Context(), l.c, reinstalledVM, nil, proxmox.AsUnused(l.record().Old...), append(unproven, spared...))
+	returned, err := FinishSwap(l.t.Context(), l.c, reinstalledVM, nil, proxmox.AsUnused(l.record().Old...), append(unproven, spared...), records.Ending{})
 	pvetest.NoError(l.t, err)
 	if _, inProgress := SwapOf(returned); inProgress || !maps.Equal(returned.Volumes(), l.config().Volumes()) {
 		l.t.Errorf("FinishSwap returns %v, but the VM has %v", returned.Current, l.config().Current)

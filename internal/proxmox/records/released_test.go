@@ -91,7 +91,7 @@ func TestRestoreHistory(t *testing.T) {
 
 	const line = "terraform-proxmox-restores=6b86b273ff-e3b0c4 d4735e3a26-ca9781"
 	history := RestoreHistory(nil).With(RestoreRequest("1", ""), RestoreRequest("2", "a"))
-	notes, err := Finished("web\n\n"+marked+" creating", uid, 20001, history...)
+	notes, err := Finished("web\n\n"+marked+" creating", Marker{UID: uid, VMID: 20001}, Ending{Restores: history})
 	if want := "web\n\n" + line + "\n" + marked; err != nil || notes != want {
 		t.Fatalf("got %q, %v, want %q", notes, err, want)
 	}
@@ -141,7 +141,7 @@ func TestReleasedUpdate(t *testing.T) {
 	if got, _ := WithUpdate("web", Marker{UID: uid, VMID: 20001}, want); got != notes {
 		t.Errorf("wrote %s", got)
 	}
-	if got, _ := Finished(notes, uid, 20001); got != "web\n\nterraform-proxmox-update=3 "+changes+" removed.cpu=2:c seed=iso undone.scsi1=0b was.cores=* withdrawn=2:d%20x\n"+marked {
+	if got, _ := Finished(notes, Marker{UID: uid, VMID: 20001}, Ending{}); got != "web\n\nterraform-proxmox-update=3 "+changes+" removed.cpu=2:c seed=iso undone.scsi1=0b was.cores=* withdrawn=2:d%20x\n"+marked {
 		t.Errorf("closed it to %s", got)
 	}
 	if got, _ := ReplaceMarker(notes, Marker{UID: uid, VMID: 20002}); strings.Contains(got, "update") || !UpdateIn(notes, 20002).IsEmpty() {

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -59,6 +60,18 @@ type Changes struct {
 	Detached map[string]string
 	// Undone has the fingerprints of those among them that a rollback has detached, and that a destroy may delete.
 	Undone map[string]string
+	// Rebuilt is the [RebuildRequest] of a reinstall or a restore in place. Only the write that ends it sets this.
+	Rebuilt string
+}
+
+// RebuildRequest returns a digest of the configured values that ask for a rebuild. That of a restore satisfies
+// [IsBackupSource].
+func RebuildRequest(restores bool, values ...string) string {
+	text := strings.Join(values, "\x00")
+	if restores {
+		return BackupSource(text)
+	}
+	return sourceDigest(text)
 }
 
 // Withheld stands for a value that is confidential, or too long for the notes.
@@ -79,14 +92,14 @@ func NoChanges() Changes {
 
 // IsEmpty reports whether nothing has changed that a state could lack.
 func (c Changes) IsEmpty() bool {
-	return c.Added+c.Withdrawn == "" && len(c.Replaced)+len(c.Names)+len(c.Removed)+len(c.Detached) == 0
+	return c.Added+c.Withdrawn+c.Rebuilt == "" && len(c.Replaced)+len(c.Names)+len(c.Removed)+len(c.Detached) == 0
 }
 
 // Following returns c together with the changes of an earlier update, for a state that lacks both. A key keeps the value
 // from before the earlier one, and a slot the device that has left it last. joinPaths unites two sets of attribute paths.
 func (c Changes) Following(earlier Changes, joinPaths func(...string) string) Changes {
 	c.Added, c.Withdrawn = joinPaths(earlier.Added, c.Added), joinPaths(earlier.Withdrawn, c.Withdrawn)
-	c.Replaced = overlaid(c.Replaced, earlier.Replaced)
+	c.Replaced, c.Rebuilt = overlaid(c.Replaced, earlier.Replaced), cmp.Or(c.Rebuilt, earlier.Rebuilt)
 	c.Detached, c.Undone = overlaid(earlier.Detached, c.Detached), overlaid(earlier.Undone, c.Undone)
 	c.Names = overlaid(c.Names, nil)
 	for key, names := range earlier.Names {
@@ -148,7 +161,7 @@ const (
 	addedField, withdrawnField, shutdownField, waitField     = "added", "withdrawn", "shutdown", "waits"
 	replacedField, removedField, detachedField, earlierField = "was", "removed", "detached", "ran"
 	unreadField, sinceField, seedField, undoneField          = "unread", "since", "seed", "undone"
-	namesField                                               = "names"
+	namesField, rebuiltField                                 = "names", "rebuilt"
 )
 
 // byKey returns the fields that have a value for each of some keys.
@@ -178,6 +191,8 @@ func (u *Update) parse(line string) {
 			u.Added = value
 		case field == withdrawnField:
 			u.Withdrawn = value
+		case field == rebuiltField:
+			u.Rebuilt = value
 		case field == shutdownField:
 			u.ShutdownAt, _ = strconv.ParseInt(value, 10, 64)
 		case field == sinceField:
@@ -201,7 +216,7 @@ func (u Update) line() string {
 		u.Earlier = nil
 	}
 	var words []string
-	for field, value := range map[string]string{addedField: u.Added, withdrawnField: u.Withdrawn, seedField: u.SeedStorage} {
+	for field, value := range map[string]string{addedField: u.Added, withdrawnField: u.Withdrawn, rebuiltField: u.Rebuilt, seedField: u.SeedStorage} {
 		if value != "" {
 			words = append(words, field+"="+escape(value))
 		}
@@ -260,8 +275,24 @@ func WithUpdate(description string, m Marker, u Update) (string, error) {
 	return JoinDescription(SplitDescription(description), m)
 }
 
-// Finished returns a description whose marker shows the guest as finished, and whose update owes nothing.
-// It gets the history of restores, unless that is empty.
-func Finished(description, uid string, vmid int, restores ...string) (string, error) {
-	return WithUpdate(description, Marker{UID: uid, VMID: vmid, Restores: RestoreHistory(restores).Line()}, UpdateIn(description, vmid).Closed())
+// Ending is what the last write of a rebuild records, because the node carries that write out also if the apply is killed.
+// Its empty fields leave the notes as they are.
+type Ending struct {
+	Restores RestoreHistory
+	Changes  Changes
+}
+
+// Finished returns a description with the marker m of a finished guest, whose update owes nothing.
+func Finished(description string, m Marker, end Ending) (string, error) {
+	update := UpdateIn(description, m.VMID).Closed()
+	if m.Restores = end.Restores.Line(); !end.Changes.IsEmpty() {
+		update.Changes = end.Changes
+	}
+	return WithUpdate(description, m, update)
+}
+
+// Recording returns the marker of a new guest whose notes begin with the changes of an update.
+func (m Marker) Recording(changes Changes) Marker {
+	m.update = Update{Changes: changes}.line()
+	return m
 }

@@ -73,6 +73,9 @@ func (a *containerApply) newContainer(ctx context.Context, had map[string]string
 	for _, slot := range a.Decided.Keeps {
 		delete(made.Settings, slot)
 	}
+	values := maps.Clone(made.Settings)
+	values["hostname"], values["description"] = made.Name, made.Description
+	made.Changes = a.Notes.ChangesOfNewContainer(had, values)
 	return made, nil
 }
 
@@ -109,7 +112,7 @@ func (a *containerApply) renew(ctx context.Context, had map[string]string, confi
 		return nil
 	}
 	renewed, err := a.newContainer(ctx, now)
-	made.Name, made.Description, made.Settings = renewed.Name, renewed.Description, renewed.Settings
+	made.Name, made.Description, made.Settings, made.Changes = renewed.Name, renewed.Description, renewed.Settings, renewed.Changes
 	return err
 }
 

@@ -46,6 +46,14 @@ var advices = []advice{
 		isDue:  switchesPower,
 		follow: func(w *world, config o, _ []string) o { return config.With(w.t, "enforce_power", true) },
 	},
+	{ // The node has finished a reinstall after a kill, and the revert does not erase the new system unasked.
+		text:  regexp.MustCompile(`give reinstall.trigger a new value`),
+		isDue: func(w *world) bool { return w.rebuild.isPastReturn },
+		follow: func(w *world, config o, _ []string) o {
+			w.wantRebuiltOnce("the revert")
+			return config.With(w.t, "reinstall.trigger", "again")
+		},
+	},
 	{ // The update has ended without the proof that the guest works without the volume, or that its copy is intact.
 		text:  regexp.MustCompile(`If nothing needs its data, remove (unused\d+)`),
 		isDue: func(w *world) bool { return len(w.deletes) > 0 || w.to[w.disk(w.dataSlot)+".storage"] != nil },

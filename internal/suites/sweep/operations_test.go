@@ -167,6 +167,11 @@ var (
 
 func (k *kind) disk(slot string) string { return k.disks + "." + slot }
 
+// plain returns the configuration that each operation begins with.
+func (k *kind) plain(t *testing.T) o {
+	return edited(t, k.config, edits{"vmid": vmid, "node": home, "reboot": "auto", "network.net0.bridge": "vmbr0", k.disk(k.dataSlot): k.volume(k.dataSlot)})
+}
+
 // restores returns the edits that ask for a restore in place.
 func (k *kind) restores() edits { return edits{"restore_from": k.backup, "restore_trigger": "1"} }
 
@@ -191,7 +196,7 @@ type subject struct {
 // subjects returns each operation for a VM and a container, with and without HA.
 func subjects(t *testing.T) (all []subject) {
 	for _, k := range []*kind{vm, container} {
-		plain := edited(t, k.config, edits{"vmid": vmid, "node": home, "reboot": "auto", "network.net0.bridge": "vmbr0", k.disk(k.dataSlot): k.volume(k.dataSlot)})
+		plain := k.plain(t)
 		for _, op := range operations(t, k) {
 			if op.only != nil && op.only != k {
 				continue

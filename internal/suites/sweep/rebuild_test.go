@@ -142,6 +142,8 @@ func (w *world) isRebuilt(now truth) bool {
 			isRight = has.Contents == had.Contents
 		case w.isRestore():
 			isRight = has.Contents == w.rebuild.backedUp[slot].Contents || has.Contents == w.rebuild.used[slot].Contents
+		case w.edited["template"] == nil: // The system comes from an image.
+			isRight = has.Contents.Disk != had.Contents.Disk
 		default:
 			isRight = now.guest["system"] == fmt.Sprint(w.edited["template"])
 		}

@@ -32,13 +32,13 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 	}
 	guest := guestOf(d.Change)
 	if named, err := ctreinstall.MayHaveHolder(ctx, d.Client, guest); err == nil && !named {
-		d.planReturn(ctx)
+		d.planWithoutHolder(ctx)
 		return
 	}
 	holders, _ := ctreinstall.Holders(ctx, d.Client, guest) // The apply reports a container that cannot be read.
 	d.HasHolder = len(holders) > 0
 	if !d.HasHolder {
-		d.planReturn(ctx)
+		d.planWithoutHolder(ctx)
 	}
 	d.holders = holders
 	d.warnOfHeldWithoutRefresh(ctx)
@@ -175,20 +175,29 @@ func (d *containerDraft) checkVolumesInState(config *guestconfig.Config) {
 			"Plan again, without -refresh=false or -minimal-refresh. If you need that flag, run `terraform apply -refresh-only` first.")
 }
 
-// planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
-// from a source that the configuration no longer asks for. The state still has the old one.
-func (d *containerDraft) planReturn(ctx context.Context) {
-	if d.Decided.Rebuild.Exchanges() || restores(d.Change) || settings.IsNull(d.Plan.Values["reinstall"]) || d.State.Text("template") == "" {
+// planWithoutHolder plans an unfinished container that has no holder, so that no rebuild of it can be undone.
+func (d *containerDraft) planWithoutHolder(ctx context.Context) {
+	if d.Decided.Rebuild.Exchanges() || restores(d.Change) {
 		return
 	}
-	vmid := d.State.VMID()
-	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), vmid)
+	config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
 	if err != nil {
 		return // The apply reports it.
 	}
-	marker, _ := config.Marker()
-	namesSource := marker.Creating && !marker.IsRestoredContainer() && !marker.IsReopened()
-	if namesSource && !slices.Contains([]string{"", ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, records.SourceIn(marker.Progress)) {
+	switch marker, _ := config.Marker(); {
+	case marker.IsRestoredContainer():
+		d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An unfinished restore is finished by this apply",
+			fmt.Sprintf("The restore of container %d cannot be undone, because the old container is gone. The container keeps the data from the backup.", d.State.VMID()))
+	case marker.Creating && !marker.IsReopened():
+		d.planReturn(records.SourceIn(marker.Progress))
+	}
+}
+
+// planReturn plans to reinstall a container whose failed or killed reinstall has already recreated it,
+// from a source that the configuration no longer asks for. The state still has the old one.
+func (d *containerDraft) planReturn(source string) {
+	isReinstallable := !settings.IsNull(d.Plan.Values["reinstall"]) && d.State.Text("template") != ""
+	if isReinstallable && !slices.Contains([]string{"", ctmodel.SourceDigest(d.State), ctmodel.SourceDigest(d.Plan)}, source) {
 		d.Decided.Rebuild.Step = guests.Resumes
 		d.Reinstall = guestplan.Reinstall{Happens: predict.Yes, How: "An unfinished reinstall has created it from another template or trigger. " +
 			"It is created again from the configured template, and loses the data on its root volume and on the mount points in reinstall.erase."}
