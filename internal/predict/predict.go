@@ -44,6 +44,7 @@ func prepare(start Guest, steps Steps) *prepared {
 	}
 	p.copied = slices.DeleteFunc(p.copied, func(slot string) bool { return slices.Contains(steps.Drops, slot) })
 	p.discardStaged()
+	p.returnHeld()
 	if steps.Write == nil {
 		return p
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // discardStaged frees the spare slots of a VM's unfinished reinstall, and lists the old disks that the guest lacks.
@@ -19,6 +20,15 @@ func (p *prepared) discardStaged() {
 			p.staged = append(p.staged, volid)
 		}
 		g.set(slot, Value{})
+	}
+}
+
+// returnHeld lists the unused volumes of a container's holder. They are back before a write detaches another.
+func (p *prepared) returnHeld() {
+	for slot, volid := range p.Recreate.Held {
+		if guestconfig.UnusedSlots.Has(slot) && p.guest.Wanted.Get(slot).Exists() == No {
+			p.guest.set(slot, Value{Text: NewVolume(codec.Mount{Volume: volid}.Storage()).Text, Open: true})
+		}
 	}
 }
 

@@ -109,8 +109,9 @@ type Recreate struct {
 	Happens Fact
 	// Drops are the slots that the new container lacks. It keeps or rebuilds all others.
 	Drops []string
-	// Held are the volumes that come back from the holder of an unfinished reinstall, possibly as unused ones.
-	Held []string
+	// Held are the volumes that come back from the holder of an unfinished reinstall, by slot. Each returns to that slot,
+	// or becomes an unused one.
+	Held map[string]string
 }
 
 // Result is the guest after a successful apply, and what happens to it on the way.

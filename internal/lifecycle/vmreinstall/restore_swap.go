@@ -37,9 +37,8 @@ func (b Backup) Swap(ctx context.Context, c *proxmox.Client, guest proxmox.Guest
 				swap.SetAdded(slot, volid)
 				update.Set[slot] = withVolume(AsAddition(b.Disks[slot]), volid)
 			} else {
-				swap.SetNew(slot, volid)
 				swap.SetWas(slot, config.Wanted(slot))
-				update.Set[slot] = withVolume(b.Disks[slot], volid)
+				update.Set[slot] = swap.replace(slot, volid, b.Disks[slot])
 			}
 			update.Delete = append(update.Delete, spare)
 		}

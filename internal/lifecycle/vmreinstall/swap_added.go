@@ -13,16 +13,29 @@ import (
 // empty slot. From then on, the swap record in the marker names the disk, because the state of a killed run does not,
 // and because undoing the reinstall has to remove the disk again.
 //
-// Another disk can later get the same slot and name, and a disk that the VM writes to has no fingerprint. So an added
+// Another disk can later get the same slot and name, and a disk that the VM writes to has no fingerprint. So each new
 // disk is marked with an option that PVE never sets by itself, at its default value. The VM does not see that option,
 // and detaching the disk drops it.
 const markOption, markValue = "shared", "0"
 
-// AsAddition returns a template's disk with the extra option that marks it as added by a reinstall.
+// AsAddition returns a disk with the extra option that marks it as a new disk of a reinstall.
 func AsAddition(disk codec.Disk) codec.Disk {
-	if _, isSet := disk.Get(markOption); !isSet {
+	if !isMarked(disk) {
 		// The text of a parsed disk is always valid.
 		disk, _ = codec.ParseDisk(disk.Text() + "," + markOption + "=" + markValue)
+	}
+	return disk
+}
+
+func isMarked(disk codec.Disk) bool {
+	_, isSet := disk.Get(markOption)
+	return isSet
+}
+
+// withoutMark returns the options of a new disk for the old disk that takes its place again.
+func withoutMark(disk codec.Disk) codec.Disk {
+	if value, _ := disk.Get(markOption); value == markValue {
+		disk.Delete(markOption)
 	}
 	return disk
 }
@@ -30,8 +43,7 @@ func AsAddition(disk codec.Disk) codec.Disk {
 // hasAdded reports whether a drive is proven to be the disk that the reinstall has added to its slot.
 func (s Swap) hasAdded(slot, drive string) bool {
 	disk, _ := codec.ParseDisk(drive)
-	_, isMarked := disk.Get(markOption)
-	return isMarked && disk.Volume == s.Added[slot]
+	return isMarked(disk) && disk.Volume == s.Added[slot]
 }
 
 // UnprovenSlots returns the sorted slots to which the reinstall has added a disk, but whose current disk cannot be
@@ -69,7 +81,7 @@ func (s *Swap) recordOld(config *guestconfig.Config, slot string) {
 		return
 	}
 	s.addOld(old)
-	if s.isForeign(slot, old) {
+	if s.isForeign(slot, config.Get(slot)) {
 		s.Stranded = append(s.Stranded, old)
 	}
 	if s.From != "" && !s.hasAdded(slot, config.Get(slot)) {
@@ -87,8 +99,17 @@ func (s *Swap) swapIn(config *guestconfig.Config, slot, volid string, additions 
 	if s.hasAdded(slot, config.Wanted(slot)) {
 		s.SetAdded(slot, volid)
 	}
+	if err != nil {
+		return "", err
+	}
+	return s.replace(slot, volid, old), nil
+}
+
+// replace records that the new volume volid takes the place of another, and returns the slot's new property string.
+func (s *Swap) replace(slot, volid string, options codec.Disk) string {
 	s.SetNew(slot, volid)
-	return withVolume(old, volid), err
+	s.Marks = true
+	return withVolume(AsAddition(options), volid)
 }
 
 // takeBackAdded extends an update so that it detaches the disks which the reinstall has added, and records them as old

@@ -29,9 +29,11 @@ func (s Swap) CanUndo(config *guestconfig.Config) bool {
 	return detached && s.From != ""
 }
 
-// isForeign reports whether the volume in a slot differs from the new volume that the reinstall has put there.
-func (s Swap) isForeign(slot, volid string) bool {
-	return s.New[slot] != "" && volid != "" && volid != s.New[slot]
+// isForeign reports whether the drive in a slot has another volume than the reinstall has put there, also under its name.
+func (s Swap) isForeign(slot, drive string) bool {
+	disk, _ := codec.ParseDisk(drive)
+	isNew := disk.Volume == s.New[slot] && (isMarked(disk) || !s.Marks)
+	return s.New[slot] != "" && disk.Volume != "" && !isNew
 }
 
 // stranded returns the old volumes that undoing the reinstall neither attaches again nor deletes. If the swap record no
@@ -50,8 +52,8 @@ func (s Swap) Irreplaceable(config *guestconfig.Config) []string {
 	volids := slices.AppendSeq(s.stranded(config), maps.Values(s.Originals))
 	for slot := range s.New {
 		for _, disk := range []string{config.Get(slot), config.Wanted(slot)} { // The shutdown applies a pending disk.
-			if volid := codec.VolumeIn(disk); s.isForeign(slot, volid) {
-				volids = append(volids, volid)
+			if s.isForeign(slot, disk) {
+				volids = append(volids, codec.VolumeIn(disk))
 			}
 		}
 	}
@@ -81,6 +83,9 @@ func SwapBack(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, finge
 			options, err := codec.ParseDisk(cmp.Or(swap.Was[slot], config.Get(slot)))
 			if err != nil {
 				return proxmox.ConfigUpdate{}, err
+			}
+			if swap.Was[slot] == "" {
+				options = withoutMark(options)
 			}
 			current := codec.VolumeIn(config.Get(slot))
 			if current != volid {

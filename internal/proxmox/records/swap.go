@@ -17,7 +17,7 @@ import (
 // Swap is the progress of a VM's reinstall, or of its restore in place:
 //
 //	reinstall:<source>[-<phase>-<swaps>][-again][-copies][-from-<source>]:[<slot>=]<volume>,...[,fingerprints=<fingerprint>+...][,added.<slot>=<volume>,...]
-//	[,new.<slot>=<volume>,...][,stranded=<volume>,...][,former=<source>,...][,returned][,was.<key>=<escaped value>,...]
+//	[,new.<slot>=<volume>,...][,stranded=<volume>,...][,former=<source>,...][,returned][,marks][,was.<key>=<escaped value>,...]
 type Swap struct {
 	// Source identifies what the new disks are created from.
 	Source string
@@ -35,6 +35,8 @@ type Swap struct {
 	Added map[string]string
 	// New are the disks that the reinstall has put in the place of others, by slot. A record may lack them.
 	New map[string]string
+	// Marks is set if those disks have an option that a later disk with the same name lacks.
+	Marks bool
 	// Stranded are old volumes that no revert brings back, and that none may delete either: the originals
 	// of a way back that is lost, and an operator's disks. Former has the From of each such way back.
 	Stranded, Former []string
@@ -70,6 +72,7 @@ const (
 	strandedKey  = "stranded"
 	formerKey    = "former"
 	returnedWord = "returned"
+	marksWord    = "marks"
 	sizePrefix   = "size"
 	// fingerprintsKey is followed by one fingerprint for each old volume, or by noFingerprint in its place.
 	fingerprintsKey = "fingerprints="
@@ -118,6 +121,8 @@ func ParseSwap(progress string, isSlot func(string) bool) (swap Swap, ok bool) {
 			swap.Former = append(swap.Former, value)
 		case key == returnedWord:
 			swap.Returned = true
+		case key == marksWord:
+			swap.Marks = true
 		case hasKey && isSlot(key):
 			swap.AddOriginal(key, value)
 			swap.Old = append(swap.Old, value)
@@ -235,6 +240,9 @@ func (s Swap) Encode() string {
 	}
 	if s.Returned {
 		old = append(old, returnedWord)
+	}
+	if s.Marks {
+		old = append(old, marksWord)
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Was)) {
 		old = append(old, wasPrefix+key+"="+url.QueryEscape(s.Was[key]))

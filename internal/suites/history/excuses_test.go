@@ -43,10 +43,7 @@ const (
 
 // These are faults of reinstalls and restores.
 const (
-	killedRebuild           excuse = "a killed reinstall or restore records none of the settings that it has added"
-	recreatedNewDisk        excuse = "an operator gave a disk the name of a reinstall's new disk, and the revert's plan named it"
-	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
-	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"
+	slotsOfRevert excuse = "devices is unknown in a revert that keeps a disk that it detaches"
 )
 
 // limit is a row of [excuses].

@@ -130,22 +130,6 @@ func (r *run) noteConsent() {
 type displacedDisk struct {
 	disk  int
 	block object
-	// successor is the ID of the volume that has taken its slot.
-	successor string
-}
-
-// displacedBy returns the old disk whose slot a volume has taken. A volume that an operator has created again under
-// the new disk's name counts as the new disk. The plan must still name it.
-func (r *run) displacedBy(v pvelab.Volume, old int) displacedDisk {
-	if displaced, found := r.displaced[v.Contents.Disk]; found {
-		return displaced
-	}
-	for _, disk := range slices.Sorted(maps.Keys(r.displaced)) {
-		if displaced := r.displaced[disk]; displaced.disk == old && displaced.successor == v.ID && r.accepts(recreatedNewDisk) {
-			return displaced
-		}
-	}
-	return displacedDisk{}
 }
 
 func (r *run) wasDisplaced(disk int) bool {
@@ -169,14 +153,14 @@ func (r *run) noteSwaps() {
 		mayHaveRolledBack := get(s.block, "reinstall.rollback") == true && (len(s.Applying.Errors()) > 0 || r.network.isKilled())
 		for _, slot := range before.disks() {
 			was, is := r.before.in(before, slot).Contents.Disk, r.now.in(after, slot).Contents.Disk
-			switch displaced := r.displacedBy(r.before.in(before, slot), is); {
+			switch displaced := r.displaced[was]; {
 			case was == is, is == 0:
 			case displaced.disk == is && s.isMidReinstall && (s.returnsTo(displaced.block) || mayHaveRolledBack):
 				r.consent[was] = true
 			case s.isMidReinstall && r.wasDisplaced(is) && slices.Contains(r.operatorsDisks, was) && displaced.disk == 0:
-				delete(r.consent, was) // The slot gets its old disk back, and had an operator's disk of another name.
+				delete(r.consent, was) // The slot gets its old disk back, and had an operator's disk.
 			case !r.before.has(is) && r.now.has(was) && len(s.inForce) > 0:
-				r.displaced[is] = displacedDisk{was, s.inForce[0], r.now.in(after, slot).ID}
+				r.displaced[is] = displacedDisk{was, s.inForce[0]}
 			}
 		}
 	}

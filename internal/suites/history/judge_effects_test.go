@@ -93,12 +93,6 @@ func (r *run) checkEffects(s said, g *guest) {
 
 // noteAdditions notes the settings that an update has added, also if it then failed.
 func (r *run) noteAdditions(s said, before, after *guest) {
-	if r.network.isKilled() && (s.touchesReinstall() || s.restores()) && r.accepts(killedRebuild) {
-		r.additions[after.uid()] = slices.DeleteFunc(r.additions[after.uid()], func(path string) bool { // It was removed, and is added again.
-			return s.settings()[path].in(before) == "" && s.settings()[path].in(after) != ""
-		})
-		return
-	}
 	for path, at := range s.settings() {
 		if get(s.block, path) != nil && at.in(before) == "" && at.in(after) != "" {
 			r.additions[after.uid()] = append(r.additions[after.uid()], path)

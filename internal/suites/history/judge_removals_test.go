@@ -18,7 +18,7 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 	hasUnknown := r.plan.hasUnknown(s.address)
 	for _, name := range []string{"devices", "addresses"} {
 		isUnknown := s.After[name] == protocol.Unknown
-		mayBeUnknown := hasUnknown || name == "devices" && isUnknown && r.accepts(excuseForUnknownDevices(s))
+		mayBeUnknown := hasUnknown || name == "devices" && isUnknown && keepsSwappedOutDisk(s) && r.accepts(slotsOfRevert)
 		for _, slot := range keys(members(s.Before, name)) {
 			stays := r.isSettled() && after.config[slot] != ""
 			if isUnknown && !mayBeUnknown || !isUnknown && stays && members(s.After, name)[slot] == nil {
@@ -49,19 +49,6 @@ func (r *run) checkUnusedSlots(s said, after *guest) {
 			r.failHarmlessly("the plan shows other unused volumes than the apply leaves", "%s has %q in %s, but devices is planned as %v", s.address, after.config[slot], slot, planned)
 		}
 	}
-}
-
-// excuseForUnknownDevices returns why the plan of an update cannot list the slots, or "".
-func excuseForUnknownDevices(s said) excuse {
-	isUnfinished := s.Before["provisioned"] != true
-	mayResumeReinstall := isUnfinished && strings.HasPrefix(s.address, "proxmox_container.") && (s.After["reinstall"] != nil || s.restores())
-	switch {
-	case mayResumeReinstall:
-		return slotsOfResumedReinstall
-	case keepsSwappedOutDisk(s):
-		return slotsOfRevert
-	}
-	return ""
 }
 
 // keepsSwappedOutDisk reports whether a revert keeps a disk that it detaches. PVE numbers the disks of one swap in random order.

@@ -97,8 +97,10 @@ var (
 	// random matches the values that each new guest draws.
 	random = regexp.MustCompile(`([0-9A-F]{2}:){5}[0-9A-F]{2}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|ctime=\d+`)
 	// record matches a line that the provider keeps in the notes.
-	record     = regexp.MustCompile(`(?m)^terraform-proxmox-.*$`)
-	hostInSeed = regexp.MustCompile(`#cloud-config\nhostname: (\w+)`)
+	record = regexp.MustCompile(`(?m)^terraform-proxmox-.*$`)
+	// spelledDefaults removes the options of a disk that only spell out a default.
+	spelledDefaults = strings.NewReplacer("format=raw,", "", "shared=0,", "")
+	hostInSeed      = regexp.MustCompile(`#cloud-config\nhostname: (\w+)`)
 )
 
 // seedless describes both a cloud-init drive and the empty drive that a removed seed leaves in its place.
@@ -127,7 +129,7 @@ func (w *world) portray(now *truth, path string, listed fields) (unclaimed []pve
 			return fmt.Sprintf("a seed with %q", hostInSeed.Find(seed))
 		case !strings.Contains(options, "media=cdrom"):
 			now.disks[key] = v
-			return fmt.Sprintf("%s %d %s", storageOf(v), v.Size, strings.Replace(options, "format=raw,", "", 1))
+			return fmt.Sprintf("%s %d %s", storageOf(v), v.Size, spelledDefaults.Replace(options))
 		}
 		return seedless
 	}

@@ -2,8 +2,6 @@ package ctplan
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -11,7 +9,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
@@ -89,7 +86,7 @@ func writeNewValues(c *guestplan.Change, values *predict.Values) {
 func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict.Steps) {
 	mayResume := c.Unfinished() && (!settings.IsNull(c.Config.Values["reinstall"]) || restores(c))
 	mayReinstall := c.Recreates() && !c.Decided.Rebuild.Exchanges()
-	steps.Recreate = predict.Recreate{Happens: predict.Known(c.Recreates()).Unless(mayReinstall || mayResume), Held: slices.Collect(maps.Values(c.Held))}
+	steps.Recreate = predict.Recreate{Happens: predict.Known(c.Recreates()).Unless(mayReinstall || mayResume), Held: c.Held}
 	addSetupSteps(c, steps)
 	steps.Gateways = ctmodel.GatewaysIn(c.Config)
 	isUnpacked := createsFromOSTemplate(c) || steps.Recreate.Happens != predict.No
@@ -110,9 +107,6 @@ func (p predictor) AddSteps(c *guestplan.Change, _ predict.Guest, steps *predict
 		for slot, volid := range c.Held {
 			if values.Get(slot).Exists() == predict.No {
 				values.Set(slot, predict.Value{Text: predict.NewVolume(codec.Mount{Volume: volid}.Storage()).Text, Open: true})
-			}
-			if guests.IsDetached(slot) { // It gets another slot if its own is taken.
-				values.Open(guestconfig.UnusedSlots)
 			}
 		}
 		if c.Creates() && values.Get(ctmodel.RootSlot).Exists() == predict.No {

@@ -282,7 +282,7 @@ func (v *vmFacts) rejectSnapshots(ctx context.Context, c *guestplan.Change, f *g
 
 // checkNewDisks checks the replacement disks.
 func (v *vmFacts) checkNewDisks(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, reject func(cause, remedy string)) {
-	swap := vmreinstall.Swap{Source: vmmodel.SourceDigest(c.Plan), From: vmmodel.SourceDigest(c.State), Copies: true, Phase: records.SwapStaging, Originals: v.reinstalled.Volumes()}
+	swap := vmreinstall.Swap{Source: vmmodel.SourceDigest(c.Plan), From: vmmodel.SourceDigest(c.State), Copies: true, Marks: true, Phase: records.SwapStaging, Originals: v.reinstalled.Volumes()}
 	for _, slot := range slices.Sorted(maps.Keys(c.NewDisks)) {
 		at, source, old := settings.At("disks").AtMapKey(slot), c.NewDisks[slot], v.reinstalled.Disks()[slot]
 		given := settings.Fields(c.Config.Disks()[slot])

@@ -90,7 +90,7 @@ func checkRestoredType(c *guestplan.Change, slot string, drive codec.Disk, rejec
 
 // checkRestoreRecord rejects a restore if the VM's notes have no room for what its undoing needs.
 func (v *vmFacts) checkRestoreRecord(c *guestplan.Change, reject func(cause, remedy string)) {
-	swap := records.Swap{Source: c.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(c.State), Copies: true, Phase: records.SwapSwapped}
+	swap := records.Swap{Source: c.Decided.Rebuild.Digest, From: vmmodel.SourceDigest(c.State), Copies: true, Marks: true, Phase: records.SwapSwapped}
 	for slot := range v.restore.Drives {
 		old := v.reinstalled.Volumes()[slot]
 		swap.Old = append(swap.Old, old)
