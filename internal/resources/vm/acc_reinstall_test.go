@@ -40,7 +40,7 @@ func TestAccVM_killedInReinstall(t *testing.T) {
 		for key, value := range config {
 			texts[key] = fmt.Sprint(value)
 		}
-		texts["description"] = reinstallCount.ReplaceAllString(texts["description"], "")
+		texts["description"] = reinstallRecords.ReplaceAllString(texts["description"], "")
 		return texts
 	}
 	first, volumeCount := read(nil), len(volumes(t, target))
@@ -149,5 +149,5 @@ resource "proxmox_vm" "kept" {
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")
 }
 
-// reinstallCount matches the line of a description that each reinstall changes.
-var reinstallCount = regexp.MustCompile(`terraform-proxmox-reinstalls=\d+\n`)
+// reinstallRecords matches the lines of a description that each reinstall changes.
+var reinstallRecords = regexp.MustCompile(`terraform-proxmox-(reinstalls|update)=\d+.*\n`)

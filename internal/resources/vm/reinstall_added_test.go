@@ -35,7 +35,7 @@ func (d *device) wantDisks(t *testing.T, want ...string) {
 	var slots, volids []string
 	config := d.real(t)
 	for _, key := range slices.Sorted(maps.Keys(config)) {
-		if strings.Contains(config[key], ":vm-20000-disk-") {
+		if key != "description" && strings.Contains(config[key], ":vm-20000-disk-") {
 			slots, volids = append(slots, key), append(volids, volumeIn(config[key]))
 		}
 	}

@@ -53,7 +53,7 @@ func (d *device) wantReinstalled(t *testing.T, before map[string]string, status 
 	}
 	before = maps.Clone(before)
 	for _, each := range []map[string]string{before, after} {
-		each["description"] = reinstallCount.ReplaceAllString(each["description"], "")
+		each["description"] = reinstallRecords.ReplaceAllString(each["description"], "")
 	}
 	var attached []string
 	for _, key := range slices.Sorted(maps.Keys(after)) {
