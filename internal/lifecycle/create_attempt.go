@@ -14,6 +14,7 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/limiter"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
@@ -363,7 +364,11 @@ func (k *creator) verify(ctx context.Context) (Created, error) {
 		return k.failed(ctx, err)
 	}
 	if k.filled != nil {
-		err = k.c.CheckCopy(ctx, proxmox.Copy{Node: own.Node(), Storages: k.filled(own.Config()), Began: k.sent, Kind: KindOfCopy(k.kind, k.restores)})
+		copied := proxmox.Copy{Node: own.Node(), Storages: k.filled(own.Config()), Began: k.sent, Kind: KindOfCopy(k.kind, k.restores)}
+		for slot := range own.Config().Volumes() {
+			copied.Size += guestconfig.SizeIn(own.Config().Get(slot))
+		}
+		err = k.c.CheckCopy(ctx, copied)
 	}
 	if proxmox.IsDamagedCopy(err) {
 		return k.discardDamaged(ctx, own.Config(), err)

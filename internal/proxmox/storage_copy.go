@@ -33,6 +33,8 @@ type Copy struct {
 	// Began is when the task was requested.
 	Began time.Time
 	Kind  CopyKind
+	// Size is the most that the task has written, or 0 if that is not known.
+	Size codec.Size
 }
 
 // CopyKind decides on which storages a copy is checked, besides LVM-thin.
@@ -116,6 +118,19 @@ func (v *View) mayDamage(ctx context.Context, copied Copy, storage string) bool 
 	return err != nil || v.dropsWrites(ctx, copied, storage, found.plugin)
 }
 
+// copiesAtOnce is the CLI's default parallelism.
+const copiesAtOnce = 10
+
+// isTooSmallToFill reports whether the cluster's list shows room on a file server for many new VMs like this one. That
+// saves the creation of a VM a call.
+func (v *View) isTooSmallToFill(ctx context.Context, copied Copy, storage string) bool {
+	if copied.Kind != CopyOfImage || copied.Size == 0 {
+		return false
+	}
+	found, err := v.typeOf(ctx, storage)
+	return err == nil && found.plugin != "lvmthin" && v.ListsRoom(ctx, copied.Node, storage, copiesAtOnce*copied.Size)
+}
+
 // dropsWrites is [View.mayDamage] for a storage whose plugin is known.
 func (v *View) dropsWrites(ctx context.Context, copied Copy, storage, plugin string) bool {
 	switch {
@@ -145,7 +160,7 @@ func (c *Client) judgeCopy(ctx context.Context, copied Copy, usage func(context.
 	var unread error
 	lastFull := &runfacts.Of[copyTargets](c.Facts).lastFull
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(copied.Storages))) {
-		if name == "" || !c.View.mayDamage(ctx, copied, name) {
+		if name == "" || !c.View.mayDamage(ctx, copied, name) || c.View.isTooSmallToFill(ctx, copied, name) {
 			continue
 		}
 		place := nodeStorage{copied.Node, name}

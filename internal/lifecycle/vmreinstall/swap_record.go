@@ -161,6 +161,18 @@ func (s Swap) Detached(config *guestconfig.Config) []string {
 	return slices.DeleteFunc(slices.Clone(s.Old), func(volid string) bool { return len(lifecycle.UnusedSlotsOf(volid)(config)) == 0 })
 }
 
+// FormerSources returns the sources that the VM has had disks from before its unfinished reinstalls. A record without new
+// disks may have lost the last one, which is then the one in the state.
+func (s Swap) FormerSources(inState string) []string {
+	switch {
+	case s.From != "":
+		return append(slices.Clone(s.Former), s.From)
+	case len(s.New) == 0 && inState != s.Source:
+		return append(slices.Clone(s.Former), inState)
+	}
+	return s.Former
+}
+
 // Count returns how often a VM has been reinstalled. Unfinished reinstalls count too, unless the original disks are
 // attached.
 func Count(config *guestconfig.Config) int {

@@ -23,7 +23,8 @@ func (r *reinstallWork) leaveOpen(failed guestapply.Phase) {
 		r.Diags.AddWarning("The VM's replaced disks are kept as unused disks",
 			fmt.Sprintf("The replaced disks of VM %d are kept as unused disks. They are deleted once a later apply finishes the reinstall.", r.Guest.VMID))
 	default:
-		r.Diags.AddWarning(describeKeptDisks(r.Guest.VMID, r.Latest))
+		summary, detail := describeKeptDisks(r.Guest.VMID, r.Latest)
+		r.Diags.AddWarning(summary, detail)
 	}
 }
 

@@ -30,12 +30,7 @@ func saveReinstallPrivate(ctx context.Context, to tfbase.PrivateWriter, config *
 	saved := vmmodel.ReinstallPrivate{Source: swap.Source, Swapped: swap.Swapped(config), Again: swap.Again, Copies: swap.Copies}
 	saved.Detached, saved.Stopped, saved.Kept = swap.Detached(config), swap.Stopped, swap.Phase == records.SwapKept
 	saved.Replaced, saved.Unused = swap.Originals, map[string]string{}
-	saved.Unproven, saved.Irreplaceable, saved.Former, saved.Returned = swap.WithoutFingerprint(config), swap.Irreplaceable(config), swap.Former, swap.Returned
-	if swap.From != "" {
-		saved.Former = append(saved.Former, swap.From)
-	} else if inState := vmmodel.SourceDigest(state); len(swap.New) == 0 && inState != swap.Source { // An earlier release has dropped From.
-		saved.Former = append(saved.Former, inState)
-	}
+	saved.Unproven, saved.Irreplaceable, saved.Former, saved.Returned = swap.WithoutFingerprint(config), swap.Irreplaceable(config), swap.FormerSources(vmmodel.SourceDigest(state)), swap.Returned
 	for _, slot := range lifecycle.UnusedSlotsOf(saved.Detached...)(config) {
 		saved.Unused[slot] = codec.VolumeIn(config.Get(slot))
 	}
