@@ -97,8 +97,7 @@ func updateVMAsync(c *call) (any, error) {
 
 // inWorker formats an error as a task prints it, with an exception's status in front.
 func inWorker(err error) error {
-	var raised *apiError
-	if errors.As(err, &raised) && raised.status != http.StatusInternalServerError {
+	if raised, ok := errors.AsType[*apiError](err); ok && raised.status != http.StatusInternalServerError {
 		return fail("%d %s\n", raised.status, raised)
 	}
 	return err

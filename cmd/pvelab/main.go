@@ -45,10 +45,10 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := command(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
-	var exited *exec.ExitError
+	exited, ok := errors.AsType[*exec.ExitError](err)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-	case errors.As(err, &exited):
+	case ok:
 		os.Exit(exitStatus(exited))
 	case err != nil:
 		_, _ = fmt.Fprintln(os.Stderr, "pvelab:", err)

@@ -41,8 +41,7 @@ func CheckReachable(ctx context.Context, c *proxmox.Client, f Request) *Unreacha
 	if isListed {
 		_, err = c.Nodes.Version(ctx, node)
 	}
-	var minority *apierrors.NoQuorumError
-	if errors.As(err, &minority) && slices.Contains(minority.Offline, node) {
+	if minority, ok := errors.AsType[*apierrors.NoQuorumError](err); ok && slices.Contains(minority.Offline, node) {
 		return &UnreachableError{Err: fmt.Errorf("node %s is offline, and %w", node, err)}
 	}
 	if !isSilence(err) || ctx.Err() != nil {

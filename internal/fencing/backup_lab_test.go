@@ -89,8 +89,8 @@ func TestFenceTimeoutDuringBackupStopsNothing(t *testing.T) {
 	f := durableNode
 	f.Progress = func(string) { cancel() }
 	_, before, err := Fence(ctx, b.client, f)
-	var refusal *proxmox.FenceRefusal
-	if !errors.As(err, &refusal) || refusal.Check != CheckLock || !strings.Contains(err.Error(), "container 102 is being backed up in stop mode") || !before.IsEmpty() {
+	refusal, isRefusal := errors.AsType[*proxmox.FenceRefusal](err)
+	if !isRefusal || refusal.Check != CheckLock || !strings.Contains(err.Error(), "container 102 is being backed up in stop mode") || !before.IsEmpty() {
 		t.Errorf("%v, before %+v", err, before)
 	}
 	b.wantProof(t, durableVM, Lapsed, "VM 101 is running")

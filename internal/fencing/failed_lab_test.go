@@ -51,8 +51,8 @@ func TestFenceNodeStopsNothingIfCheckFails(t *testing.T) {
 			b.fault(t, test.fault)
 			before := b.Counters().Snapshot()
 			_, taken, err := Fence(t.Context(), b.client, durable)
-			var refused *proxmox.FenceRefusal
-			if err == nil || !taken.IsEmpty() || errors.As(err, &refused) != (test.check != "") || refused != nil && refused.Check != test.check {
+			refused, isRefused := errors.AsType[*proxmox.FenceRefusal](err)
+			if err == nil || !taken.IsEmpty() || isRefused != (test.check != "") || refused != nil && refused.Check != test.check {
 				t.Errorf("got %v and the record %v, want an error and nothing stopped", err, taken)
 			}
 			if made := pvetest.Mutations(before, b.Counters().Snapshot()); len(made) > 0 {
@@ -102,9 +102,8 @@ func TestFenceNodeReportsPartialStop(t *testing.T) {
 		}
 	}
 	_, before, err := Fence(ctx, b.client, f)
-	var unproven *UnverifiedError
-	var begun *PartialError
-	if !errors.As(err, &unproven) || !errors.As(err, &begun) || !errors.Is(err, context.Canceled) || isRefused(err) {
+	begun, ok := errors.AsType[*PartialError](err)
+	if !errors.As(err, new(*UnverifiedError)) || !ok || !errors.Is(err, context.Canceled) || isRefused(err) {
 		t.Fatalf("got %v", err)
 	}
 	if !slices.Equal(begun.Stopped, []string{`VM 101 "VM 101"`}) || len(before.Guests) != 2 {
@@ -162,10 +161,9 @@ func TestFenceNodeHandlesErrorsAfterFirstStop(t *testing.T) {
 			if len(before.Guests) != 1 {
 				t.Errorf("got %v to restore, want one guest", before)
 			}
-			var begun *PartialError
 			if test.says == "" {
 				pvetest.NoError(t, err)
-			} else if !errors.As(err, &begun) || isRefused(err) || !strings.Contains(err.Error(), test.says) {
+			} else if !errors.As(err, new(*PartialError)) || isRefused(err) || !strings.Contains(err.Error(), test.says) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -205,8 +203,7 @@ func TestFenceNodeFailsIfNodeStaysOnline(t *testing.T) {
 			}
 		}})
 		cancel()
-		var begun *PartialError
-		if !errors.As(err, &begun) || !strings.Contains(err.Error(), want) {
+		if !errors.As(err, new(*PartialError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -373,8 +373,8 @@ func (b *fenceBench) abortedFence(t *testing.T, f Request) Before {
 		}
 	}()
 	_, before, err := Fence(ctx, b.client, f)
-	var begun *PartialError
-	if !errors.As(err, &begun) || len(begun.Stopped) > 0 || isRefused(err) || len(before.WantedByHA()) != 1 {
+	begun, ok := errors.AsType[*PartialError](err)
+	if !ok || len(begun.Stopped) > 0 || isRefused(err) || len(before.WantedByHA()) != 1 {
 		t.Fatalf("got %v and the record %v, want a PartialError with nothing stopped and one HA guest", err, before)
 	}
 	return before

@@ -322,10 +322,8 @@ func (b *fenceBench) withPrivileges(t *testing.T, rights map[string]string) *fen
 
 // isRefused reports whether a fence was rejected before anything was changed.
 func isRefused(err error) bool {
-	var refusal *proxmox.FenceRefusal
-	var ownership *proxmox.OwnershipError
 	if _, ok := errors.AsType[*PartialError](err); ok {
 		return false
 	}
-	return errors.As(err, &refusal) || errors.As(err, &ownership) || errors.Is(err, proxmox.ErrFenceScope) || errors.Is(err, proxmox.ErrNoRange)
+	return errors.As(err, new(*proxmox.FenceRefusal)) || errors.As(err, new(*proxmox.OwnershipError)) || errors.Is(err, proxmox.ErrFenceScope) || errors.Is(err, proxmox.ErrNoRange)
 }

@@ -62,8 +62,7 @@ func permitUnfence(ctx context.Context, c *proxmox.Client, f Request, before Bef
 	starts := f.Action == Stop && len(before.Guests) > 0
 	for {
 		permit, err := c.Gate.Power(ctx, f.guest(), f.Foreign)
-		var refusal *proxmox.OwnershipError
-		if errors.As(err, &refusal) && c.View.IsRemoved(ctx, refusal.Node) {
+		if refusal, ok := errors.AsType[*proxmox.OwnershipError](err); ok && c.View.IsRemoved(ctx, refusal.Node) {
 			refusal.NodeRemoved = true
 			return nil, err
 		}

@@ -115,9 +115,7 @@ func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Con
 // RevertRejected reverts the values that the update in the argument tried, which PVE has rejected, has left pending. It
 // returns err, the error of the update, together with any error of the revert.
 func RevertRejected(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, before *guestconfig.Config, tried proxmox.ConfigUpdate, err error) error {
-	var refused *apierrors.Error
-	var failed *apierrors.TaskError
-	wasRejected := errors.As(err, &refused) || errors.As(err, &failed)
+	wasRejected := errors.As(err, new(*apierrors.Error)) || errors.As(err, new(*apierrors.TaskError))
 	if !wasRejected || before == nil || ctx.Err() != nil {
 		return err
 	}

@@ -113,8 +113,8 @@ func TestCommandRejectsImpossibleCommands(t *testing.T) {
 			t.Parallel()
 			c := clienttest.Script(t, test.steps...)
 			err := Command(t.Context(), c, PowerCommand{Verb: test.verb, VMID: 10000, AllowUnmanaged: test.foreign})
-			var unfit *NotPossibleError
-			if !errors.As(err, &unfit) || unfit.Permanent != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
+			unfit, isUnfit := errors.AsType[*NotPossibleError](err)
+			if !isUnfit || unfit.Permanent != test.never || unfit.Command != string(test.verb) || !strings.Contains(unfit.Reason, test.says) {
 				t.Fatalf("got %v, want a NotPossibleError with %q", err, test.says)
 			}
 			if when := map[bool]string{true: "not possible for this guest", false: "not possible in this state"}[test.never]; !strings.Contains(err.Error(), when) {

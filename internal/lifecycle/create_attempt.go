@@ -201,11 +201,10 @@ func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 // decide determines the outcome of a create attempt that ended with err. The error alone is enough only if the create
 // task is known not to have started. Otherwise decide reads the guest from PVE to see whether it was created.
 func (k *creator) decide(ctx context.Context, err error) (outcome, error) {
-	var interrupted *apierrors.InterruptedError
 	switch {
 	case err == nil:
 		return outcomeCreated, nil
-	case errors.As(err, &interrupted):
+	case errors.As(err, new(*apierrors.InterruptedError)):
 		return 0, err
 	case k.responseLost, k.started:
 		return k.resolve(ctx, err)
@@ -255,14 +254,13 @@ func (k *creator) resolve(ctx context.Context, cause error) (outcome, error) {
 	}
 	s = k.removeFailedRestore(ctx, s, cause)
 	isRetryable := apierrors.CanRetryChange(cause) || k.isConflict(cause)
-	var failed *apierrors.TaskError
 	switch {
 	case s.Ownership().Owned() && IsUnsettled(s): // The guest is locked, but no task is running.
 		left := fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
 		return 0, &StaleLockError{Kind: guest.GuestKind(), VMID: guest.VMID, Node: s.Node(), IsIncomplete: true, Err: left}
 	case s.Ownership().Owned() && s.Config().Lock() != "":
 		return 0, fmt.Errorf("%w; the guest was left behind and is still locked (%s)", cause, s.Config().Lock())
-	case s.Ownership().Owned() && !isRetryable && errors.As(cause, &failed):
+	case s.Ownership().Owned() && !isRetryable && errors.As(cause, new(*apierrors.TaskError)):
 		return 0, fmt.Errorf("%w; the guest was left behind", cause)
 	case s.Ownership().Owned():
 		return outcomeCreated, nil
@@ -329,8 +327,7 @@ func (k *creator) failed(ctx context.Context, err error) (Created, error) {
 	if !k.responseLost && !k.started {
 		return Created{Warnings: k.warnings}, k.wrapError(privileges.IdentifyMissing(ctx, k.c, err, k.capability, k.currentScope()))
 	}
-	var interrupted *apierrors.InterruptedError
-	if ctx.Err() != nil && !errors.As(err, &interrupted) {
+	if ctx.Err() != nil && !errors.As(err, new(*apierrors.InterruptedError)) {
 		err = &apierrors.InterruptedError{Err: ctx.Err()}
 	}
 	return Created{Guest: k.guest(), Warnings: k.warnings, SameName: k.sameName}, k.wrapError(err)

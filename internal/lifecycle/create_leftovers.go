@@ -89,8 +89,8 @@ func (s *unfinishedCheck) finishHolders(ctx context.Context) error {
 // the attempt's leftover volumes. It then deletes the volumes and that VM. The result found reports whether there
 // was such a VM.
 func FinishFailedAttempt(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) (found bool, _ error) {
-	var refused *proxmox.OwnershipError
-	if !errors.As(cause, &refused) || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {
+	refused, isRefused := errors.AsType[*proxmox.OwnershipError](cause)
+	if !isRefused || refused.Ownership != proxmox.Unmanaged || refused.VMID != guest.VMID {
 		return false, nil
 	}
 	holder, err := findHolder(ctx, c, guest, refused.Found)

@@ -101,8 +101,7 @@ func TestStubOfFailedWorkerUnderAFixedVMIDIsTheError(t *testing.T) {
 	left := pvetest.Steps(pvetest.On(pvetest.ReadGuest).Data(pvetest.StubConfig()), pvetest.On(listTasks).Data(nil))
 	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "got no worker upid - start worker failed"), left, left)...)
 	created, err := CreateClone(t.Context(), c, spec)
-	var taken *proxmox.TakenError
-	if err == nil || errors.As(err, &taken) || !strings.Contains(err.Error(), `"qm unlock 10000 && qm destroy 10000" on node pve1`) || created.Guest != (proxmox.Guest{}) {
+	if err == nil || errors.As(err, new(*proxmox.TakenError)) || !strings.Contains(err.Error(), `"qm unlock 10000 && qm destroy 10000" on node pve1`) || created.Guest != (proxmox.Guest{}) {
 		t.Errorf("got %+v, %v; want no guest, and the remedy as the error", created, err)
 	}
 }
@@ -114,8 +113,7 @@ func TestCreateCloneLostResponseWithTakenVMID(t *testing.T) {
 	spec.VMID = 10000
 	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Cut(), pvetest.On(pvetest.ReadGuest).Data(pvetest.ConfigOf(records.Marker{UID: pvetest.UIDB, VMID: 10000})))...)
 	created, err := CreateClone(t.Context(), c, spec)
-	var taken *proxmox.TakenError
-	if !errors.As(err, &taken) || created.Guest != (proxmox.Guest{}) {
+	if !errors.As(err, new(*proxmox.TakenError)) || created.Guest != (proxmox.Guest{}) {
 		t.Errorf("got %+v, %v; want a proxmox.TakenError and no guest", created, err)
 	}
 }
@@ -152,8 +150,7 @@ func TestCreateCloneLostResponseReturnsPossibleGuest(t *testing.T) {
 			if err == nil || created.Guest != want || !strings.Contains(err.Error(), "VM 10000") {
 				t.Fatalf("got %+v, %v; want %+v and an error", created.Guest, err, want)
 			}
-			var interrupted *apierrors.InterruptedError
-			if errors.As(err, &interrupted) != strings.HasPrefix(name, "interrupted") {
+			if errors.As(err, new(*apierrors.InterruptedError)) != strings.HasPrefix(name, "interrupted") {
 				t.Errorf("got %v", err)
 			}
 		})

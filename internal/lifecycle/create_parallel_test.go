@@ -24,8 +24,8 @@ func TestAllocatorExhausted(t *testing.T) {
 	}
 	c := clienttest.Script(t, pvetest.Steps(idleCluster(guests...), pvetest.On("GET /nodes/pve1/qemu").Data(names))...)
 	created, err := CreateClone(t.Context(), c, webSpec())
-	var exhausted *proxmox.ExhaustedError
-	if !errors.As(err, &exhausted) || created.Guest != (proxmox.Guest{}) {
+	exhausted, isExhausted := errors.AsType[*proxmox.ExhaustedError](err)
+	if !isExhausted || created.Guest != (proxmox.Guest{}) {
 		t.Fatalf("got %+v, %v; want an ExhaustedError", created, err)
 	}
 	if exhausted.Range.String() != clienttest.Range.String() || exhausted.Used != 10 || exhausted.Highest != 10009 || exhausted.Pool != "" {

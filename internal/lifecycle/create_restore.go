@@ -82,10 +82,9 @@ func Restore(ctx context.Context, c *proxmox.Client, s RestoreSpec) (Created, er
 // access the VM, because privileges granted through a pool do not cover it, a warning is added. The function returns
 // what is found under the VMID after the removal, or s if it has removed nothing or cannot read the VMID.
 func (k *creator) removeFailedRestore(ctx context.Context, s proxmox.Observation, cause error) proxmox.Observation {
-	var failed *apierrors.TaskError
 	isLeft := s.Ownership() == proxmox.Unreadable || (s.Ownership() == proxmox.Stub && (s.Config().IsBlank() || s.Config().Lock() != ""))
 	restoresVM := k.restores && k.kind == guestconfig.KindVM
-	if !restoresVM || !errors.As(cause, &failed) || !isLeft {
+	if !restoresVM || !errors.As(cause, new(*apierrors.TaskError)) || !isLeft {
 		return s
 	}
 	err := k.c.Claim(ctx, k.guest())

@@ -193,8 +193,8 @@ func TestCreateCloneConfiguredIDIsTaken(t *testing.T) {
 	spec.VMID = 10000
 	c := clienttest.Script(t, pvetest.Steps(idleCluster(), pvetest.On(clone).Fail(500, "unable to create VM 10000: config file already exists"))...)
 	created, err := CreateClone(t.Context(), c, spec)
-	var taken *proxmox.TakenError
-	if !errors.As(err, &taken) || taken.VMID != 10000 || created.Guest != (proxmox.Guest{}) {
+	taken, isTaken := errors.AsType[*proxmox.TakenError](err)
+	if !isTaken || taken.VMID != 10000 || created.Guest != (proxmox.Guest{}) {
 		t.Errorf("got %+v, %v; want a proxmox.TakenError", created, err)
 	}
 }
@@ -295,8 +295,8 @@ func TestCreateCloneInterrupted(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancel(t.Context())
 			created, err := CreateClone(ctx, clienttest.Script(t, list(cancel)...), webSpec())
-			var interrupted *apierrors.InterruptedError
-			if !errors.As(err, &interrupted) || !errors.Is(err, context.Canceled) || interrupted.UPID.String() != cloneUPID {
+			interrupted, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
+			if !isInterrupted || !errors.Is(err, context.Canceled) || interrupted.UPID.String() != cloneUPID {
 				t.Fatalf("got %v, want an interruption with the task", err)
 			}
 			want := proxmox.Guest{Kind: guestconfig.KindVM, VMID: 10000, Node: "pve1", UID: pvetest.UIDA}

@@ -57,8 +57,8 @@ func TestCreateCloneFindsUnfinished(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			created, err := CreateClone(t.Context(), clienttest.Script(t, list...), webSpec())
-			var found *UnfinishedError
-			if !errors.As(err, &found) || created.Guest != (proxmox.Guest{}) {
+			found, ok := errors.AsType[*UnfinishedError](err)
+			if !ok || created.Guest != (proxmox.Guest{}) {
 				t.Fatalf("got %+v, %v; want an UnfinishedError", created, err)
 			}
 			if *found != (UnfinishedError{Kind: guestconfig.KindVM, VMID: 10005, Node: "pve1", Name: "web", UID: pvetest.UIDB}) {

@@ -55,8 +55,7 @@ func TestCreateCloneReusesListWhenTokenSeesAll(t *testing.T) {
 				t.Fatal(err)
 			}
 			created, err := CreateClone(t.Context(), c, webSpec())
-			var found *UnfinishedError
-			if errors.As(err, &found) != test.unfinished || !test.unfinished && created.Guest.VMID != 10006 {
+			if errors.As(err, new(*UnfinishedError)) != test.unfinished || !test.unfinished && created.Guest.VMID != 10006 {
 				t.Errorf("got %+v, %v", created.Guest, err)
 			}
 		})

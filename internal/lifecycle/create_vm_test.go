@@ -79,8 +79,8 @@ func TestCreateVMAfterAKill(t *testing.T) {
 		read.Data(pvetest.PendingOf(map[string]string{"lock": "create", "digest": "d0"})),
 		pvetest.On(listTasks).Data(nil), pvetest.On(pvetest.ListGuests).Data(listed), read.Data(unfinished))
 	_, err := CreateVM(t.Context(), c, emptySpec())
-	var found *UnfinishedError
-	if !errors.As(err, &found) || found.VMID != 10005 || found.UID != pvetest.UIDB {
+	found, ok := errors.AsType[*UnfinishedError](err)
+	if !ok || found.VMID != 10005 || found.UID != pvetest.UIDB {
 		t.Errorf("got %v", err)
 	}
 }
@@ -95,8 +95,7 @@ func TestCreateVMFailureLeavesNothing(t *testing.T) {
 		spec := emptySpec()
 		spec.Settings = map[string]string{"scsi0": "local-lvm:4", "scsi1": "local-lvm:0,import-from=local:import/absent.qcow2"}
 		created, err := CreateVM(t.Context(), c, spec)
-		var failed *apierrors.TaskError
-		if !errors.As(err, &failed) || !strings.Contains(err.Error(), "absent.qcow2") || created.Guest.VMID != 0 {
+		if !errors.As(err, new(*apierrors.TaskError)) || !strings.Contains(err.Error(), "absent.qcow2") || created.Guest.VMID != 0 {
 			t.Errorf("%s: got %+v, %v", version, created, err)
 		}
 		if volumes := volumesOf(t, lab); len(volumes) > 0 {

@@ -41,8 +41,8 @@ func (o createRequest) isOtherBuild(config *guestconfig.Config) bool {
 // exactly the template that the argument own describes. If so, it returns that VM, the progress of its customization,
 // and true.
 func SameBuild(err error, own records.Customization) (proxmox.Guest, records.Customization, bool) {
-	var left *UnfinishedError
-	if !errors.As(err, &left) {
+	left, isLeft := errors.AsType[*UnfinishedError](err)
+	if !isLeft {
 		return proxmox.Guest{}, records.Customization{}, false
 	}
 	found, ok := records.ParseCustomization(left.source)

@@ -343,8 +343,7 @@ func (d *destruction) stop(ctx context.Context, running error) (again bool, _ er
 	_, err := Stop(ctx, d.c, d.guest, nil, PowerOptions{
 		ShutdownTimeout: d.o.ShutdownTimeout, ForceStop: d.o.ForceStop, Forced: d.o.Forced, Progress: d.o.Progress,
 	})
-	var refused *proxmox.OwnershipError
-	if err == nil || errors.As(err, &refused) {
+	if err == nil || errors.As(err, new(*proxmox.OwnershipError)) {
 		return true, running
 	}
 	if apierrors.IsNotFound(err) && d.firstNotFound() {

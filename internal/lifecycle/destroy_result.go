@@ -83,8 +83,8 @@ func (d *destruction) freeLeftovers(ctx context.Context) error {
 // destroy task that fails halfway leaves the container referring to volumes that no longer exist. On Ceph and LVM,
 // every later task then fails to delete those volumes, so an empty volume is created under the missing volume's name.
 func (d *destruction) recreateDeletedVolume(ctx context.Context, cause error) (replaced bool) {
-	var failed *apierrors.TaskError
-	if d.guest.GuestKind() != guestconfig.KindContainer || !errors.As(cause, &failed) {
+	failed, ok := errors.AsType[*apierrors.TaskError](cause)
+	if d.guest.GuestKind() != guestconfig.KindContainer || !ok {
 		return false
 	}
 	named := func(volid string) bool { return strings.Contains(failed.ExitStatus, keyOf(volid).name) }

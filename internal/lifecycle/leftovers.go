@@ -192,8 +192,7 @@ func (t *VolumeTracker) delete(ctx context.Context, own *proxmox.Owned, volids [
 	if err == nil {
 		_, err = t.wait(ctx, upid, proxmox.WaitOptions{Progress: progress, ReadLog: len(volids) > 0})
 	}
-	var running *apierrors.InterruptedError
-	if err == nil || apierrors.IsLostResponse(err) || errors.As(err, &running) {
+	if err == nil || apierrors.IsLostResponse(err) || errors.As(err, new(*apierrors.InterruptedError)) {
 		t.expectGone(volids...)
 	}
 	return err

@@ -128,8 +128,7 @@ func migrate(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *p
 	if proxmox.IsDamagedCopy(err) {
 		err = fmt.Errorf("%w. The guest is on %s now, and Proxmox VE has deleted the old volumes. If they had data of value, restore it from a backup", err, target)
 	}
-	var failed *apierrors.TaskError
-	if restarts && errors.As(err, &failed) {
+	if restarts && errors.As(err, new(*apierrors.TaskError)) {
 		// PVE restarts the container itself, unless the task dies or fails before its first phase.
 		if _, stopped := Power(ctx, c, guest, nil, PowerRunning, o); stopped != nil {
 			err = errors.Join(err, fmt.Errorf("cannot restart the container: %w", stopped))
@@ -153,8 +152,8 @@ func migrationError(ctx context.Context, c *proxmox.Client, config *guestconfig.
 // rollback does not restore, an unused disk, and a volume that only snapshots refer to. The task's log names the
 // volume, but not its kind.
 func migrationAdvice(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, cause error) string {
-	var failed *apierrors.TaskError
-	if !errors.As(cause, &failed) {
+	failed, ok := errors.AsType[*apierrors.TaskError](cause)
+	if !ok {
 		return ""
 	}
 	// The migration is not retried, because each attempt copies the volumes and restarts a container.

@@ -68,8 +68,8 @@ func Restart(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, o Powe
 		return stopAndStart(ctx, c, guest, o)
 	}
 	_, err := Reboot(ctx, c, guest, nil, o)
-	var refused *gueststate.RefusedError
-	isRefusedWithoutForce := errors.As(err, &refused) && refused.Verdict == gueststate.Force
+	refused, isRefused := errors.AsType[*gueststate.RefusedError](err)
+	isRefusedWithoutForce := isRefused && refused.Verdict == gueststate.Force
 	needsForce := apierrors.IsStillRunning(err) || isRefusedWithoutForce
 	if !o.ForceStop || !needsForce {
 		return err

@@ -238,8 +238,8 @@ func (s *settings) timeouts(diags *diag.Diagnostics) tfbase.Timeouts {
 // addErrors reports each option that the client rejects at the attribute that it came from.
 func (s *settings) addErrors(err error, diags *diag.Diagnostics) {
 	for _, single := range split(err) {
-		var option *proxmox.OptionError
-		if !errors.As(single, &option) {
+		option, ok := errors.AsType[*proxmox.OptionError](single)
+		if !ok {
 			explain.AddError(diags, "configure the provider", single)
 			continue
 		}

@@ -16,8 +16,8 @@ func TestContainersAndVMsAreNotConfused(t *testing.T) {
 		c := script(t, pvetest.On(ctConfigCall).Fail(500, "Configuration file 'nodes/pve1/lxc/10000.conf' does not exist"),
 			pvetest.On(pvetest.ListGuests).Data([]map[string]any{pvetest.VMResource(10000, "pve1", "x")}))
 		_, err := c.Gate.Own(t.Context(), ctGuest())
-		var refused *OwnershipError
-		if !errors.As(err, &refused) || refused.Ownership != Unmanaged || refused.Detail != "the VMID now belongs to a VM" {
+		refused, isRefused := errors.AsType[*OwnershipError](err)
+		if !isRefused || refused.Ownership != Unmanaged || refused.Detail != "the VMID now belongs to a VM" {
 			t.Errorf("got %v", err)
 		}
 	})

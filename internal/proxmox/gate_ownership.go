@@ -233,8 +233,8 @@ func IsStub(guest Guest, config *guestconfig.Config) bool {
 
 // HasOwnership reports whether err is an [*OwnershipError] with the given state.
 func HasOwnership(err error, ownership Ownership) bool {
-	var refused *OwnershipError
-	return errors.As(err, &refused) && refused.Ownership == ownership
+	refused, isRefused := errors.AsType[*OwnershipError](err)
+	return isRefused && refused.Ownership == ownership
 }
 
 // LockedError reports that a PVE operation has locked the guest.

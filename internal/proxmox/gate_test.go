@@ -158,8 +158,8 @@ func TestGateOwn(t *testing.T) {
 				}
 				return
 			}
-			var refused *OwnershipError
-			if own != nil || !errors.As(err, &refused) {
+			refused, isRefused := errors.AsType[*OwnershipError](err)
+			if own != nil || !isRefused {
 				t.Fatalf("got %v, %v; want an OwnershipError", own, err)
 			}
 			if refused.Ownership != test.want || refused.Node != test.node || refused.VMID != test.guest.VMID {
@@ -182,8 +182,7 @@ func TestGateOwnReportsNoOwnershipAfterError(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			own, err := script(t, list...).Gate.Own(t.Context(), ourGuest())
-			var refused *OwnershipError
-			if own != nil || err == nil || errors.As(err, &refused) {
+			if own != nil || err == nil || errors.As(err, new(*OwnershipError)) {
 				t.Errorf("got %v, %v; want an error other than an OwnershipError", own, err)
 			}
 		})

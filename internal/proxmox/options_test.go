@@ -20,8 +20,8 @@ func optionErrors(t *testing.T, err error) map[string]string {
 		return found
 	}
 	for _, one := range joined.Unwrap() {
-		var option *OptionError
-		if !errors.As(one, &option) {
+		option, isOption := errors.AsType[*OptionError](one)
+		if !isOption {
 			t.Fatalf("got %v, want an OptionError", one)
 		}
 		found[option.Field] += option.Problem

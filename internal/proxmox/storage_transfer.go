@@ -202,8 +202,7 @@ func (s *StorageService) awaitOthers(ctx context.Context, to File, from Source, 
 			_, err = s.c.Tasks.Wait(ctx, task.UPID, WaitOptions{Progress: progress})
 			s.c.View.dropFiles(to.Storage, 0)
 		}
-		var failed *apierrors.TaskError
-		if err != nil && !errors.As(err, &failed) {
+		if err != nil && !errors.As(err, new(*apierrors.TaskError)) {
 			return nil, fmt.Errorf("while waiting for the task %s, which writes a file of the same name: %w", task.UPID, err)
 		}
 	}
@@ -390,11 +389,10 @@ func (s *StorageService) stop(ctx context.Context, wait *apierrors.InterruptedEr
 		return wait
 	}
 	_, err := s.c.Tasks.Wait(ctx, wait.UPID, WaitOptions{})
-	var ended *apierrors.TaskError
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &ended):
+	case errors.As(err, new(*apierrors.TaskError)):
 		return &StoppedError{UPID: wait.UPID, Err: wait.Err}
 	default:
 		return wait

@@ -109,8 +109,7 @@ func TestDownloadOutcomes(t *testing.T) {
 			if n := pve.count(loadCall); n != test.loads {
 				t.Errorf("got %d downloads, want %d: %v", n, test.loads, pve.calls())
 			}
-			var exists *FileExistsError
-			if errors.As(err, &exists) != test.exists || (err != nil) != (test.says != "") || err != nil && !strings.Contains(err.Error(), test.says) {
+			if errors.As(err, new(*FileExistsError)) != test.exists || (err != nil) != (test.says != "") || err != nil && !strings.Contains(err.Error(), test.says) {
 				t.Errorf("got %v, want error %q (FileExistsError: %t)", err, test.says, test.exists)
 			}
 		})
@@ -193,8 +192,7 @@ func TestDownloadInterrupted(t *testing.T) {
 		clock := newFakeClock()
 		clock.onWake = func(int) { cancel() }
 		_, err := pve.client(t, func(o *Options) { o.Clock = clock }).Storage.Transfer(ctx, loadedTo, source, nil)
-		var interrupted *StoppedError
-		if errors.As(err, &interrupted) != stopped || stopped != errors.Is(err, context.Canceled) || (err == nil) == stopped {
+		if errors.As(err, new(*StoppedError)) != stopped || stopped != errors.Is(err, context.Canceled) || (err == nil) == stopped {
 			t.Errorf("task exit status %q: got %v, want a StoppedError: %t", exit, err, stopped)
 		}
 		if n := pve.count("DELETE /nodes/pve1/tasks/" + loadTask); n != 1 {
@@ -224,8 +222,7 @@ func TestDownloadWaitsForSameFile(t *testing.T) {
 			on(loadTasks+"/"+other+"/log", test.log).on(loadTasks+"/"+other+"/status", data(`{"status":"running"}`), ended(exit)).
 			on(loadList, data(test.after)).on(loadCall, data(`"`+loadTask+`"`)).on(loadStatus, ended("OK")).on(loadLog, logged("x"))
 		_, err := pve.client(t).Storage.Transfer(t.Context(), loadedTo, source, nil)
-		var exists *FileExistsError
-		if errors.As(err, &exists) != test.exists || (err != nil) != test.exists {
+		if errors.As(err, new(*FileExistsError)) != test.exists || (err != nil) != test.exists {
 			t.Errorf("%s: %v", name, err)
 		}
 		if waits := pve.count(loadTasks+"/"+other+"/status") == 2; waits != test.waits {
@@ -247,8 +244,8 @@ func TestUploadNeverOverwrites(t *testing.T) {
 	pve := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`), data(loadedFile)).on(upload, data(`"`+uploadTask+`"`))
 	one := func(o *Options) { o.Limits.Requests = 1 } // The nested check must not need a request slot.
 	_, err := pve.client(t, one).Storage.Transfer(t.Context(), loadedTo, file, nil)
-	var exists *FileExistsError
-	if !errors.As(err, &exists) || exists.Found.Size != 332775 {
+	exists, ok := errors.AsType[*FileExistsError](err)
+	if !ok || exists.Found.Size != 332775 {
 		t.Errorf("got %v, want a FileExistsError for a file of 332775 bytes", err)
 	}
 	free := newRecordedPVE(t).on(loadTasks, data(`[]`)).on(uploadTasks, data(`[]`)).on(loadList, data(`[]`)).on(upload, data(`"`+uploadTask+`"`)).on("GET /nodes/pve1/tasks/"+uploadTask+"/status", ended("OK"))

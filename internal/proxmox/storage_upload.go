@@ -55,8 +55,8 @@ func (e *StoreError) Unwrap() error { return e.Err }
 
 // IsStoreRefused reports whether an upload was rejected before it started.
 func IsStoreRefused(err error) bool {
-	var failed *StoreError
-	return errors.As(err, &failed) && failed.Refused
+	failed, ok := errors.AsType[*StoreError](err)
+	return ok && failed.Refused
 }
 
 // storeAttempts is how often a file is sent while the storage's directory is missing. After lost responses it is sent

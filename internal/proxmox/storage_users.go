@@ -41,8 +41,7 @@ func (e *UncheckedVMsError) Unwrap() error { return e.Err }
 
 // IsUncheckedVMs reports whether the only problem is that some VMs could not be checked.
 func IsUncheckedVMs(err error) bool {
-	var unasked *UncheckedVMsError
-	return errors.As(err, &unasked)
+	return errors.As(err, new(*UncheckedVMsError))
 }
 
 // drivesTTL is how long a cached VM configuration is trusted to show that a volume is unused.

@@ -77,9 +77,9 @@ func TestWait(t *testing.T) {
 			t.Parallel()
 			pve := newRecordedPVE(t).on(startStatus, test.status...).on(startLog, test.log...)
 			result, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{})
-			var failed *apierrors.TaskError
+			failed, ok := errors.AsType[*apierrors.TaskError](err)
 			tail := []string(result.Log)
-			if errors.As(err, &failed) {
+			if ok {
 				tail = failed.LogTail
 			}
 			if test.failure == "" && err != nil || test.failure != "" && (failed == nil || failed.ExitStatus != test.failure) {
@@ -136,8 +136,7 @@ func TestWaitStopsOnPermanentError(t *testing.T) {
 			t.Parallel()
 			pve := newRecordedPVE(t).on(startStatus, taskResponse(""), response)
 			_, err := pve.client(t).Tasks.Wait(t.Context(), upid(t, startUPID), WaitOptions{})
-			var interrupted *apierrors.InterruptedError
-			if err == nil || errors.As(err, &interrupted) || pve.count(startStatus) != 2 {
+			if err == nil || errors.As(err, new(*apierrors.InterruptedError)) || pve.count(startStatus) != 2 {
 				t.Errorf("%v after %d polls", err, pve.count(startStatus))
 			}
 		})
@@ -155,8 +154,8 @@ func TestWaitIsInterrupted(t *testing.T) {
 		}
 	}
 	_, err := pve.client(t, func(o *Options) { o.Clock = clock }).Tasks.Wait(ctx, upid(t, startUPID), WaitOptions{})
-	var interrupted *apierrors.InterruptedError
-	if !errors.As(err, &interrupted) || interrupted.UPID.String() != startUPID || !errors.Is(err, context.Canceled) {
+	interrupted, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
+	if !isInterrupted || interrupted.UPID.String() != startUPID || !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
 	if n := pve.count(startStatus); n != 3 {

@@ -133,8 +133,8 @@ func TestRejectedPasswordIsNotRetried(t *testing.T) {
 	c := pve.client(t, byPassword)
 	for range 3 {
 		_, err := c.Pools.List(t.Context())
-		var refused *apierrors.LoginError
-		if !errors.As(err, &refused) || refused.SecondFactor || !apierrors.IsUnauthorized(err) || apierrors.IsUnavailable(err) {
+		refused, isRefused := errors.AsType[*apierrors.LoginError](err)
+		if !isRefused || refused.SecondFactor || !apierrors.IsUnauthorized(err) || apierrors.IsUnavailable(err) {
 			t.Fatalf("error %v", err)
 		}
 		if strings.Contains(err.Error(), testPassword) {
@@ -231,8 +231,8 @@ func TestLoginOptions(t *testing.T) {
 			byPassword(&o)
 			test.change(&o)
 			_, err := New(o)
-			var problem *OptionError
-			if !errors.As(err, &problem) || problem.Field != test.field {
+			problem, ok := errors.AsType[*OptionError](err)
+			if !ok || problem.Field != test.field {
 				t.Errorf("got %v, want an OptionError for %s", err, test.field)
 			}
 			if err != nil && strings.Contains(err.Error(), testPassword) {

@@ -116,8 +116,8 @@ func TestTrust(t *testing.T) {
 				}
 				return
 			}
-			var refused *apierrors.TLSError
-			if !errors.As(err, &refused) || !strings.Contains(refused.Problem, test.problem) || !strings.Contains(refused.Remedy, test.remedy) {
+			refused, isRefused := errors.AsType[*apierrors.TLSError](err)
+			if !isRefused || !strings.Contains(refused.Problem, test.problem) || !strings.Contains(refused.Remedy, test.remedy) {
 				t.Errorf("error %v", err)
 			}
 			if apierrors.IsUnavailable(err) || apierrors.CanResendChange(err) {
@@ -190,8 +190,8 @@ func TestPlainHTTPServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = c.Cluster.Version(t.Context())
-	var refused *apierrors.TLSError
-	if !errors.As(err, &refused) || !strings.Contains(refused.Problem, "does not speak TLS") {
+	refused, isRefused := errors.AsType[*apierrors.TLSError](err)
+	if !isRefused || !strings.Contains(refused.Problem, "does not speak TLS") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -55,8 +55,8 @@ func TestPVEResponsesAreDecoded(t *testing.T) {
 		t.Errorf("user agent %q", got)
 	}
 	_, err = c.VMs.Config(ctx, "pve1", 999)
-	var e *apierrors.Error
-	if !errors.As(err, &e) || e.Status != 500 || e.Method != http.MethodGet || e.Path != "/nodes/pve1/qemu/999/config" || !apierrors.IsNotFound(err) {
+	e, ok := errors.AsType[*apierrors.Error](err)
+	if !ok || e.Status != 500 || e.Method != http.MethodGet || e.Path != "/nodes/pve1/qemu/999/config" || !apierrors.IsNotFound(err) {
 		t.Errorf("an absent VM: %v", err)
 	}
 	if free, err := c.Cluster.VMIDFree(ctx, 9000); free || err != nil {

@@ -126,8 +126,8 @@ func TestClone(t *testing.T) {
 	}
 	for _, id := range []int{99, 200, 0} {
 		_, err := c.VMs.Clone(t.Context(), CloneRequest{TemplateNode: "pve1", Template: 9000, NewID: id})
-		var outside *OutOfRangeError
-		if !errors.As(err, &outside) || outside.VMID != id {
+		outside, isOutside := errors.AsType[*OutOfRangeError](err)
+		if !isOutside || outside.VMID != id {
 			t.Errorf("id %d: %v", id, err)
 		}
 	}

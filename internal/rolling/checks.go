@@ -95,10 +95,9 @@ const reasonSilentAgent = "the guest agent does not respond"
 
 // showsIllness reports whether an error of [Checks.run] is the guest's own.
 func showsIllness(err error) bool {
-	var failed *proxmox.CloudInitError
-	var result *notReadyError
-	isProvenNotReady := errors.As(err, &result) && !result.unproven
-	return errors.As(err, &failed) || isProvenNotReady
+	result, ok := errors.AsType[*notReadyError](err)
+	isProvenNotReady := ok && !result.unproven
+	return errors.As(err, new(*proxmox.CloudInitError)) || isProvenNotReady
 }
 
 // run returns nil if the checks hold for a managed guest, a [*notReadyError] if they may still come
@@ -107,12 +106,10 @@ func (c Checks) run(parent context.Context, client *proxmox.Client, guest proxmo
 	ctx, cancel := context.WithTimeout(parent, checkTimeout)
 	defer cancel()
 	check, err := c.runAll(ctx, client, guest)
-	var failed *proxmox.CloudInitError
-	var result *notReadyError
 	switch {
 	case err != nil && parent.Err() != nil:
 		return parent.Err()
-	case err == nil, errors.As(err, &result), errors.As(err, &failed), apierrors.IsPermission(err), errors.Is(err, errUnmanaged):
+	case err == nil, errors.As(err, new(*notReadyError)), errors.As(err, new(*proxmox.CloudInitError)), apierrors.IsPermission(err), errors.Is(err, errUnmanaged):
 		return err
 	case check == "":
 		return &notReadyError{reason: err.Error(), unproven: true}
@@ -131,8 +128,7 @@ var errUnmanaged = errors.New("the guest is not managed by this provider")
 // runAll returns the first check that fails, which is "" if the guest does not run or cannot be read.
 func (c Checks) runAll(ctx context.Context, client *proxmox.Client, guest proxmox.Guest) (check string, _ error) {
 	target, err := client.Gate.ProbeManaged(ctx, guest)
-	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && (refused.Ownership.Lost() || refused.Ownership == proxmox.Damaged) {
+	if refused, ok := errors.AsType[*proxmox.OwnershipError](err); ok && (refused.Ownership.Lost() || refused.Ownership == proxmox.Damaged) {
 		return "", fmt.Errorf("%w: %w", errUnmanaged, err)
 	}
 	if err != nil {

@@ -25,9 +25,9 @@ func (m *Member) BeginTurn(ctx context.Context) (skipped, err error) {
 		return nil, err
 	}
 	err = m.runHook(ctx, BeforeCommand, m.Hooks.Before)
-	var failed *HookError
+	failed, ok := errors.AsType[*HookError](err)
 	switch {
-	case !errors.As(err, &failed):
+	case !ok:
 	case m.unhealthy && ctx.Err() == nil:
 		skipped = err
 	case failed.mayRun || ctx.Err() != nil:
@@ -143,9 +143,9 @@ func (m *Member) poll(ctx context.Context) error {
 	for {
 		err, wait := m.Checks.run(ctx, m.client, m.guest), pollInterval
 		now := m.client.Clock.Now()
-		var result *notReadyError
+		result, ok := errors.AsType[*notReadyError](err)
 		switch {
-		case errors.As(err, &result):
+		case ok:
 			since, reason = time.Time{}, result.reason
 			if err := watch.Check(ctx, m.client, m.guest); err != nil {
 				return &NotReadyError{Reason: reason, Err: err}

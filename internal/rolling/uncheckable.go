@@ -27,8 +27,8 @@ func (e *UncheckableError) Error() string { return e.Cause.Error() }
 
 // cannotCheck reports whether an error of [Checks.run] would be the same for a healthy guest.
 func cannotCheck(err error) bool {
-	var result *notReadyError
-	isBlocked := errors.As(err, &result) && result.blocked
+	result, ok := errors.AsType[*notReadyError](err)
+	isBlocked := ok && result.blocked
 	return isBlocked || apierrors.IsPermission(err)
 }
 
@@ -46,12 +46,10 @@ func (c Checks) requestFailure(err error) error {
 // isDistrust reports whether either side of a TLS connection has rejected the other's certificate. Package
 // tls does not export the type of a received alert.
 func isDistrust(err error) bool {
-	var unverified *tls.CertificateVerificationError
-	var alert *net.OpError
-	if errors.As(err, &alert) && alert.Op == "remote error" {
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
 		return strings.Contains(alert.Err.Error(), "certificate") || strings.Contains(alert.Err.Error(), "handshake failure")
 	}
-	return errors.As(err, &unverified)
+	return errors.As(err, new(*tls.CertificateVerificationError))
 }
 
 // CheckValidity returns an error if there is a client certificate that is not valid now.

@@ -52,14 +52,14 @@ func TestChecksRejectInvalidFiles(t *testing.T) {
 		"a network of version 3":  {seed.CheckNetworkConfig, "a: 1\nversion: 3\n", 2, "neither 1 nor 2"},
 	} {
 		err := test.check(test.content)
-		var input *seed.InputError
+		input, ok := errors.AsType[*seed.InputError](err)
 		switch {
 		case test.says == "" && err != nil:
 			t.Errorf("%s: got %v, want no error", name, err)
 		case test.says == "":
 		case err == nil:
 			t.Errorf("%s: got no error, want %q", name, test.says)
-		case !errors.As(err, &input) || !strings.Contains(err.Error(), test.says) || input.Line != test.line:
+		case !ok || !strings.Contains(err.Error(), test.says) || input.Line != test.line:
 			t.Errorf("%s: %v, want %q in line %d", name, err, test.says, test.line)
 		case strings.Contains(err.Error(), secret):
 			t.Errorf("%s: the error leaks the content: %v", name, err)

@@ -149,8 +149,8 @@ func (h *Hand) Call(ctx context.Context, method, path string, params Params, out
 // guest's lock. A broken pipe means that the daemon had already closed the connection. After any
 // other 596, the daemon may have received the call, so only reads are retried.
 func canRetry(method string, err error) bool {
-	var response *StatusError
-	if !errors.As(err, &response) {
+	response, ok := errors.AsType[*StatusError](err)
+	if !ok {
 		return false
 	}
 	if response.Status != 596 {

@@ -247,8 +247,8 @@ func (h *Hand) list(ctx context.Context, node, kind string) ([]Guest, error) {
 func (h *Hand) List(ctx context.Context, path string, params Params, out any) error {
 	for tries := 20; ; tries-- {
 		err := h.Call(ctx, http.MethodGet, path, params, out)
-		var response *StatusError
-		if tries == 0 || !errors.As(err, &response) || response.Status != http.StatusInternalServerError {
+		response, ok := errors.AsType[*StatusError](err)
+		if tries == 0 || !ok || response.Status != http.StatusInternalServerError {
 			return err
 		}
 	}

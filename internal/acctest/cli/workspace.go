@@ -191,8 +191,7 @@ func (w *Workspace) Destroy(ctx context.Context, extra ...string) (string, error
 // Plan runs plan and reports whether there are changes.
 func (w *Workspace) Plan(ctx context.Context, extra ...string) (changes bool, output string, err error) {
 	output, err = w.Run(ctx, append([]string{"plan", "-detailed-exitcode"}, extra...)...)
-	var exit *ExitError
-	if errors.As(err, &exit) && exit.Code == 2 {
+	if exit, ok := errors.AsType[*ExitError](err); ok && exit.Code == 2 {
 		return true, output, nil
 	}
 

@@ -157,8 +157,8 @@ func TestTrafficPassesThroughAndIsCounted(t *testing.T) {
 		must(t, hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/qemu/9000/config", nil, nil))
 	}
 	err := hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/qemu/4711/config", nil, nil)
-	var refused *byhand.StatusError
-	if !errors.As(err, &refused) || !strings.Contains(refused.Text, "does not exist") {
+	refused, isRefused := errors.AsType[*byhand.StatusError](err)
+	if !isRefused || !strings.Contains(refused.Text, "does not exist") {
 		t.Errorf("got %v", err)
 	}
 	count := between.Count()

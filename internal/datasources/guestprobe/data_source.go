@@ -87,8 +87,7 @@ func (m *model) probe(ctx context.Context, client *proxmox.Client) error {
 		return fmt.Errorf("%q is not the name of a systemd unit", service)
 	}
 	target, err := client.Gate.Probe(ctx, int(m.VMID.ValueInt64()))
-	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {
+	if refused, ok := errors.AsType[*proxmox.OwnershipError](err); ok && refused.Ownership == proxmox.Gone {
 		return fmt.Errorf("there is no VM %d", m.VMID.ValueInt64())
 	}
 	if err != nil {

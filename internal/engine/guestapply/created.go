@@ -93,9 +93,9 @@ func (c *Creation) Record(created lifecycle.Created, err error) error {
 	if !c.State.Exists() {
 		c.placements().RecordCreated(c.Guest.VMID)
 	}
-	var interrupted *apierrors.InterruptedError
+	interrupted, isInterrupted := errors.AsType[*apierrors.InterruptedError](err)
 	switch {
-	case errors.As(err, &interrupted) && created.Guest.VMID != 0:
+	case isInterrupted && created.Guest.VMID != 0:
 		// If there is no guest, the interrupted task is one that deletes what a failed creation has left.
 		c.task = interrupted.UPID
 	case err == nil:

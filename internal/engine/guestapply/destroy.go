@@ -154,11 +154,11 @@ func (d *Deletion) Destroy(ctx context.Context) bool {
 		err = d.checkGone(ctx)
 	}
 	var refused guests.Refusal
-	var changed *guests.ChangedError
+	changed, isChanged := errors.AsType[*guests.ChangedError](err)
 	switch {
 	case guest.Adopting && proxmox.HasOwnership(err, proxmox.Damaged):
 		d.kind.Unmarked(guest).Report(who, "", d.Diags)
-	case errors.As(err, &changed):
+	case isChanged:
 		changed.Report("destroy "+who, d.Diags)
 	case errors.As(err, &refused):
 		refused.Report(who, "", d.Diags)

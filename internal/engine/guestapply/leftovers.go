@@ -30,8 +30,7 @@ func (v *Volumes) settleLeftovers(ctx context.Context, err error) error {
 	if v.unfreed != nil && (err == nil || v.Guest.Node != v.State.Node()) {
 		err = errors.Join(err, v.freeLeftovers(ctx), v.Permission.readLatest(ctx))
 	}
-	var left *lifecycle.LeftoverError
-	if errors.As(err, &left) && !left.Orphaned && left.VMID == v.Guest.VMID {
+	if left, ok := errors.AsType[*lifecycle.LeftoverError](err); ok && !left.Orphaned && left.VMID == v.Guest.VMID {
 		v.recordLeftovers(ctx, left.Volumes)
 	}
 	return err

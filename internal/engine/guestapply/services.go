@@ -133,8 +133,7 @@ func (s *Services) Release(ctx context.Context) error {
 	if err == nil && !settings.IsNull(s.State.Values[guestschema.HA.Name]) {
 		err = lifecycle.SuspendHA(ctx, s.Client, s.Guest)
 	}
-	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && refused.Ownership.Lost() {
+	if refused, ok := errors.AsType[*proxmox.OwnershipError](err); ok && refused.Ownership.Lost() {
 		return nil
 	}
 	return err

@@ -101,8 +101,7 @@ func (t *Turn) recordFailure(expired context.Context, err error) error {
 		return err
 	}
 	m := t.member
-	var halted *rolling.HaltedError
-	if !t.isSeenReady && !errors.As(err, &halted) {
+	if !t.isSeenReady && !errors.As(err, new(*rolling.HaltedError)) {
 		m.Fail("its update failed in this apply")
 	}
 	ctx, cancel := t.Deadline.Afterwards(expired)

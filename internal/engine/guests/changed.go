@@ -41,8 +41,8 @@ func (e *ChangedError) ReportOthers(action string, all error, diags *diag.Diagno
 
 // othersIn returns the parts of err that do not report the same changes as e, or nil.
 func (e *ChangedError) othersIn(err error) error {
-	var changed *ChangedError
-	if !errors.As(err, &changed) || !slices.Equal(changed.Changes, e.Changes) {
+	changed, isChanged := errors.AsType[*ChangedError](err)
+	if !isChanged || !slices.Equal(changed.Changes, e.Changes) {
 		return err
 	}
 	var joined interface{ Unwrap() []error }

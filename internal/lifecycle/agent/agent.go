@@ -95,9 +95,8 @@ func withAgent(
 			guest.Node = own.Node()
 			again, err = call(own)
 		}
-		var unknown *UnknownResultError
 		switch {
-		case errors.As(err, &unknown), err == nil && !again:
+		case errors.As(err, new(*UnknownResultError)), err == nil && !again:
 			return err
 		case ctx.Err() != nil:
 			return &WaitError{Ended: ctx.Err(), Last: last}

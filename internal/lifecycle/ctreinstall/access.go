@@ -237,8 +237,7 @@ func (w *accessWriter) writeACL(ctx context.Context) {
 // mayBeDenied reports whether PVE may have rejected an ACL entry because the token lacks Permissions.Modify. PVE
 // reports that as an internal error, not as a missing permission.
 func (w *accessWriter) mayBeDenied(ctx context.Context, err error) bool {
-	var rejected *apierrors.Error
-	if !errors.As(err, &rejected) || apierrors.CanRetryChange(err) || apierrors.IsUnavailable(err) {
+	if !errors.As(err, new(*apierrors.Error)) || apierrors.CanRetryChange(err) || apierrors.IsUnavailable(err) {
 		return false
 	}
 	path := proxmox.GuestACLPath(w.guest.VMID)

@@ -167,8 +167,7 @@ func TestHolders_reportsHolderWithoutNotes(t *testing.T) {
 	} {
 		describe(text)
 		found, err := Holders(t.Context(), c, guest)
-		var unclear *AmbiguousHolderError
-		if got := errors.As(err, &unclear); got != wanted || len(found) != 0 || err != nil && !got {
+		if got := errors.As(err, new(*AmbiguousHolderError)); got != wanted || len(found) != 0 || err != nil && !got {
 			t.Errorf("with the notes %q: %v, %v", text, found, err)
 		}
 	}
@@ -397,8 +396,7 @@ func TestReinstallReportsStaleStub(t *testing.T) {
 	stub := pvetest.On(ctConfigCall).Data(pvetest.PendingOf(map[string]string{"lock": "create"}))
 	c := clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), stub, pvetest.On(listTasks).Data(nil), stub, pvetest.On(listTasks).Data(nil))...)
 	_, err := reinstall(t.Context(), c, ReinstallSpec{Guest: ctGuest(), Keep: []string{"mp0"}})
-	var abandoned *lifecycle.StaleLockError
-	if !errors.As(err, &abandoned) || !strings.Contains(err.Error(), "pct unlock 10000") {
+	if !errors.As(err, new(*lifecycle.StaleLockError)) || !strings.Contains(err.Error(), "pct unlock 10000") {
 		t.Errorf("got %v", err)
 	}
 	c = clienttest.Script(t, pvetest.Steps(pvetest.On(pvetest.ListGuests).Data(nil), ctForeign)...)

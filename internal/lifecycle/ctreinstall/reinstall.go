@@ -190,8 +190,8 @@ func (r *Reinstallation) tag(ctx context.Context, guest proxmox.Guest) error {
 
 // isGone reports whether err means that the container no longer exists.
 func (r *Reinstallation) isGone(err error) bool {
-	var refused *proxmox.OwnershipError
-	isReportedGone := errors.As(err, &refused) && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
+	refused, isRefused := errors.AsType[*proxmox.OwnershipError](err)
+	isReportedGone := isRefused && refused.VMID == r.guest.VMID && refused.Ownership == proxmox.Gone
 	return apierrors.IsNotFound(err) || isReportedGone
 }
 

@@ -209,8 +209,8 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 // lockLeftBy returns a stale lock error if a snapshot's deletion has timed out on a storage's lock and left the guest
 // locked. Otherwise it returns nil.
 func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cause error) *lifecycle.StaleLockError {
-	var failed *apierrors.TaskError
-	if !errors.As(cause, &failed) || !apierrors.IsLockTimeout(failed) {
+	failed, ok := errors.AsType[*apierrors.TaskError](cause)
+	if !ok || !apierrors.IsLockTimeout(failed) {
 		return nil
 	}
 	if own, err := c.Gate.Own(ctx, guest); err == nil && own.Config().Lock() == "snapshot-delete" {

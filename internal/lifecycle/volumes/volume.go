@@ -325,8 +325,7 @@ func DeleteVolume(ctx context.Context, c *proxmox.Client, v HeldVolume) (err err
 	}
 	if checkHoldsOnly(before, v) == nil {
 		_, err = lifecycle.Destroy(ctx, c, v.Holder, lifecycle.DestroyOptions{Check: func(config *guestconfig.Config) error { return checkHoldsOnly(config, v) }})
-		var left *lifecycle.LeftoverError
-		if err != nil && !errors.As(err, &left) {
+		if err != nil && !errors.As(err, new(*lifecycle.LeftoverError)) {
 			_, again := setProtection(ctx, c, v.Holder, true)
 			return errors.Join(err, again)
 		}

@@ -33,8 +33,7 @@ func userOfVolume(t *testing.T, lab *pvelab.Lab, vmid int, v HeldVolume) {
 
 func wantInUse(t *testing.T, err error, words string) {
 	t.Helper()
-	var inUse *VolumeInUseError
-	if !errors.As(err, &inUse) || !strings.Contains(err.Error(), words) {
+	if !errors.As(err, new(*VolumeInUseError)) || !strings.Contains(err.Error(), words) {
 		t.Errorf("got %v, want a volume in use by %s", err, words)
 	}
 }

@@ -4,6 +4,6 @@ import "errors"
 
 // IsBalanced reports whether the error is a [*NoQuorumError] that is due to a load balancer. The cluster may well have quorum.
 func IsBalanced(err error) bool {
-	var e *NoQuorumError
-	return errors.As(err, &e) && e.IsBalanced
+	e, ok := errors.AsType[*NoQuorumError](err)
+	return ok && e.IsBalanced
 }

@@ -190,8 +190,8 @@ func LogsLockTimeout(err error) bool { return matchesAny(texts(err), textLockTim
 
 // LeftByMigration returns the volumes that remain on the source node of a migration that has moved its guest.
 func LeftByMigration(err error) (volids []string) {
-	var task *TaskError
-	if !errors.As(err, &task) || task.ExitStatus != "migration problems" {
+	task, isTask := errors.AsType[*TaskError](err)
+	if !isTask || task.ExitStatus != "migration problems" {
 		return nil
 	}
 	for _, line := range task.LogTail {
@@ -287,8 +287,7 @@ func IsStopped(err error) bool { return matchesAny(reasons(err), textStopped) }
 // IsUnavailable reports whether no node could serve the call: the endpoint or the target node is
 // unreachable, is not a cluster member, or has no quorum. It says nothing about the object.
 func IsUnavailable(err error) bool {
-	var cut *NoQuorumError
-	if IsConnection(err) || errors.As(err, &cut) {
+	if IsConnection(err) || errors.As(err, new(*NoQuorumError)) {
 		return true
 	}
 	e, ok := AsResponse(err)
@@ -297,8 +296,7 @@ func IsUnavailable(err error) bool {
 
 // IsConnection reports whether a request got no response.
 func IsConnection(err error) bool {
-	var e *ConnectionError
-	return errors.As(err, &e)
+	return errors.As(err, new(*ConnectionError))
 }
 
 // IsGateway reports whether a status comes from PVE's own proxy, which got no response from a node or daemon.
@@ -317,8 +315,7 @@ func IsDigestMismatch(err error) bool { return matchesAny(reasons(err), textDige
 
 // IsLostResponse reports whether the error is a [*LostResponseError].
 func IsLostResponse(err error) bool {
-	var e *LostResponseError
-	return errors.As(err, &e)
+	return errors.As(err, new(*LostResponseError))
 }
 
 // IsNoWorker reports whether PVE could not start a task's worker ("got no worker upid", seen with
@@ -332,8 +329,7 @@ func IsOverload(err error) bool { return IsLockTimeout(err) || IsNoWorker(err) }
 
 // IsNoQuorum reports whether the node has no quorum, and so cannot make changes.
 func IsNoQuorum(err error) bool {
-	var e *NoQuorumError
-	return errors.As(err, &e) || matchesAny(reasons(err), textNoQuorum)
+	return errors.As(err, new(*NoQuorumError)) || matchesAny(reasons(err), textNoQuorum)
 }
 
 // IsAgentUnavailable reports whether the guest agent did not respond because it is not configured,

@@ -156,8 +156,7 @@ func (e *ClusterMismatchError) Error() string {
 
 // AsResponse returns PVE's error response in err's chain, if there is one.
 func AsResponse(err error) (*Error, bool) {
-	var e *Error
-	ok := errors.As(err, &e)
+	e, ok := errors.AsType[*Error](err)
 	return e, ok
 }
 

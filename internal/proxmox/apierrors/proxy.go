@@ -28,8 +28,8 @@ func (e *ProxyError) Error() string {
 // IsProxyRefusal reports whether a proxy responded in a way that waiting rarely ends, as with a login page or for
 // a path that it does not forward. Its other responses mean that it is busy, or cannot reach Proxmox VE.
 func IsProxyRefusal(err error) bool {
-	var e *ProxyError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*ProxyError](err)
+	if !ok {
 		return false
 	}
 	isBusy := e.Status == http.StatusRequestTimeout || e.Status == http.StatusTooManyRequests

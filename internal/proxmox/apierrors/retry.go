@@ -20,8 +20,8 @@ func hasForgottenUser(e *Error) bool {
 // CanResendChange reports whether a change [DidNotStart], and may be resent after ownership is checked
 // again. Nothing waits for a node that is offline or hung.
 func CanResendChange(err error) bool {
-	var skipped *ConnectionError
-	isHung := errors.As(err, &skipped) && skipped.Method != http.MethodGet && errors.Is(skipped, ErrUnresponsive)
+	skipped, isSkipped := errors.AsType[*ConnectionError](err)
+	isHung := isSkipped && skipped.Method != http.MethodGet && errors.Is(skipped, ErrUnresponsive)
 	return DidNotStart(err) && OfflineNode(err) == "" && !isHung
 }
 
@@ -51,8 +51,7 @@ func DidNotStart(err error) bool {
 // CanRetryRead reports whether a read may be sent again: there was no response, or one that
 // says nothing about the object.
 func CanRetryRead(err error) bool {
-	var tls *TLSError
-	if errors.As(err, &tls) || errors.Is(err, context.Canceled) {
+	if errors.As(err, new(*TLSError)) || errors.Is(err, context.Canceled) {
 		return false
 	}
 	if IsConnection(err) {
@@ -82,8 +81,8 @@ func CanKeepPolling(err error) bool {
 	if CanRetryRead(err) || IsNoQuorum(err) {
 		return true
 	}
-	var e *Error
-	return errors.As(err, &e) && e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented
 }
 
 // CanRetryGuardedChange is [CanRetryChange] for a change with a digest, which is also retried if

@@ -107,6 +107,6 @@ func readError(req *http.Request, resp *http.Response) *apierrors.Error {
 // unreached reports whether a request was not sent because the server was unreachable, so that
 // another endpoint may be tried.
 func unreached(err error) bool {
-	var connection *apierrors.ConnectionError
-	return errors.As(err, &connection) && !connection.Sent
+	connection, ok := errors.AsType[*apierrors.ConnectionError](err)
+	return ok && !connection.Sent
 }

@@ -74,8 +74,7 @@ func (c *Client) isOffline(ctx context.Context, node string) bool {
 
 // IsNodeLost reports whether a call failed because its node cannot be reached, although an endpoint can.
 func IsNodeLost(err error) bool {
-	var skipped *apierrors.ConnectionError
-	if errors.As(err, &skipped) && errors.Is(err, apierrors.ErrUnresponsive) {
+	if skipped, ok := errors.AsType[*apierrors.ConnectionError](err); ok && errors.Is(err, apierrors.ErrUnresponsive) {
 		return skipped.Endpoint == nodeOf(skipped.Path)
 	}
 	isWordedAsUnavailable := apierrors.HasStatus(err, http.StatusInternalServerError) && apierrors.IsUnavailable(err)

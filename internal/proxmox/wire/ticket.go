@@ -157,8 +157,7 @@ func (s *passwordAuth) renewTicket(ctx context.Context, host string, next http.R
 // remember caches the rejection of a password. Otherwise every call would wait seconds for PVE to
 // reject it again, and might lock the account.
 func (s *passwordAuth) remember(err error) {
-	var refusal *apierrors.LoginError
-	if errors.As(err, &refusal) && (refusal.SecondFactor || apierrors.IsUnauthorized(err)) {
+	if refusal, ok := errors.AsType[*apierrors.LoginError](err); ok && (refusal.SecondFactor || apierrors.IsUnauthorized(err)) {
 		s.refusal, s.refused = refusal, s.password
 	}
 }

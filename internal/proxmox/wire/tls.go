@@ -180,8 +180,8 @@ func asTLSError(endpoint string, err error) *apierrors.TLSError {
 }
 
 func fingerprintOf(err error) string {
-	var verify *tls.CertificateVerificationError
-	if !errors.As(err, &verify) || len(verify.UnverifiedCertificates) == 0 {
+	verify, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	if !ok || len(verify.UnverifiedCertificates) == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" (SHA-256 %s)", codec.Fingerprint(verify.UnverifiedCertificates[0].Raw))

@@ -126,8 +126,8 @@ func TestUnknownVolumes(t *testing.T) {
 	}
 	config := &guestconfig.Config{VMID: 1, Current: values}
 	err := ctmodel.Kind.CheckVolumes(run.ManagedGuest{Known: proxmox.KnownVolumes{Slots: []string{"mp0", "unused0"}}}, config)
-	var unknown *guests.UnknownDisksError
-	if !errors.As(err, &unknown) {
+	unknown, isUnknown := errors.AsType[*guests.UnknownDisksError](err)
+	if !isUnknown {
 		t.Fatalf("got %v, want an UnknownDisksError", err)
 	}
 	if want := []string{"mp1=l:vm-1-disk-2,mp=/b", "unused0=l:vm-1-disk-3"}; !slices.Equal(unknown.Disks, want) {

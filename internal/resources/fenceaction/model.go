@@ -72,8 +72,7 @@ func (m *model) setPerformed(ctx context.Context, proof fencing.Proof, diags *di
 // unknown, and fenced_at is null.
 func (m *model) setFailed(ctx context.Context, err error, diags *diag.Diagnostics) {
 	proof := fencing.Proof{State: fencing.Unknown, Reasons: []string{err.Error()}}
-	var unproven *fencing.UnverifiedError
-	if errors.As(err, &unproven) && len(unproven.Unmet) > 0 {
+	if unproven, ok := errors.AsType[*fencing.UnverifiedError](err); ok && len(unproven.Unmet) > 0 {
 		proof.Reasons = unproven.Unmet
 	}
 	m.setProof(ctx, proof, diags)

@@ -89,13 +89,13 @@ var errNoGroup = errors.New("the security group no longer exists")
 // classifyGone reports whether an error means that the firewall's guest, group or VNet is gone, and whether an
 // unmanaged guest now has the VMID.
 func classifyGone(err error) (gone, unmanaged bool) {
-	var refusal *proxmox.OwnershipError
+	refusal, isRefusal := errors.AsType[*proxmox.OwnershipError](err)
 	switch {
 	case err == nil:
 		return false, false
 	case errors.Is(err, errNoGroup), errors.As(err, new(noVNetError)):
 		return true, false
-	case errors.As(err, &refusal):
+	case isRefusal:
 		return refusal.Ownership.Lost(), refusal.Ownership == proxmox.Unmanaged
 	}
 	return false, false

@@ -170,6 +170,5 @@ func (a *arguments) addError(err error, unknown string, diags *diag.Diagnostics)
 }
 
 func isUnknown(err error) bool {
-	var unknown *agent.UnknownResultError
-	return errors.As(err, &unknown)
+	return errors.As(err, new(*agent.UnknownResultError))
 }

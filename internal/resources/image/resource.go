@@ -278,9 +278,9 @@ func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, dia
 
 // addTransferError reports why a download or upload failed.
 func addTransferError(diags *diag.Diagnostics, file proxmox.File, err error) {
-	var exists *proxmox.FileExistsError
+	exists, ok := errors.AsType[*proxmox.FileExistsError](err)
 	switch {
-	case errors.As(err, &exists):
+	case ok:
 		addExists(diags, exists)
 	case apierrors.IsWrongChecksum(err):
 		diags.AddAttributeError(path.Root("checksum"), "Cannot create the image: checksum mismatch",

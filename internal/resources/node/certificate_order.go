@@ -161,8 +161,8 @@ func writeOrder(ctx context.Context, client *proxmox.Client, plan settings.Docum
 // stopOrder stops the task of an order that timed out or was interrupted, which would otherwise replace the
 // certificate after the apply. If that fails, the next refresh shows the new certificate.
 func stopOrder(ctx context.Context, client *proxmox.Client, cause error) {
-	var interrupted *apierrors.InterruptedError
-	if !errors.As(cause, &interrupted) || interrupted.UPID.Node == "" || client.Tasks.Stop(ctx, interrupted.UPID) != nil {
+	interrupted, isInterrupted := errors.AsType[*apierrors.InterruptedError](cause)
+	if !isInterrupted || interrupted.UPID.Node == "" || client.Tasks.Stop(ctx, interrupted.UPID) != nil {
 		return
 	}
 	_, _ = client.Tasks.Wait(ctx, interrupted.UPID, proxmox.WaitOptions{WhileOnline: true})

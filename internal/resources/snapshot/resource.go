@@ -133,9 +133,8 @@ func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.
 	made, err := volumes.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
 		Name: name, Description: m.Description.ValueString(), Memory: m.IncludeRAM.ValueBool(),
 	}, func(line string) { tfbase.LogInfo(ctx, line) })
-	var taken *volumes.SnapshotExistsError
 	switch {
-	case errors.As(err, &taken):
+	case errors.As(err, new(*volumes.SnapshotExistsError)):
 		explain.AddError(diags, action, err, notAdopted(vmid, name))
 		return false
 	case err != nil && ctx.Err() != nil:

@@ -264,8 +264,7 @@ func checkPoolDeletion(ctx context.Context, c *objects.Change) {
 		pools.warnOfRules(parts, c.Diags)
 		err = awaitUsage(ctx, c.Client, func() error { return pools.checkEmpty(ctx, c.Client, parts) })
 	}
-	var used *poolDataError
-	if errors.As(err, &used) && !c.Plan.Exists() {
+	if errors.As(err, new(*poolDataError)) && !c.Plan.Exists() {
 		if storages, _ := storagesOfPool(ctx, c); len(storages) > 0 {
 			return
 		}

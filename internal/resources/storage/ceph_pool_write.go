@@ -97,9 +97,8 @@ func (p *cephPools) create(ctx context.Context, client *proxmox.Client, plan set
 		replicated += metadataSuffix
 	}
 	_, err := client.Objects.Change(ctx, http.MethodPost, cephPoolsPath, p.at(""), params)
-	var failed *apierrors.TaskError
 	switch {
-	case errors.As(err, &failed):
+	case errors.As(err, new(*apierrors.TaskError)):
 		created := plan.Clone()
 		created.SetUnknownsNull()
 		if left := deleteCephPool(ctx, client, created); left != nil {

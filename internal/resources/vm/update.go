@@ -84,8 +84,8 @@ func (a *vmApply) bringUp(ctx context.Context) error {
 // wait waits for the condition in wait_for, if the guest was started.
 func (a *vmApply) wait(ctx context.Context) error {
 	err := a.Readiness.Wait(ctx)
-	var waited *guestapply.WaitError
-	mayNotHaveBooted := errors.As(err, &waited) && waited.IsSilent && errors.Is(err, context.DeadlineExceeded)
+	waited, ok := errors.AsType[*guestapply.WaitError](err)
+	mayNotHaveBooted := ok && waited.IsSilent && errors.Is(err, context.DeadlineExceeded)
 	if mayNotHaveBooted && !isARM(a.Job, a.Latest) && isOldCPU(cpuTypeOf(a.Latest)) {
 		a.Diags.AddAttributeWarning(settings.At("cpu"), "The VM's CPU type may keep it from booting",
 			fmt.Sprintf("The guest agent of VM %d has not responded: check its console. %sA new type takes effect once the VM is stopped and started.", a.Guest.VMID, cpuAdvice(a.Job, a.Latest)))

@@ -436,8 +436,8 @@ func (r *Resource) checkUsers(ctx context.Context, v volumes.HeldVolume, diags *
 }
 
 func addDeleteError(diags *diag.Diagnostics, state *model, err error) {
-	var inUse *volumes.VolumeInUseError
-	if !errors.As(err, &inUse) {
+	inUse, isInUse := errors.AsType[*volumes.VolumeInUseError](err)
+	if !isInUse {
 		explain.AddError(diags, "delete "+state.String(), err)
 		return
 	}

@@ -81,8 +81,8 @@ func logOf(task *apierrors.TaskError, shown string) string {
 // keptVolumeMissing explains that a volume to be kept is missing. Only the user may decide to give up its
 // data.
 func keptVolumeMissing(err error) (explanation, bool) {
-	var lost *ctreinstall.KeptVolumeMissingError
-	if !errors.As(err, &lost) {
+	lost, isLost := errors.AsType[*ctreinstall.KeptVolumeMissingError](err)
+	if !isLost {
 		return explanation{}, false
 	}
 	return explanation{
@@ -133,8 +133,8 @@ func taskAborted(err error) (explanation, bool) {
 }
 
 func interrupted(err error) (explanation, bool) {
-	var wait *apierrors.InterruptedError
-	if !errors.As(err, &wait) {
+	wait, isWait := errors.AsType[*apierrors.InterruptedError](err)
+	if !isWait {
 		return explanation{}, false
 	}
 	said := fmt.Sprintf("The task %s may still be running: %v.", wait.UPID, wait.Err)
@@ -149,8 +149,8 @@ func interrupted(err error) (explanation, bool) {
 }
 
 func lostResponse(err error) (explanation, bool) {
-	var lost *apierrors.LostResponseError
-	if !errors.As(err, &lost) {
+	lost, isLost := errors.AsType[*apierrors.LostResponseError](err)
+	if !isLost {
 		return explanation{}, false
 	}
 	if lost.Err == context.DeadlineExceeded || lost.Err == context.Canceled { //nolint:errorlint // A connection's own timeout wraps it too.
@@ -287,8 +287,8 @@ func mayNameVNet(path string) bool {
 
 // formatResponse formats PVE's raw response.
 func formatResponse(err error) string {
-	var response *apierrors.Error
-	if !errors.As(err, &response) {
+	response, ok := errors.AsType[*apierrors.Error](err)
+	if !ok {
 		return ""
 	}
 	return fmt.Sprintf("%s %s returned %d %s", response.Method, response.Path, response.Status, Sentence(response.Reason))

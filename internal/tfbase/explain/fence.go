@@ -12,16 +12,16 @@ import (
 
 // fence explains why a fence was rejected, or why a started fence could not be verified.
 func fence(err error) (explanation, bool) {
-	var begun *fencing.PartialError
+	begun, ok := errors.AsType[*fencing.PartialError](err)
 	var refusal *proxmox.FenceRefusal
 	var unproven *fencing.UnverifiedError
 	var transient *fencing.NotDurableError
 	var unfit *lifecycle.NotPossibleError
-	var lost *fencing.UnreachableError
+	lost, isLost := errors.AsType[*fencing.UnreachableError](err)
 	switch {
-	case errors.As(err, &begun):
+	case ok:
 		return explainStartedFence(begun), true
-	case errors.As(err, &lost):
+	case isLost:
 		e := explain(lost.Err)
 		e.remedy = strings.TrimSpace(e.remedy + "\n\nIf the node or its whole site is lost, verify by other means, such as its BMC, that the target is down and will stay down. " +
 			"Then set the fence's attestation to a text that says who verified what, and apply again.")

@@ -13,9 +13,9 @@ const ticketRemedy = "get a ticket with the provider's script proxmox-ticket.sh,
 // loginFailed explains a failed password login. Connection errors during login are explained like
 // those of any other call.
 func loginFailed(err error) (explanation, bool) {
-	var refused *apierrors.LoginError
+	refused, isRefused := errors.AsType[*apierrors.LoginError](err)
 	switch {
-	case !errors.As(err, &refused):
+	case !isRefused:
 		return explanation{}, false
 	case refused.SecondFactor:
 		return explanation{

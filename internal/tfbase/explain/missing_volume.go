@@ -18,8 +18,8 @@ func MissingVolumeRemedy(blocked string) string {
 // missingVolume explains a failed change of a volume that its storage does not list. A storage of files
 // also omits a volume that it cannot read.
 func missingVolume(err error) (explanation, bool) {
-	var lost *lifecycle.MissingVolumeError
-	if !errors.As(err, &lost) {
+	lost, isLost := errors.AsType[*lifecycle.MissingVolumeError](err)
+	if !isLost {
 		return explanation{}, false
 	}
 	return explanation{

@@ -122,9 +122,9 @@ func creation(err error) (explanation, bool) {
 
 // safeguard explains errors that the provider raises without calling Proxmox VE.
 func safeguard(err error) (explanation, bool) {
-	var outside *proxmox.OutOfRangeError
+	outside, isOutside := errors.AsType[*proxmox.OutOfRangeError](err)
 	switch {
-	case errors.As(err, &outside):
+	case isOutside:
 		return explanation{
 			cause:   "the VMID is outside the configured range",
 			message: Sentence(outside.Error()),

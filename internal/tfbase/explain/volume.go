@@ -9,15 +9,14 @@ import (
 
 // foreignVolume explains that a volume belongs to another guest or cannot be imported.
 func foreignVolume(err error) (explanation, bool) {
-	var foreign *proxmox.ForeignVolumeError
-	var source *lifecycle.ImportSourceError
+	source, ok := errors.AsType[*lifecycle.ImportSourceError](err)
 	switch {
-	case errors.As(err, &foreign):
+	case errors.As(err, new(*proxmox.ForeignVolumeError)):
 		return explanation{
 			cause:  "a volume belongs to another guest",
 			remedy: "The volume was not changed. Change it through the guest that owns it, or reassign it to this guest in Proxmox VE (Reassign Owner).",
 		}, true
-	case errors.As(err, &source):
+	case ok:
 		return explanation{cause: "the source of import_from cannot be copied", remedy: source.Remedy}, true
 	}
 	return explanation{}, false

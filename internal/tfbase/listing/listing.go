@@ -53,8 +53,7 @@ type gapError struct{ error }
 func (e *gapError) Unwrap() error { return e.error }
 
 func isGap(err error) bool {
-	var gap *gapError
-	return errors.As(err, &gap) || apierrors.IsUnavailable(err)
+	return errors.As(err, new(*gapError)) || apierrors.IsUnavailable(err)
 }
 
 // Open decodes a list block into filter and returns the client. If there is no client or a check
