@@ -249,7 +249,7 @@ func (a *Apply) awaitOldSystem(ctx context.Context, hasEarlierSettings bool) err
 
 // clearErrorOfRebuild lets HA start a guest on which it has given up during an earlier run's rebuild.
 func (a *Apply) clearErrorOfRebuild(ctx context.Context) error {
-	if !a.Decided.Rebuild.ClearsHAError {
+	if !a.Decided.ClearsHAError {
 		return nil
 	}
 	a.Permission.Forget()

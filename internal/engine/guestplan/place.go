@@ -137,7 +137,7 @@ func (n nodePlan) planMigration(ctx context.Context) {
 	hasChoice := len(online) > 0 && len(targets) > 1
 	clearsHAError := guests.PrivateReopened.Get(ctx, n.Private, n.Diags) && n.Unfinished() && guests.ShouldRun(n.Config)
 	switch judged := n.Kind.Found(n.State, n.states).Judge(gueststate.Only(gueststate.Migrate)); {
-	case judged.Verdict == gueststate.Pending && !clearsHAError:
+	case judged.Verdict == gueststate.Pending && !clearsHAError && !n.Decided.ClearsHAError:
 		detail := fmt.Sprintf("%s stays on %s until a plan finds that state ended.", n.Kind.Describe(n.State), n.State.Node())
 		if guests.HAPower(n.Config) != guests.PowerStopped {
 			detail += " " + judged.Remedy

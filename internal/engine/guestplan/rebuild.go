@@ -6,6 +6,7 @@ import (
 )
 
 // PlanOwedStart decides that the apply clears HA's error, which the failed starts of an unfinished rebuild have caused.
+// Call it before [Draft.PlanPlace].
 func (d *Draft) PlanOwedStart() {
-	d.Decided.Rebuild.ClearsHAError = d.Decided.Rebuild.Runs() && d.states.HA == proxmox.HAError && guests.ShouldRun(d.Config)
+	d.Decided.ClearsHAError = d.states.HA == proxmox.HAError && guests.ShouldRun(d.Config)
 }

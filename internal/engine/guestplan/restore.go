@@ -141,7 +141,7 @@ func (d *Draft) isOwnBackup(ctx context.Context) bool {
 	case d.mayBeReplaced(): // The plan of the new guest reads the backup on that guest's node.
 	case err != nil:
 		explain.AddAttributeError(d.Diags, here, fmt.Sprintf("read the backup %s on node %s", volid, d.State.Node()),
-			fmt.Errorf("the guest is kept. If the backup was pruned, set restore_from to another one: %w", err))
+			err, d.missingBackupRemedy())
 	default:
 		d.Diags.AddAttributeError(here, fmt.Sprintf("Cannot restore %s from the backup of another guest", d.Kind.Describe(d.State)),
 			fmt.Sprintf("%s is a backup of %q, and does not have this guest's marker. A VMID does not identify a guest, because it can be given out again. "+
@@ -149,6 +149,15 @@ func (d *Draft) isOwnBackup(ctx context.Context) bool {
 				volid, backup.Name())+pastRefusal)
 	}
 	return false
+}
+
+// missingBackupRemedy is the way out if the backup for a restore in place cannot be read.
+func (d *Draft) missingBackupRemedy() string {
+	const remedy = `Set restore_from to the volume id of a backup that exists, such as "local:backup/vzdump-…".`
+	if d.IsLost() {
+		return remedy + " That deletes the temporary container of the unfinished restore, which may have the only copy of the lost backup's data."
+	}
+	return "The guest is kept. " + remedy
 }
 
 // recordBackup records where the plan has found the backup of a new guest, so that the destroy of the old guest can

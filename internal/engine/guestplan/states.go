@@ -30,7 +30,7 @@ func (c *Change) checkStates(ctx context.Context, f *Findings) gueststate.Steps 
 	if !c.UpdatesInPlace() || c.IsLost() {
 		return gueststate.Steps{}
 	}
-	if c.rejectForcedStop(ctx, f); c.Unfinished() || c.Decided.Rebuild.ClearsHAError {
+	if c.rejectForcedStop(ctx, f); c.Unfinished() || c.Decided.ClearsHAError {
 		return gueststate.Steps{}
 	}
 	steps := c.stopOptions().Steps(c.operations()...)

@@ -41,6 +41,8 @@ type Decision struct {
 	Missing []string
 	// Rebuild is set if the update reinstalls or restores the guest.
 	Rebuild Rebuild `json:",omitzero"`
+	// ClearsHAError is set if HA has given up on a VM that an unfinished rebuild has yet to start.
+	ClearsHAError bool `json:",omitempty"`
 	// Keeps lists the mount points that a container keeps while it is destroyed and created again.
 	Keeps []string `json:",omitempty"`
 	// UnsavedRebuild is the value for [settings.Bookkeeping.Rebuilt].

@@ -12,8 +12,6 @@ type Rebuild struct {
 	// Backup is the backup that a container is restored from. An unfinished restore may have another than the
 	// configuration.
 	Backup string `json:",omitempty"`
-	// ClearsHAError is set if HA has given up on a VM that an unfinished rebuild has yet to start.
-	ClearsHAError bool `json:",omitempty"`
 }
 
 // RebuildSource is where the system comes from.
@@ -69,3 +67,6 @@ func (r Rebuild) Returns() bool { return r.Source == FromOldVolumes }
 
 // RollsBack reports whether reinstall.rollback is set.
 func RollsBack(d settings.Document) bool { return settings.IsTrue(d.Reinstall()["rollback"]) }
+
+// RestoreAgainRemedy follows the announcement that an apply only finishes a restore.
+const RestoreAgainRemedy = "To restore it once more, give it another restore_trigger after this apply."

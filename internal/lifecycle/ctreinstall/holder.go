@@ -91,7 +91,7 @@ func Holders(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) ([]Hol
 		if !mayHold(c, r, guest) || hasOtherName(ctx, c, r, guest) {
 			continue
 		}
-		config, err := c.Containers.Pending(ctx, r.Node, r.VMID)
+		config, err := readOnceMoved(ctx, c, r, guest)
 		if c.HasVanished(ctx, r.VMID, err) {
 			continue
 		}

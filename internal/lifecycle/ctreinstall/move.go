@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -64,6 +65,30 @@ func isMoving(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool
 		source, target, _ := strings.Cut(upid.ID, ">")
 		return strings.HasPrefix(source, vmid) || strings.HasPrefix(target, vmid)
 	}), nil
+}
+
+// readOnceMoved reads a container that may be a guest's holder. If it is, that waits for a move that a killed run has left.
+// PVE sets no lock for a move, and renames the volume before it writes either configuration. So the holder would look
+// empty, and its destroy would delete the volume that arrives.
+func readOnceMoved(ctx context.Context, c *proxmox.Client, listed proxmox.Resource, guest proxmox.Guest) (*guestconfig.Config, error) {
+	config, err := c.Containers.Pending(ctx, listed.Node, listed.VMID)
+	if err != nil {
+		return nil, err
+	}
+	if _, isHolder := keepsVolumesOf(guest, config.Description()); !isHolder {
+		return config, nil
+	}
+	for {
+		switch moving, err := isMoving(ctx, c, proxmox.Guest{VMID: listed.VMID, Node: listed.Node}); {
+		case err != nil:
+			return nil, err
+		case !moving:
+			return c.Containers.Pending(ctx, listed.Node, listed.VMID)
+		}
+		if err := c.Clock.Sleep(ctx, time.Second); err != nil {
+			return nil, fmt.Errorf("a volume is still being moved: %w", err)
+		}
+	}
 }
 
 func tryMove(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, slot string, mayBeUnused bool) error {

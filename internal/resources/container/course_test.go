@@ -185,7 +185,7 @@ func TestFailedReinstallIsResumed(t *testing.T) {
 				t.Fatalf("state is %v, want provisioned = false and no error: %s", guest.State, diagnostics)
 			}
 			if name == "recreating" {
-				diagnostics.WantContains(t, `container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes the reinstall")
+				diagnostics.WantContains(t, `Container 20000 "db" is being reinstalled`, "container 20001", "The next apply resumes the reinstall")
 			}
 			apply(t, guest, changed)
 			wantRebuilt(t, lab, before)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/consequences"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
@@ -87,8 +88,8 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 		operation := holders[0].Operation()
 		being := " is being " + strings.TrimSuffix(operation, "e") + "ed"
 		f.Diags.AddWarning("A container"+being,
-			ctmodel.Kind.Describe(f.State)+being+", and does not exist at the moment. An earlier run did not finish the "+operation+". "+
-				holders[0].Guest.String()+" holds the container's volumes. The next apply resumes the "+operation+".")
+			consequences.Capitalized(ctmodel.Kind.Describe(f.State))+being+", and does not exist at the moment. An earlier run did not finish the "+operation+". "+
+				"Its volumes are in "+holders[0].Guest.String()+". The next apply resumes the "+operation+".")
 		ctplan.WarnOfHeld(f.Client, f.State, holders, f.Diags)
 		guests.SetUnprovisioned(f.State)
 		f.State.Values["status"] = types.StringNull() // The status "gone" would force a replacement, which deletes the kept volumes.

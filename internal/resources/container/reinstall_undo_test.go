@@ -3,9 +3,11 @@ package container_test
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"terraform-provider-proxmox/internal/acctest/protocol"
 	"terraform-provider-proxmox/internal/acctest/tier"
+	"terraform-provider-proxmox/pvelab"
 )
 
 func TestPowerStateAfterAnUndoneReinstall(t *testing.T) {
@@ -86,4 +88,24 @@ func TestUndoReportsAFailedFirstStart(t *testing.T) {
 	failReinstall(t, lab, guest, keeping(nil), destroyingOld)
 	rejectCalls(t, lab, http.MethodPost, guestPath+"/status/start")
 	guest.Run(t, protocol.Step{Config: keeping(object{"power": "running"})}).Applying.Errors().WantContains(t, "not now")
+}
+
+func TestUndoWaitsForTheMoveOfAKilledRun(t *testing.T) {
+	t.Parallel()
+	for _, power := range []string{"running", "stopped"} {
+		t.Run(power, func(t *testing.T) {
+			t.Parallel()
+			old := keeping(object{"power": power})
+			lab, guest := labWithContainer(t, old)
+			before := lab.Contents(20000)
+			held, err := lab.Faults().AddTask(pvelab.TaskFault{Type: "move_volume", Hold: true})
+			protocol.Must(t, err)
+			failReinstall(t, lab, guest, old, pvelab.Fault{Method: http.MethodGet, Path: ".*:move_volume:.*"})
+			time.AfterFunc(time.Second, func() { lab.Faults().Release(held) })
+			guest.Run(t, protocol.Step{Config: old}) // It fails if the move has ended after the refresh read the container.
+			run(t, guest, protocol.Step{Config: old})
+			wantData(t, lab, before)
+			guest.WantSettled(t, protocol.Step{Config: old})
+		})
+	}
 }

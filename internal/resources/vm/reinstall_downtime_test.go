@@ -118,7 +118,7 @@ func TestVMKeepsRunningIfItsNewDiskHasNoRoomToGrow(t *testing.T) {
 			d.WantEmpty(t, awaitedVM("1", on(storage)))
 
 			d.lab.Reconfigure(t, block{"ignore_checks": []any{"storage"}})
-			d.Apply(t, awaitedVM("2", on(storage))).Errors().WantContains(t, "grow scsi0")
+			d.Apply(t, awaitedVM("2", on(storage))).Errors().WantContains(t, "Task resize", "was rolled back")
 			d.converge(t, awaitedVM("1", on(storage)))
 			d.converge(t, awaitedVM("2", on("local-lvm")))
 		})

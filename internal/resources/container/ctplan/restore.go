@@ -65,6 +65,10 @@ func (d *containerDraft) planRestore(ctx context.Context, volid string) {
 	if d.Unfinished() && !d.IsLost() {
 		config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
 		if err == nil && ctmodel.IsUnfinishedFrom(config, records.ContainerRestore(volid)) {
+			if d.Plan.Text(guestschema.RestoreFromName) == volid { // Otherwise the plan says that it cannot be undone.
+				d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An unfinished restore is finished by this apply",
+					fmt.Sprintf("Container %d has the data from the backup already, and keeps what it has written since. ", d.State.VMID())+guests.RestoreAgainRemedy)
+			}
 			return
 		}
 		if err == nil { // Otherwise the apply reports the error.
@@ -75,7 +79,7 @@ func (d *containerDraft) planRestore(ctx context.Context, volid string) {
 	if err != nil {
 		explain.AddError(d.Diags, "read the backup "+volid, err,
 			"To finish the restore of "+ctmodel.Kind.Describe(d.State)+" with its kept volumes, set restore_from to another of its backups, with a new restore_trigger. "+
-			"That deletes its temporary container, which may have the only copy of the lost backup's data.")
+				"That deletes its temporary container, which may have the only copy of the lost backup's data.")
 		return
 	}
 	d.Backup, d.Decided.Rebuild.Step, d.Reinstall.Happens = backup, guests.Begins, predict.Yes

@@ -19,6 +19,9 @@ import (
 // fill computes the planned values.
 func (d *vmDraft) fill(ctx context.Context) {
 	d.dropReportedVolumes()
+	if d.reinstalls.OwesStart() {
+		d.PlanOwedStart()
+	}
 	d.PlanPlace(ctx)
 	d.leavesSeed = d.State.Exists() && d.Plan.Values["node"].IsUnknown() && d.Targets == nil
 	d.planStorage()

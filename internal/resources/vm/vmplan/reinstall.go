@@ -34,9 +34,6 @@ func inPlace(c *guestplan.Change) bool {
 
 // planReinstall plans a reinstall, and reports what it does to each disk.
 func (d *vmDraft) planReinstall(ctx context.Context) {
-	if d.reinstalls.OwesStart() {
-		defer d.PlanOwedStart()
-	}
 	if d.Decided.Rebuild.Restores() {
 		d.planRestore(ctx)
 		return

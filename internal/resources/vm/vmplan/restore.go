@@ -178,7 +178,7 @@ func (d *vmDraft) planSwappedRestore() {
 	d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	d.Diags.AddAttributeWarning(restoreFrom, "An unfinished restore is finished by this apply",
 		fmt.Sprintf("VM %d has the disks from the backup already. The apply writes its settings, starts it if the restore has stopped it, and deletes its old disks. "+
-			"To get those back instead, give restore_from and restore_trigger their former values, or remove them.", d.State.VMID()))
+			"To get those back instead, give restore_from and restore_trigger their former values, or remove them. ", d.State.VMID())+guests.RestoreAgainRemedy)
 }
 
 // planAbandonedRestore plans the part of an update that is specific to an unfinished restore which is no longer
