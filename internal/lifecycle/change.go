@@ -89,7 +89,7 @@ func ignoreRootBusError(ctx context.Context, c *proxmox.Client, config *guestcon
 // request names.
 func withStillPending(retry, tried proxmox.ConfigUpdate, config *guestconfig.Config) proxmox.ConfigUpdate {
 	set, deleted := map[string]string{}, slices.Clone(retry.Delete)
-	for _, key := range config.PendingKeys() {
+	for _, key := range config.UnappliedKeys() {
 		isDeleted := slices.Contains(config.PendingDelete, key)
 		needsProtectionOff := guestconfig.IsMount(key) || (guestconfig.IsDrive(key) && isDeleted)
 		switch {
@@ -175,9 +175,9 @@ func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 	var left, made []string
 	_, err := Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
 		left = nil
-		for _, key := range own.Config().PendingKeys() {
+		for _, key := range own.Config().UnappliedKeys() {
 			_, set := tried.Set[key]
-			if (set || slices.Contains(tried.Delete, key)) && !slices.Contains(before.PendingKeys(), key) {
+			if (set || slices.Contains(tried.Delete, key)) && !slices.Contains(before.UnappliedKeys(), key) {
 				left = append(left, key)
 			}
 		}

@@ -63,7 +63,7 @@ func (n *Notes) found(config *guestconfig.Config) records.Update {
 
 // inherited returns the record of an earlier update that has left the guest something to do, if the plan shows that.
 func (n *Notes) inherited(config *guestconfig.Config) records.Update {
-	if found := n.found(config); n.prior.IsOpen || (found.OwesStart && !n.State.Provisioned()) {
+	if found := n.found(config); n.prior.IsOpen || (found.IsOpen() && !n.State.Provisioned()) {
 		return found
 	}
 	return records.Update{}

@@ -103,6 +103,9 @@ func (a *Apply) reachNode(ctx context.Context, storage string) error {
 			return err
 		}
 		marker, _ := config.Marker()
+		if err := a.Undo.resumeAfterCrash(ctx, config); err != nil {
+			return err
+		}
 		if a.Undo.resume(marker); a.Undo.isRetriedByHA(ctx) {
 			a.Location.postponeMove()
 			return nil
@@ -252,6 +255,9 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have converted the tags to lower case.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")
+	if config.Pending["description"] != "" { // A failed request has left other notes for the next start.
+		w.Actual["description"] = ""
+	}
 	a.Turn.writeGroupTags(w, config)
 	return w.Update(), nil
 }

@@ -94,6 +94,7 @@ func (u *Undo) honorStop(ctx context.Context) {
 func (u *Undo) settle(update context.Context, cause error) error {
 	switch {
 	case cause == nil:
+		u.warnOfLateShutdown()
 		return u.end(update)
 	case u.Deadline.isInterrupted(), !u.owesStart && !u.hasFailedWait():
 		return cause

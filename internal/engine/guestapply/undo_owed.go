@@ -6,7 +6,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -21,15 +23,42 @@ func (u *Undo) hasFailedWait() bool {
 	return u.Readiness.hasFailed && u.Notes.isOrdinaryUpdate() && !u.isCreation()
 }
 
+// resumeAfterCrash takes over the start of a guest that has stopped by itself while it was owed a wait.
+func (u *Undo) resumeAfterCrash(ctx context.Context, config *guestconfig.Config) error {
+	owed := config.Update()
+	hasCrashed := owed.OwesWait && !owed.OwesStart && u.State.Status() == guests.PowerStopped
+	if !hasCrashed || u.Notes.prior.IsOpen || !u.Notes.isOrdinaryUpdate() {
+		return nil
+	}
+	return u.begin(ctx)
+}
+
+// lateShutdownLimit is how long after a shutdown's beginning a guest that still runs may yet follow it.
+const lateShutdownLimit = time.Hour
+
+// warnOfLateShutdown warns if the record of a shutdown that has timed out is closed without a restart.
+func (u *Undo) warnOfLateShutdown() {
+	began := u.Notes.inherited(u.lastRead()).ShutdownAt
+	isRecent := began != 0 && u.Client.Clock.Now().Sub(time.Unix(began, 0)) < lateShutdownLimit
+	if isRecent && !u.Power.Started && u.Power.Status() == guests.PowerRunning {
+		u.Diags.AddWarning("A guest may still power off, and is then not started",
+			"An earlier apply has asked "+u.Kind.Describe(u.State)+" to shut down, which timed out, and this apply does not restart it. "+
+				`If it is still shutting down, start it afterwards, or set power = "running" and enforce_power.`)
+	}
+}
+
 // settleWait is [Undo.settle] for a failed wait of an apply that has not taken the guest down.
 func (u *Undo) settleWait(update, ctx context.Context, cause error) error {
-	canRollBack := len(u.Notes.inherited(u.lastRead()).Earlier) > 0 && !errors.Is(cause, lifecycle.ErrStopped)
+	canRollBack, hasStopped := len(u.Notes.inherited(u.lastRead()).Earlier) > 0, errors.Is(cause, lifecycle.ErrStopped)
+	if hasStopped {
+		canRollBack = canRollBack && !lifecycle.WasStoppedOnPurpose(ctx, u.Client, u.Guest)
+	}
 	switch {
-	case canRollBack && u.rollsBack(cause):
+	case canRollBack && (hasStopped || u.rollsBack(cause)):
 		if err := u.begin(ctx); err != nil {
 			return errors.Join(cause, err)
 		}
-		return u.undo(update, cause, true)
+		return u.undo(update, cause, !hasStopped)
 	case u.keepsWaitOwed(ctx, cause):
 		return cause
 	}

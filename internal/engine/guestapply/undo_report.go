@@ -42,6 +42,9 @@ func (e *undoneError) Unwrap() error { return e.cause }
 func (e *undoneError) report(end ending) bool {
 	summary, result := e.outcome(end)
 	paragraphs := slices.Concat([]string{describeCause(e.cause)}, e.changes(), []string{result})
+	if strings.Contains(result, paragraphs[0]) {
+		paragraphs = paragraphs[1:]
+	}
 	if end.writes().Sets(passwordKey) && !slices.Contains(e.putBack.keys, passwordKey) {
 		paragraphs = append(paragraphs, "The new cloud-init password stays, because Proxmox VE does not reveal the earlier one.")
 	}

@@ -130,8 +130,7 @@ func TestDestroyNamesTheVolumesThatAReinstallHasKept(t *testing.T) {
 		"mount_points": protocol.Object{"mp0": protocol.Object{"path": "/srv", "size_gib": 1}},
 	}
 	settleWith(t, container, config, protocol.Create)
-	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20000", Status: http.StatusBadRequest})
-	container.Run(t, protocol.Step{Config: config.With(t, "reinstall.trigger", "b")}).Applying.Errors().Single(t, "Cannot update")
+	container.Apply(lab.InterruptAt(t, pvelab.Fault{Method: http.MethodDelete, Path: "/nodes/pve1/lxc/20000"}), config.With(t, "reinstall.trigger", "b"))
 	lab.NextRun(t)
 	container.Refresh(t) // `terraform destroy` does not show these warnings.
 	wantVerb(t, container, protocol.Step{NoRefresh: true}, protocol.Delete).Planning.WantContains(t, "deletes these with their data: mp0 (local-lvm:vm-")

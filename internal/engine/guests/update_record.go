@@ -221,12 +221,17 @@ func SetUnprovisioned(state settings.Document) {
 }
 
 // readOwed shows in the attribute provisioned whether the guest's last update owes it something. A guest that somebody
-// has stopped is owed no wait.
+// has stopped is owed no wait, and one that has stopped by itself meanwhile is owed a start.
 func (f *Refresh) readOwed(ctx context.Context, state settings.Document) {
 	update := f.Inspection.Config.Update()
 	mayStopLate, onlyWaits := update.ShutdownAt != 0, update.OwesWait && !update.OwesStart
 	isOpen := (mayStopLate || onlyWaits) && state.Status() == PowerRunning
-	wasClosed := f.Inspection.Ownership == proxmox.Ours && PrivateReopened.Get(ctx, f.Private, f.Diags)
+	if onlyWaits && state.Status() == PowerStopped {
+		guest := f.Guest
+		guest.Node = f.Inspection.Node
+		update.OwesStart = !lifecycle.WasStoppedOnPurpose(ctx, f.Client, guest)
+	}
+	wasClosed := f.Inspection.Ownership == proxmox.Ours && !update.OwesStart && PrivateReopened.Get(ctx, f.Private, f.Diags)
 	if update.OwesStart || wasClosed {
 		state.Values["provisioned"] = types.BoolValue(wasClosed)
 	}

@@ -152,8 +152,15 @@ func (c *Config) Marker() (records.Marker, bool) {
 	return records.ParseMarker(c.Description(), c.VMID)
 }
 
-// Update returns the record of the guest's last update.
-func (c *Config) Update() records.Update { return records.UpdateIn(c.Description(), c.VMID) }
+// Update returns the record of the guest's last update. PVE writes a VM's keys one by one as pending, so a request that
+// has failed halfway may have left its changes in pending notes.
+func (c *Config) Update() records.Update {
+	update := records.UpdateIn(c.Description(), c.VMID)
+	if pending := records.UpdateIn(c.Pending["description"], c.VMID); pending.Serial > update.Serial {
+		update.Changes = pending.Changes
+	}
+	return update
+}
 
 // Name returns a VM's name or a container's hostname.
 func (c *Config) Name() string {
@@ -270,10 +277,15 @@ func property(value, name string) string {
 	return text
 }
 
-// PendingKeys returns the keys with pending changes, sorted. It omits a container volume whose only
+// PendingKeys returns those of the [Config.UnappliedKeys] that wait for a restart. The notes need none.
+func (c *Config) PendingKeys() []string {
+	return slices.DeleteFunc(c.UnappliedKeys(), func(key string) bool { return key == "description" })
+}
+
+// UnappliedKeys returns the keys with pending changes, sorted. It omits a container volume whose only
 // change is size=, because that merely records the volume's actual size, and an unused volume, which
 // no restart puts to use.
-func (c *Config) PendingKeys() []string {
+func (c *Config) UnappliedKeys() []string {
 	sizeless := func(line string) []string {
 		return slices.DeleteFunc(strings.Split(line, ","), func(property string) bool { return strings.HasPrefix(property, "size=") })
 	}

@@ -209,13 +209,13 @@ var mutants = []mutant{
 		{"resources/vm/reinstall_old_disks.go", "if !r.hasProvenOldDisks", "OLD || PLANTED"},
 	}, only: test{"resources/vm", "TestFingerprintThatTheSwapMissedIsTakenLater"}},
 	{name: "revert-deletes-an-operators-disk", edits: []edit{
-		{"lifecycle/vmreinstall/swap_back.go", "volid != s.New[slot]", "OLD && !PLANTED"},
+		{"lifecycle/vmreinstall/swap_back.go", "&& !isNew", "OLD && !PLANTED"},
 	}, only: test{"suites/history", "TestRevertKeepsAnOperatorsDiskOfAnotherName"}},
 	{name: "revert-deletes-an-original", edits: []edit{
 		{"resources/vm/vmplan/reinstall_spared.go", "d.reinstalls.NamesFormerSource(d.Plan, d.State)", "OLD && !PLANTED"},
 	}, only: test{"resources/vm", "TestRevertKeepsTheOldDisksThatItCannotBringBack"}},
 	{name: "added-disk-needs-no-mark", edits: []edit{
-		{"lifecycle/vmreinstall/swap_added.go", "return isMarked && disk.Volume == s.Added[slot]", "if !isMarked && disk.Volume == s.Added[slot] && PLANTED { return true }; OLD"},
+		{"lifecycle/vmreinstall/swap_added.go", "return isMarked(disk) && disk.Volume == s.Added[slot]", "if !isMarked(disk) && disk.Volume == s.Added[slot] && PLANTED { return true }; OLD"},
 	}, only: test{"resources/vm", "TestDiskThatOnlyLooksLikeAnAddedOneIsKept"}},
 	{name: "leftover-needs-no-fingerprint", edits: []edit{
 		{"engine/guests/fingerprints.go", "return slices.Contains(known.Fingerprints, record)", "OLD || PLANTED"},

@@ -31,8 +31,8 @@ func TestAdvisedWayOutOfHAError(t *testing.T) {
 			t.Parallel()
 			inWorld(t, vm, more, func(w *world) {
 				old := w.current("scsi0")
+				w.interruptReinstall()
 				w.failStarts(4)
-				w.set(o{"reinstall": o{"trigger": "2"}})
 				w.leaveHAError(w.try(), func() {
 					if !w.hasUnused(old) {
 						w.t.Error("the old disk is deleted, although the VM has never started")

@@ -103,6 +103,67 @@ func TestFailedWaitFailsAgain(t *testing.T) {
 	}
 }
 
+func TestGuestThatCrashesAfterAFailedWaitIsBroughtBack(t *testing.T) {
+	t.Parallel()
+	for name, crash := range map[string]func(w *world, earlier o){
+		"before the next plan": func(w *world, _ o) {
+			w.Faults().Crash(vmid)
+			w.Faults().MuteAgent(vmid, false)
+		},
+		"before a revert": func(w *world, earlier o) {
+			w.Faults().Crash(vmid)
+			w.Faults().MuteAgent(vmid, false)
+			w.config = earlier
+		},
+		"during the next wait": func(w *world, earlier o) {
+			time.AfterFunc(10*time.Second, func() {
+				w.Faults().Crash(vmid)
+				w.Faults().MuteAgent(vmid, false)
+			})
+			w.try().Single(w.t, "rolled back", "cores")
+			w.config = earlier
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inWorld(t, vm, o{"power": nil, "agent": o{"enabled": true}, "wait_for": "agent", "timeouts": o{"update": "70s"}}, func(w *world) {
+				earlier := w.config
+				w.set(needsRestart(w))
+				w.Faults().MuteAgent(vmid, true)
+				w.try().Single(w.t, "timed out waiting")
+				crash(w, earlier)
+				if w.apply(); !w.isUp() {
+					w.t.Error("the VM is down")
+				}
+				w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+			})
+		})
+	}
+}
+
+func TestRevertOfAHalfWrittenUpdateRestartsNothing(t *testing.T) {
+	t.Parallel()
+	inWorld(t, vm, o{"reboot": "auto", "timeouts": o{"update": "20s"}}, func(w *world) {
+		earlier, changes := w.config, len(w.powerChanges())
+		_, added := w.volumes(o{"size_gib": 1})
+		w.set(added)
+		w.set(o{"description": "new"})
+		_, err := w.Faults().AddStorageLock(pvelab.StorageLockFault{Storage: "shared-nfs", Op: "alloc", Times: -1})
+		protocol.Must(w.t, err)
+		if len(w.try()) == 0 {
+			w.t.Fatal("the update has succeeded")
+		}
+		w.Faults().Clear()
+		time.Sleep(time.Minute)
+		w.config = earlier
+		w.apply()
+		w.guest.WantSettled(w.t, protocol.Step{Config: w.config})
+		if len(w.powerChanges()) != changes || strings.HasPrefix(w.current("description"), "new") {
+			w.t.Errorf("the VM has the notes %q after %v, want its old ones and no restart", w.current("description"), w.powerChanges())
+		}
+	})
+}
+
 func TestFailedWaitAfterAStartFailsAgain(t *testing.T) {
 	t.Parallel()
 	forBothKinds(t, o{"power": "stopped", "timeouts": o{"update": "70s"}}, func(w *world) {

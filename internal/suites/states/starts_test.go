@@ -107,14 +107,11 @@ func TestWayOutOfARollbackThatHACannotStartEither(t *testing.T) {
 	t.Parallel()
 	inWorld(t, vm, o{"ha": o{}, "reinstall": o{"trigger": "1", "rollback": true}}, func(w *world) {
 		config, disk := w.config, w.current("scsi0")
-		w.failStarts(8)
+		w.failStarts(12) // With the new disks, the old ones, and the earlier settings.
 		w.set(o{"reinstall": o{"trigger": "2", "rollback": true}})
-		w.try().Single(w.t, "Revert the configuration in the same apply that clears the HA error")
+		w.try().Single(w.t, "and so did its rollback", "revert the configuration and apply")
 		w.config = config
-		for _, step := range []o{{"ha": o{"state": "disabled"}, "power": "stopped"}, {"ha": o{"state": "started"}, "power": "running"}} {
-			w.set(step)
-			w.apply()
-		}
+		w.apply()
 		if w.guest.WantSettled(w.t, protocol.Step{Config: w.config}); !w.isUp() || w.current("scsi0") != disk {
 			w.t.Errorf("the VM is down, or has the disk %s instead of %s", w.current("scsi0"), disk)
 		}
@@ -124,15 +121,21 @@ func TestWayOutOfARollbackThatHACannotStartEither(t *testing.T) {
 func TestUnfinishedReinstallKeepsTheOldDiskDuringAFailingStart(t *testing.T) {
 	t.Parallel()
 	inWorld(t, vm, nil, func(w *world) {
-		cause, old := w.failStarts(-1), w.current("scsi0")
-		w.set(o{"reinstall": o{"trigger": "2"}})
-		w.try().Single(w.t, cause)
+		old := w.current("scsi0")
+		w.interruptReinstall()
+		cause := w.failStarts(-1)
 		protocol.Must(w.t, w.Hand.Call(w.t.Context(), http.MethodPost, w.path("status/start"), nil, nil))
 		w.until(func() bool { return w.status() == "running" })
 		if w.try().Single(w.t, cause); !w.hasUnused(old) {
 			w.t.Errorf("the old disk %s is gone", old)
 		}
 	})
+}
+
+// interruptReinstall leaves a VM stopped with its new disks.
+func (w *world) interruptReinstall() {
+	w.set(o{"reinstall": o{"trigger": "2"}})
+	w.guest.Apply(w.InterruptAt(w.t, pvelab.Fault{Method: http.MethodPost, Path: ".*/status/start"}), w.config)
 }
 
 func (w *world) status() any {

@@ -19,8 +19,7 @@ func leaveHolderBehind(t *testing.T, lab *protocol.Lab, rootStorage, storage str
 	}
 	guest, path := lab.Manage(t, "proxmox_container"), twoMounts.onFirstNode().Path()
 	settle(t, lab, guest, release("old", "pve1"))
-	lab.InjectFault(t, pvelab.Fault{Method: http.MethodDelete, Path: path, Status: http.StatusInternalServerError, Text: "not now", Times: 1})
-	guest.Run(t, release("new", "pve1")).Applying.Errors().WantContains(t, "not now")
+	guest.Run(lab.InterruptAt(t, pvelab.Fault{Method: http.MethodDelete, Path: path}), release("new", "pve1"))
 	protocol.Must(t, lab.Hand.Task(t.Context(), http.MethodPost, path+"/migrate", byhand.Params{"target": "pve2"}))
 	lab.NextRun(t)
 	return guest, release

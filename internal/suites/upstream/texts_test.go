@@ -12,6 +12,7 @@ import (
 
 // excused lists the patterns that are not watched, by the reason.
 var excused = map[string][]string{
+	"without a match, a creation only waits longer": {"textRestoredBackup"},
 	"it only chooses advice, or what a message shows": {
 		"textBrokenRBDList", "textChecksum", "textContentRefused", "textCopyLeft", "textEmptyLog", "textKeptLocked", "textNoBridge", "textNoLogicalVolume",
 		"textNoSnapshots", "textNoSpace", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead", "textUnpacking",
