@@ -137,6 +137,15 @@ func FinishDestroy(ctx context.Context, c *proxmox.Client, vm proxmox.Guest, lis
 	return finishHolder(ctx, c, holder)
 }
 
+// FinishFailedCreation deletes the leftover volumes of a failed attempt to create a guest with a name, and their holder VM,
+// if found is the configuration of that VM. It may be nil.
+func FinishFailedCreation(ctx context.Context, c *proxmox.Client, name string, found *guestconfig.Config) error {
+	if found == nil || !HoldsLeftovers(found) || found.Name() != name {
+		return nil
+	}
+	return finishHolder(ctx, c, found)
+}
+
 // findHolder returns the configuration of the holder VM that owns a destroyed guest's leftover volumes, or nil if the
 // guest with that VMID is not this holder. The argument found is the PVE configuration that was read under the VMID. It
 // is nil if a container was expected and a VM has the VMID, or the reverse.

@@ -26,12 +26,12 @@ func AwaitVolumeTasks(ctx context.Context, c *proxmox.Client, guest proxmox.Gues
 	if err != nil {
 		return nil, err
 	}
-	tasks, err := c.Tasks.List(ctx, own.Node(), proxmox.TaskFilter{Source: proxmox.TasksActive, VMID: guest.VMID})
+	tasks, err := c.Tasks.List(ctx, own.Node(), proxmox.TaskFilter{Source: proxmox.TasksActive})
 	if err != nil {
 		return nil, err
 	}
 	for _, task := range tasks {
-		if !task.Running || !slices.Contains(volumeTasks, task.UPID.Type) {
+		if !task.Running || !slices.Contains(volumeTasks, task.UPID.Type) || !task.UPID.Involves(guest.VMID) {
 			continue
 		}
 		if _, err := c.Tasks.Wait(ctx, task.UPID, proxmox.WaitOptions{}); err != nil && !errors.As(err, new(*apierrors.TaskError)) {

@@ -63,7 +63,7 @@ func (n *Notes) found(config *guestconfig.Config) records.Update {
 
 // inherited returns the record of an earlier update that has left the guest something to do, if the plan shows that.
 func (n *Notes) inherited(config *guestconfig.Config) records.Update {
-	if found := n.found(config); n.prior.IsOpen || (found.IsOpen() && !n.State.Provisioned()) {
+	if found := n.found(config); n.prior.IsOpen || (found.IsOpen() && !n.State.Provisioned()) || n.mayRollBackLater() {
 		return found
 	}
 	return records.Update{}
@@ -100,6 +100,8 @@ func (n *Notes) addTo(ctx context.Context, config *guestconfig.Config, update pr
 	record.Changes = n.changes(writes)
 	if n.sent = &record.Changes; n.isOrdinaryUpdate() {
 		n.addOwed(&record, writes)
+	} else if n.mayRollBackLater() {
+		record.Earlier = n.withoutSecrets(n.earlierValues(config, writes[len(writes)-1]))
 	}
 	description, err := records.WithUpdate(description, marker, record)
 	if err != nil || (!writesNotes && description == strings.TrimRight(config.Description(), "\n")) {

@@ -18,7 +18,7 @@ const (
 
 // earlierValues returns the values that the guest ran with, for each key that the apply has written or found pending.
 // They come from the record of an earlier apply, the journal, and the writes that are about to follow. config is the
-// guest's configuration as it is now.
+// guest's configuration as it is now. A rebuild has none for its volumes, which its abort swaps back.
 func (n *Notes) earlierValues(config *guestconfig.Config, next ...proxmox.Write) map[string]string {
 	earlier, staying := maps.Collect(maps.All(n.inherited(config).Earlier)), map[string]bool{}
 	maps.DeleteFunc(earlier, func(key, value string) bool { return !n.trusts(config, key, value) })
@@ -51,7 +51,8 @@ func (n *Notes) earlierValues(config *guestconfig.Config, next ...proxmox.Write)
 	note(config)
 	maps.DeleteFunc(earlier, func(key, value string) bool {
 		isMasked := key == passwordKey && value != ""
-		return isMasked || guests.IsDetached(key)
+		isSwapped := n.isRebuild() && (n.Kind.IsOwnVolume(config.VMID, key, value) || n.Kind.IsOwnVolume(config.VMID, key, config.Wanted(key)))
+		return isMasked || isSwapped || guests.IsDetached(key)
 	})
 	return earlier
 }

@@ -13,6 +13,9 @@ import (
 // isRebuild reports whether the apply begins, resumes or takes back a rebuild.
 func (n *Notes) isRebuild() bool { return n.keepsRecord() && !n.isOrdinaryUpdate() }
 
+// mayRollBackLater reports whether the apply after a kill may abort the rebuild, and then needs the guest's earlier values.
+func (n *Notes) mayRollBackLater() bool { return n.isRebuild() && guests.RollsBack(n.Plan) }
+
 // ChangesOfNewContainer returns the record for the request that creates a container again with some values. The argument
 // had is its configuration before the reinstall.
 func (n *Notes) ChangesOfNewContainer(had, values map[string]string) records.Changes {

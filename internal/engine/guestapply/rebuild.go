@@ -14,10 +14,11 @@ import (
 // A rebuild gives a guest another system in place: it is the reinstall or the restore of a VM or a container. This file
 // has the order of its phases, and decides how a failure ends. A [Rebuilder] has the mechanics of one kind of guest.
 //
-// Before the first change, the rebuild writes a record: into a VM's marker, or into the notes of a container's holder.
-// The record says whether the guest ran, and the last write of the rebuild removes it. While it is there, each plan shows
-// the rebuild. After a kill or an interrupt, the next apply goes on from where the guest is. If the configuration was
-// reverted, it goes back instead, unless the guest is past its point of no return.
+// While a rebuild is unfinished, a record shows that, and whether the guest ran. A VM has it in its marker. A container has
+// it in the notes of its holder, if it needs one, and once it is created again in its own marker. Each plan shows such a
+// rebuild. After a kill or an interrupt, the next apply goes on from where the guest is. If the configuration was
+// reverted, it goes back instead, unless the guest is past its point of no return. A task of the killed run goes on in
+// Proxmox VE, so that apply first waits for it.
 //
 //	phase       a kill leaves                                        a failure ends with
 //	Staging     The guest runs as it was. Beside it are new disks,   The abort. A reinstall that has only run out of
@@ -29,16 +30,19 @@ import (
 //	            its settings. A VM's old disks are unused disks.     next apply.
 //	Proving     The new system runs, and was not seen ready.         The abort for a VM that is restored, or ran and has
 //	            A VM's old disks are still unused disks.             reinstall.rollback. Any other guest runs on.
-//	Committing  A VM's point of no return. Proxmox VE goes on to     The next apply, which only finishes.
-//	            delete the old disks, and to remove the record.
+//	Committing  A VM's point of no return: Proxmox VE goes on to     The next apply, which only finishes.
+//	            delete the old disks. The record is removed in the
+//	            same request, and that is all for a container.
 //
 // The abort gives the guest its old volumes, starts it if it ran, deletes what the rebuild has created, and then removes
 // the record. If the old system does not start, the abort also puts back the settings that the apply has written. A kill
 // during the abort leaves what the table says for the phase whose step was being taken back.
 //
-// Three cases differ from the table:
+// These cases differ from the table:
 //
 //   - A system that an earlier run has put in place may have been in use since. Only reinstall.rollback gives it up.
+//   - An apply that only finishes a rebuild, or takes one back, keeps what the guest has once it is past Exchanging.
+//   - A halted rolling update rolls no guest back that it has started.
 //   - A guest that has not shut down in time may still power off, so its abort leaves the record.
 //   - A shutdown or a destroy that outlasts the apply's timeout counts as a kill.
 
@@ -161,7 +165,7 @@ func (a *Apply) countsAsKill(failed Phase, cause error) bool {
 	return failed == Exchanging && slices.Contains(endingTasks, running.UPID.Type)
 }
 
-// goesBack is the table's last column.
+// goesBack reports whether a failure ends with the abort: see the table's last column, and the cases below it.
 func (a *Apply) goesBack(failed Phase, hadNewSystem bool, cause error) bool {
 	rebuild := a.Decided.Rebuild
 	switch {

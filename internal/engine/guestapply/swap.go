@@ -60,6 +60,9 @@ func (s *DiskSwap) SwapIn(ctx context.Context, resumed bool, additions vmreinsta
 	if !vmreinstall.HasStaged(config) && !s.Decided.Rebuild.Returns() {
 		return nil
 	}
+	if !s.Decided.Rebuild.Exchanges() {
+		return guests.NewChangedError([]string{"a task of an earlier run has given it a new disk, which the plan does not swap in"})
+	}
 	if err := vmreinstall.CheckOldDisks(config, additions); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -16,8 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// taskMove is the type of the task that reassigns a volume. Its ID names both containers:
-// "20001-mp0>20000-mp0".
+// taskMove is the type of the task that reassigns a volume.
 const taskMove = "move_volume"
 
 // errProtectedMove reports that a volume was not moved because a container is protected. PVE removes the volume from
@@ -60,11 +58,7 @@ func isMoving(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool
 	if err != nil {
 		return false, err
 	}
-	vmid := strconv.Itoa(guest.VMID) + "-"
-	return slices.ContainsFunc(running, func(upid codec.UPID) bool {
-		source, target, _ := strings.Cut(upid.ID, ">")
-		return strings.HasPrefix(source, vmid) || strings.HasPrefix(target, vmid)
-	}), nil
+	return slices.ContainsFunc(running, func(upid codec.UPID) bool { return upid.Involves(guest.VMID) }), nil
 }
 
 // readOnceMoved reads a container that may be a guest's holder. If it is, that waits for a move that a killed run has left.

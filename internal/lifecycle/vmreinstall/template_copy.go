@@ -109,6 +109,10 @@ func DestroyLeftCopies(ctx context.Context, c *proxmox.Client, guest proxmox.Gue
 			return nil, fmt.Errorf("destroy the temporary clone: %w", c.Gate.Refusal(clone, seen))
 		case seen.Ownership() == proxmox.Unreachable && mayBeCopy(r, guest):
 			unknown = append(unknown, r)
+		default:
+			if err := lifecycle.FinishFailedCreation(ctx, c, records.TemplateCopyName(guest.VMID), seen.Config()); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return unknown, nil

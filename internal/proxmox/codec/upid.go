@@ -3,6 +3,7 @@ package codec
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
@@ -49,6 +50,14 @@ func ParseUPID(s string) (UPID, error) {
 }
 
 func (u UPID) String() string { return u.raw }
+
+// Involves reports whether the task is one of a guest. The ID of a task that reassigns a volume names two, as in
+// "101-mp0>102-mp0", and PVE's filter by VMID finds it for neither.
+func (u UPID) Involves(vmid int) bool {
+	id := strconv.Itoa(vmid)
+	source, target, _ := strings.Cut(u.ID, ">")
+	return u.ID == id || strings.HasPrefix(source, id+"-") || strings.HasPrefix(target, id+"-")
+}
 
 // IsZero reports whether there is no task.
 func (u UPID) IsZero() bool { return u.raw == "" }

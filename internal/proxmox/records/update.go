@@ -28,8 +28,8 @@ type Update struct {
 	ShutdownAt int64
 	// OwesWait is set if the guest runs again, and the wait for it has failed.
 	OwesWait bool
-	// Earlier has the values that the guest ran with, by PVE's key, and "" for a key that it lacked. It needs OwesStart
-	// or OwesWait.
+	// Earlier has the values that the guest ran with, by PVE's key, and "" for a key that it lacked. It needs OwesStart,
+	// OwesWait, or an unfinished rebuild.
 	Earlier map[string]string
 
 	// Unread has what the running guest still works with, for the changes that it gets only at its next boot although
@@ -82,6 +82,9 @@ const Reopened = reopenedWord
 
 // IsReopened reports whether the guest is finished, and the restart for a change has not ended.
 func (m Marker) IsReopened() bool { return m.Progress == Reopened }
+
+// isBuilding reports whether the guest's creation or rebuild is unfinished.
+func (m Marker) isBuilding() bool { return m.Creating && !m.IsReopened() }
 
 // NoChanges returns empty changes, whose maps can be written to.
 func NoChanges() Changes {
@@ -138,7 +141,7 @@ func UpdateIn(description string, vmid int) Update {
 	if u.OwesStart = marker.IsReopened(); !u.OwesStart {
 		u.ShutdownAt = 0
 	}
-	if !u.IsOpen() {
+	if !u.IsOpen() && !marker.Creating {
 		clear(u.Earlier)
 	}
 	return u
@@ -212,9 +215,6 @@ func (u Update) line() string {
 	if !u.OwesStart {
 		u.ShutdownAt = 0
 	}
-	if !u.IsOpen() {
-		u.Earlier = nil
-	}
 	var words []string
 	for field, value := range map[string]string{addedField: u.Added, withdrawnField: u.Withdrawn, rebuiltField: u.Rebuilt, seedField: u.SeedStorage} {
 		if value != "" {
@@ -261,6 +261,9 @@ func WithUpdate(description string, m Marker, u Update) (string, error) {
 	m = m.Succeeding(description)
 	if u.OwesStart {
 		m.Creating, m.Progress, m.Stopped = true, Reopened, false
+	}
+	if !u.IsOpen() && !m.Creating {
+		u.Earlier = nil
 	}
 	withoutValues := u
 	withoutValues.Earlier = nil

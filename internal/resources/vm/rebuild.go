@@ -77,7 +77,7 @@ func (a vmRebuild) reachTarget(ctx context.Context) (*guestconfig.Config, error)
 	if err != nil {
 		return nil, err
 	}
-	if begun, _ := vmreinstall.SwapOf(config); records.IsBackupSource(begun.Source) { // Its swap may still be copying from the temporary VM.
+	if begun, _ := vmreinstall.SwapOf(config); records.IsBackupSource(begun.Source) { // A disk may still be on its way from the temporary VM.
 		return a.reinstall.awaitTasks(ctx)
 	}
 	return config, nil

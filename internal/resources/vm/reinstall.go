@@ -30,7 +30,7 @@ type reinstallWork struct {
 	wasLeftStopped bool
 	// additions are the staged disks that get their options from the source.
 	additions vmreinstall.Additions
-	// mayHaveLeftClone is set if the temporary clone of a template on another node was not seen destroyed.
+	// mayHaveLeftClone is set if a temporary VM was not seen destroyed.
 	mayHaveLeftClone bool
 	// hasProvenOldDisks is set once the record of a reinstall names no unused disk but its own.
 	hasProvenOldDisks bool
@@ -57,6 +57,9 @@ func (r *reinstallWork) recordOwedStart(config *guestconfig.Config) {
 func (r *reinstallWork) recordFound(config *guestconfig.Config) { r.found = config }
 
 func (r *reinstallWork) recordAdditions(additions vmreinstall.Additions) { r.additions = additions }
+
+// expectLeftCopy records that a failed creation may have left a temporary VM.
+func (r *reinstallWork) expectLeftCopy() { r.mayHaveLeftClone = true }
 
 // hadNewDisks reports whether an earlier run has swapped other disks in.
 func (r *reinstallWork) hadNewDisks() bool {

@@ -110,6 +110,7 @@ func (r *restoreWork) restoreToTemporary(ctx context.Context, volid, storage str
 		r.Diags.AddWarning("The restore to a temporary VM had warnings", warning)
 	}
 	if err != nil {
+		r.reinstall.expectLeftCopy()
 		return nil, err
 	}
 	return r.Client.VMs.Pending(ctx, r.temporary.Node, r.temporary.VMID)

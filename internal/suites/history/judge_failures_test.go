@@ -204,6 +204,8 @@ func (r *run) checkRevert(s said, o *origin, g *guest) {
 		// A password that is no longer configured stays only until the next change of cloud_init.
 		isRestored = isRestored || name == "cipassword" && is == "" && get(s.block, "cloud_init.password_wo") == nil && r.hadPassword(s.address)
 		isRestored = isRestored || name == "power" && s.block[name] == map[bool]string{true: "running", false: "stopped"}[g.running]
+		// The group remembers which source was rolled back, until that member gets another.
+		isRestored = isRestored || strings.HasPrefix(name, "tag tf-rolling-rolled-back.")
 		// The seed's drive stays, so the cloud-init drive returns in a free slot.
 		isRestored = isRestored || o.isDriveDisplaced && was == "" && s.block["cloud_init"] != nil && g.isOnlyCloudInitDrive(name) && r.accepts(addedDrive)
 		switch {

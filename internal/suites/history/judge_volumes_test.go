@@ -91,14 +91,17 @@ func (r *run) checkIdleSizes() {
 	}
 }
 
-// isTrialCopy reports whether a holder has restored a volume from a backup: its root volume, or a mount point beside
-// the one that was backed up.
+// isTrialCopy reports whether a holder has restored a volume from a backup: its root volume, a mount point that its
+// notes list, or one beside the one that was backed up.
 func (t *truth) isTrialCopy(v pvelab.Volume) bool {
 	g := t.guests[v.VMID]
 	if g == nil || !strings.Contains(g.config["description"], "terraform-proxmox-backup=") {
 		return false
 	}
-	return volumeIn(g.config["rootfs"]) == v.ID || slices.ContainsFunc(t.volumes, func(other pvelab.Volume) bool {
+	isRecorded := slices.ContainsFunc(keys(g.config), func(slot string) bool {
+		return volumeIn(g.config[slot]) == v.ID && (slot == "rootfs" || strings.Contains(g.config["description"], "&copy="+slot+"&"))
+	})
+	return isRecorded || slices.ContainsFunc(t.volumes, func(other pvelab.Volume) bool {
 		return other.VMID != v.VMID && other.Contents.Disk == v.Contents.Disk && t.isAttached(other)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
@@ -154,14 +153,9 @@ func (w *world) isRebuilt(now truth) bool {
 	return true
 }
 
-// mayStayDown reports whether a fault has hit a rebuild that has no way back: a container's after its destroy, or the
-// start of a VM that is reinstalled without rollback.
-func (w *world) mayStayDown(now truth, f fault) bool {
-	if w.kind == container {
-		return w.rebuild.isPastReturn
-	}
-	keepsNewDisks := w.rebuilds() && !w.isRestore() && w.edited.Get(w.t, "reinstall.rollback") == nil
-	return keepsNewDisks && w.isRebuilt(now) && strings.HasSuffix(f.step, "start")
+// mayStayDown reports whether a fault has hit a container's rebuild after its destroy, from which there is no way back.
+func (w *world) mayStayDown() bool {
+	return w.kind == container && w.rebuild.isPastReturn
 }
 
 // wantOldOrRebuilt requires that a failed rebuild leaves the guest as it was, unless it works with its new contents.

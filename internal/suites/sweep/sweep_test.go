@@ -100,7 +100,7 @@ func (w *world) wantSurvived(first *protocol.Saved, f fault) {
 		w.wantBroken("the first apply", first)
 	}
 	hasOneFault := !w.breaks || f.mishap == noMishap
-	if hasOneFault && f.mishap != killed && w.trouble == nil && !w.mayStayDown(now, f) {
+	if hasOneFault && f.mishap != killed && w.trouble == nil && !w.mayStayDown() {
 		w.wantRunning("the first apply", now, w.edited)
 		w.wantOldOrRebuilt("the first apply", now)
 	}
