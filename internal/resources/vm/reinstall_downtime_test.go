@@ -39,16 +39,17 @@ func TestCallsWhileAReinstallHasTheVMDown(t *testing.T) {
 				protocol.OnFakeClock(t, func(t *testing.T) {
 					d := newDevice(t, "9.2")
 					more := block{"storage": d.lab.DiskStorage(kind), "disks": disks, "erase": []any{"scsi0", "scsi1", "scsi2"}[:count]}
+					config := func(trigger string) block { return awaitedVM(trigger, more).With(t, "reinstall.allow_old_data", true) }
 					check := func(step string) {
 						calls := callsBetween(d.lab.Requests(), "/status/shutdown", "/status/start")
 						if want := fixedCalls + count*perDisk; len(calls) != want || slices.ContainsFunc(calls, isSlowCall) {
 							t.Errorf("the %s makes these calls, want %d and no list:\n%s", step, want, strings.Join(calls, "\n"))
 						}
 					}
-					d.apply(t, awaitedVM("1", more))
-					d.applyUnready(t, awaitedVM("2", more))
+					d.apply(t, config("1"))
+					d.applyUnready(t, config("2"))
 					check("reinstall")
-					d.converge(t, awaitedVM("1", more)).WantContains(t, "replaced by its old disk")
+					d.converge(t, config("1")).WantContains(t, "replaced by its old disk")
 					check("revert")
 					d.wantUnused(t)
 				})

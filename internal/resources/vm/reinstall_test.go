@@ -199,16 +199,13 @@ func TestReinstallResumes(t *testing.T) {
 		"resize":   {Method: http.MethodPut, Path: vm + "/resize"},
 		"start":    {Method: http.MethodPost, Path: vm + "/status/start"},
 	} {
-		fault.Status, fault.Text = http.StatusBadRequest, "injected"
 		for _, next := range []string{"1", "2", "3"} {
 			t.Run(fmt.Sprint(step, " then ", next), func(t *testing.T) {
 				t.Parallel()
 				d := newDevice(t, "9.2")
 				d.apply(t, reinstallable(9000, "1", nil))
 				before := d.real(t)
-				fix := d.lab.InjectFault(t, fault)
-				d.Apply(t, reinstallable(9000, "2", nil)).Errors().WantContains(t, "injected")
-				fix()
+				d.Apply(d.lab.InterruptAt(t, fault), reinstallable(9000, "2", nil))
 				d.LosePrivate()
 				d.Refresh(t)
 				if errors := d.Apply(t, reinstallable(9000, next, nil)).Errors(); len(errors) != 0 {

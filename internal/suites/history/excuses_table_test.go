@@ -111,6 +111,14 @@ var excuses = map[excuse]limit{
 		},
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"power":"stopped","cloud_init":{"user":"v0"},"ha":{}}`}}, Want: succeeded},
 	}}},
+	slotsOfResumedReinstall: {failure: "the plan shows a removal that does not happen", history: history{Version: "8.4", Storage: "shared-nfs", Steps: []step{
+		{Edits: []edit{{Of: "proxmox_container.c", Value: container("c")}, set("proxmox_container.c", "reinstall.trigger", "first")}, Want: succeeded},
+		{
+			Edits:   []edit{set("proxmox_container.c", "reinstall.trigger", "v3")},
+			Between: []act{{Do: "lend a disk", On: "proxmox_container.c", Slot: "mp1"}},
+			Want:    failed + "Cannot update container: it has changed since the plan",
+		},
+	}, Obstacles: []outcome{failed + "Cannot update container"}}},
 	slotsOfRevert: {failure: "the plan shows a removal that does not happen", history: history{Version: "9.2", Storage: "local-lvm", Steps: []step{
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"name":"a","template":9000,"wait_for":"agent","on_wait_timeout":"warn","reinstall":{"trigger":"first"}}`}}, Want: succeeded},
 		{

@@ -43,7 +43,8 @@ const (
 
 // These are faults of reinstalls and restores.
 const (
-	slotsOfRevert excuse = "devices is unknown in a revert that keeps a disk that it detaches"
+	slotsOfRevert           excuse = "devices is unknown in a revert that keeps a disk that it detaches"
+	slotsOfResumedReinstall excuse = "devices is unknown for a container whose reinstall may be unfinished"
 )
 
 // limit is a row of [excuses].

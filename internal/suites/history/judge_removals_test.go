@@ -8,6 +8,15 @@ import (
 	"terraform-provider-proxmox/internal/acctest/protocol"
 )
 
+// excusesUnknownDevices reports whether an excuse covers an update whose plan cannot list the slots.
+func (r *run) excusesUnknownDevices(s said) bool {
+	if keepsSwappedOutDisk(s) {
+		return r.accepts(slotsOfRevert)
+	}
+	mayResume := s.Before["provisioned"] != true && strings.HasPrefix(s.address, "proxmox_container.") && s.After["reinstall"] != nil
+	return mayResume && r.accepts(slotsOfResumedReinstall)
+}
+
 // checkShownRemovals checks that no device stays which the plan has shown as removed. The CLI also shows
 // each entry of an unknown map that way, which only a configuration with unknown values may cause, or
 // an update whose steps depend on what the apply finds.
@@ -18,7 +27,7 @@ func (r *run) checkShownRemovals(s said, after *guest) {
 	hasUnknown := r.plan.hasUnknown(s.address)
 	for _, name := range []string{"devices", "addresses"} {
 		isUnknown := s.After[name] == protocol.Unknown
-		mayBeUnknown := hasUnknown || name == "devices" && isUnknown && keepsSwappedOutDisk(s) && r.accepts(slotsOfRevert)
+		mayBeUnknown := hasUnknown || name == "devices" && isUnknown && r.excusesUnknownDevices(s)
 		for _, slot := range keys(members(s.Before, name)) {
 			stays := r.isSettled() && after.config[slot] != ""
 			if isUnknown && !mayBeUnknown || !isUnknown && stays && members(s.After, name)[slot] == nil {

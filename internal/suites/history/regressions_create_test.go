@@ -294,7 +294,7 @@ func TestReinstallOfUnfinishedContainerTimesOut(t *testing.T) {
 		{
 			Edits:    []edit{{Of: "proxmox_container.c", Path: "template", Value: `"local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"`}},
 			Troubles: []trouble{{Is: "a task outlasts the timeout"}},
-			Want:     succeeded,
+			Want:     failed + "Cannot update container: timed out",
 		},
 	}})
 }

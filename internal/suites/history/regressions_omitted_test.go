@@ -21,8 +21,8 @@ func TestHeldMountPointIsRemovedDuringAReinstall(t *testing.T) {
 				}, Want: succeeded},
 				{
 					Edits:    []edit{{Of: ct, Path: trigger.Path, Value: `"v6"`}},
-					Troubles: []trouble{{Is: "deletions time out on the storage's lock"}},
-					Want:     failed + "Cannot update container: timed out",
+					Troubles: []trouble{{Is: killedAfter, After: 2}},
+					Want:     killed,
 				},
 				last,
 			}})

@@ -54,8 +54,8 @@ func TestReinstallIsRepeatedAsPlannedIfOneOldDiskIsBack(t *testing.T) {
 		}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: a, Path: "reinstall.trigger", Value: `"v1"`}},
-			Troubles: []trouble{{Is: "a write fails after it has taken effect", After: 1}},
-			Want:     failed + "Cannot update VM",
+			Troubles: []trouble{{Is: killedAfter, After: 1}},
+			Want:     killed,
 		},
 		{Before: []act{{Do: "attach unused", On: a, Slot: "unused3", To: "scsi2"}}, Want: succeeded},
 	}})

@@ -55,7 +55,7 @@ func TestReinstallThatFindsAnotherDiskLeavesTheVMRunning(t *testing.T) {
 			Want:     failed + "Cannot update VM: timed out",
 		},
 		{Before: []act{{Do: "add a disk", On: "proxmox_vm.a", Slot: "scsi1"}}, Want: failed + "Cannot update VM"},
-	}, Obstacles: []outcome{failed + "Cannot update VM"}})
+	}})
 	if diary := strings.Join(r.diary, "\n"); !strings.Contains(diary, "changed since the reinstall started") || strings.Contains(diary, "left stopped") {
 		t.Error(diary)
 	}

@@ -14,8 +14,8 @@ func interruptedReinstall(ct string, writes int, more ...edit) []step {
 		}, Want: succeeded},
 		{
 			Edits:    append([]edit{{Of: ct, Path: "reinstall", Value: `{"keep":["mp0"],"trigger":"v2"}`}}, more...),
-			Troubles: []trouble{{Is: "all calls fail after one", After: writes}},
-			Want:     failed + "Cannot update container: timed out",
+			Troubles: []trouble{{Is: killedAfter, After: writes}},
+			Want:     killed,
 		},
 	}
 }
@@ -188,8 +188,8 @@ func TestRevertGivesAnUnlistedSlotItsOldDiskBack(t *testing.T) {
 		}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_vm.a", Path: "reinstall.trigger", Value: `"v1"`}},
-			Troubles: []trouble{{Is: "a write fails after it has taken effect", After: 1}},
-			Want:     failed + "Cannot update VM",
+			Troubles: []trouble{{Is: killedAfter, After: 1}},
+			Want:     killed,
 		},
 		{Before: []act{{Do: "attach unused", On: "proxmox_vm.a", Slot: "unused1", To: "scsi2"}}, Want: succeeded},
 		{Edits: []edit{{Of: "proxmox_vm.a", Value: `{"description":"v0","disks":{"scsi0":{"ssd":true}},"name":"a","power":"stopped","reinstall":{"trigger":"first"},"tags":["one"],"template":9000,"vmid":20100}`}}, Want: succeeded},

@@ -51,11 +51,11 @@ func TestNewDiskInTheSlotOfAHeldVolume(t *testing.T) {
 		}, Want: succeeded},
 		{
 			Edits:    []edit{{Of: "proxmox_container.c", Path: "reinstall.trigger", Value: `"v7"`}},
-			Troubles: []trouble{{Is: "a call fails", After: 4}},
-			Want:     failed + "Cannot update container",
+			Troubles: []trouble{{Is: killedAfter, After: 3}},
+			Want:     killed,
 		},
-		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}, Want: failed + "Cannot update container"},
-	}, Obstacles: []outcome{failed + "Cannot update container"}})
+		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}, Want: failed + "Cannot undo the failed reinstall of container; Cannot update container"},
+	}, Obstacles: []outcome{failed + "Cannot undo the failed reinstall of container"}})
 }
 
 func TestRollbackKeepsTheOldDiskOfAnEarlierReinstall(t *testing.T) {
@@ -207,11 +207,11 @@ func TestDiskThatAnOperatorAddsDuringAnUnfinishedReinstallIsKept(t *testing.T) {
 	for name, test := range map[string]struct {
 		address, block, slot string
 		noun                 outcome
-		tasks                int
+		writes               int
 	}{
-		"old container": {"proxmox_container.c", container("c"), "mp1", "container", 2},
-		"new container": {"proxmox_container.c", container("c"), "mp1", "container", 4},
-		"staged VM":     {"proxmox_vm.a", `{"name":"a","template":9000}`, "scsi2", "VM", 2},
+		"old container": {"proxmox_container.c", container("c"), "mp1", "container", 3},
+		"new container": {"proxmox_container.c", container("c"), "mp1", "container", 6},
+		"staged VM":     {"proxmox_vm.a", `{"name":"a","template":9000}`, "scsi2", "VM", 0},
 		"swapped VM":    {"proxmox_vm.a", `{"name":"a","template":9000}`, "scsi2", "VM", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -223,8 +223,8 @@ func TestDiskThatAnOperatorAddsDuringAnUnfinishedReinstallIsKept(t *testing.T) {
 						{Of: test.address, Path: "rolling_update", Value: `{"group":"web","ready_url":"http://members.test/{name}"}`},
 						set(test.address, "reinstall.trigger", "v1"),
 					},
-					Troubles: []trouble{{Is: taskFails, After: test.tasks}},
-					Want:     failed + "Cannot update " + test.noun + ": the storage is full",
+					Troubles: []trouble{{Is: killedAfter, After: test.writes}},
+					Want:     killed,
 				},
 				{Before: []act{{Do: "add a disk", On: test.address, Slot: test.slot}}, Edits: []edit{{Of: test.address}}, Want: isKept},
 			}, Obstacles: []outcome{isKept}})

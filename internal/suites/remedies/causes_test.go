@@ -19,11 +19,11 @@ func TestEachStepWaitsForTheVolumesOfAClone(t *testing.T) {
 			u.lab.InjectFault(u.t, pvelab.Fault{Method: http.MethodPut, Path: "/nodes/pve./qemu/20000/config", Status: http.StatusInternalServerError, Text: text, Times: 10})
 		}
 	}
-	failsToStart := func(u *user) {
+	isInterruptedAtTheStart := func(u *user) {
 		labtest.InjectTask(u.t, u.lab.Lab, pvelab.TaskFault{Type: "qmstart", Exit: late, Times: 10})
 	}
 	onNFS := set("storage", "shared-nfs", "disks.scsi0.ssd", true)
-	for _, fault := range []action{rejectsConfig(late), rejectsConfig(strings.ReplaceAll(late, "'", "")), failsToStart} {
+	for _, fault := range []action{rejectsConfig(late), rejectsConfig(strings.ReplaceAll(late, "'", "")), isInterruptedAtTheStart} {
 		story(t, vm, onNFS, set("node", "pve2"), fault, appliesQuietly, has("status", "running"))
 		story(t, vm, onNFS, fault, failsInApply("does not exist"))
 	}

@@ -188,7 +188,7 @@ func TestRestores(t *testing.T) {
 	story(t, vm, backedUp, func(u *user) {
 		saved := u.plan()
 		freed(fmt.Sprint(u.config["restore_from"]))(u)
-		u.finish(saved).Errors().WantContains(u.t, "set restore_from to another one")
+		u.finish(saved).Errors().WantContains(u.t, "Set restore_from to the volume id of a backup that exists")
 	}, omitsRestore, later, backedUp, ends)
 }
 
@@ -208,10 +208,8 @@ func TestUnfinishedChangesOfAContainer(t *testing.T) {
 	t.Parallel()
 	data := set("mount_points.mp0", object{"size_gib": 1, "storage": "local-lvm", "path": "/data"})
 	swapped := do(data, apply, allocated("pve1", "vm-20000-disk-7"), configured(params{"mp0": "local-lvm:vm-20000-disk-7,mp=/data"}))
-	refused := func(u *user) {
-		u.lab.InjectFault(u.t, pvelab.Fault{Method: http.MethodDelete, Path: u.path, Status: http.StatusBadRequest, Text: "refused"})
-	}
-	interrupted := do(data, set("reinstall.keep", list{"mp0"}), reinstall, refused, isTold("refused"), refreshOnly)
+	untilDestroy := func(u *user) { interruptedAt(http.MethodDelete, u.path)(u) }
+	interrupted := do(data, set("reinstall.keep", list{"mp0"}), reinstall, untilDestroy, refreshOnly)
 	follow(t, container, []remedy{
 		{
 			"Its size is not known until then",

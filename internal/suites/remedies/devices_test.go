@@ -60,6 +60,18 @@ func failsOnce(method, path string) action {
 	}
 }
 
+// isInterruptedAtTheStart leaves a reinstalled VM stopped with its new disks, which a failed start does not.
+func isInterruptedAtTheStart(u *user) { interruptedAt(http.MethodPost, ".*/status/start")(u) }
+
+func interruptedAt(method, path string) action {
+	return func(u *user) {
+		saved := u.plan()
+		u.lab.Restart(u.t)
+		saved.Apply(u.lab.InterruptAt(u.t, pvelab.Fault{Method: method, Path: path}))
+		later(u)
+	}
+}
+
 func showWhatStays(t *testing.T, s subject, situations map[string]action) {
 	t.Helper()
 	server := protocol.New(t, provider.New("test")())
@@ -125,7 +137,7 @@ var withDisks = do(applied("reinstall.trigger", "1", "on_destroy.unknown_disks",
 // Reinstalls of that VM which fail before and after the swap of its disks.
 var (
 	stagedDisks  = do(withDisks, set("reinstall.trigger", "2", "reinstall.erase", []any{"scsi1"}), failsOnce(http.MethodPost, ".*/status/shutdown"))
-	swappedDisks = do(withDisks, set("reinstall.trigger", "2", "reinstall.erase", []any{"scsi1"}), failsOnce(http.MethodPost, ".*/status/start"))
+	swappedDisks = do(withDisks, set("reinstall.trigger", "2", "reinstall.erase", []any{"scsi1"}), isInterruptedAtTheStart)
 )
 
 func TestThePlanListsTheSlotsOfDetachedDisks(t *testing.T) {

@@ -79,7 +79,7 @@ func TestAReinstallDoesNotReuseTheNameOfAMissingVolumeThatItKeepsAndMayDelete(t 
 	t.Run("a rollback would replace it", func(t *testing.T) {
 		t.Parallel()
 		story(t, vm, set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "reinstall.erase", []any{"scsi1"}), needsCheckedReinstall,
-			failsOnce(http.MethodPost, ".*/status/start"), omit("reinstall.erase"), set("reinstall.trigger", "3", "reinstall.rollback", true, "reinstall.keep", []any{"scsi1"}), planSays("scsi1: kept, unless a rollback"),
+			isInterruptedAtTheStart, omit("reinstall.erase"), set("reinstall.trigger", "3", "reinstall.rollback", true, "reinstall.keep", []any{"scsi1"}), planSays("scsi1: kept, unless a rollback"),
 			isRefusedWithout("vm-20000-disk-2"))
 	})
 	t.Run("it is mounted twice", func(t *testing.T) {

@@ -1,14 +1,12 @@
 package remedies
 
 import (
-	"net/http"
 	"slices"
 	"testing"
 )
 
 var (
 	hasTwoDataDisks = do(set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"}), keepsOnly())
-	failsToStart    = failsOnce(http.MethodPost, ".*/status/start")
 )
 
 // keepsOnly puts some of the two data disks into reinstall.keep, and the others into reinstall.erase.
@@ -49,16 +47,16 @@ func TestAChangeOfKeepIsNoNewSource(t *testing.T) {
 		"added": {none, one}, "extended": {one, both}, "shortened": {both, one}, "removed": {both, none},
 	} {
 		for when, edits := range map[string]action{
-			"with the reinstall":       do(keep.then, failsToStart, reverts, restores),
-			"with the revert":          do(failsToStart, keep.then, reverts, restores),
-			"with a revert that fails": do(failsToStart, keep.then, reverts, failsToStart, apply),
-			"after a failed revert":    do(failsToStart, reverts, failsToStart, keep.then, isNotTold("scsi0: replaced"), apply),
-			"without a refresh":        do(failsToStart, keep.then, reverts, noRefresh, apply, restores),
-			"as an unknown value":      do(failsToStart, keep.then, reverts, unknown("reinstall.keep"), apply),
-			"with an unknown trigger":  do(failsToStart, keep.then, reverts, unknown("reinstall.trigger"), apply),
-			"while the VM is stopped":  do(failsToStart, stops, keep.then, isNotTold("scsi0: replaced"), apply, isSettled, reverts, restores),
-			"with a failed restart":    do(failsToStart, stops, keep.then, reverts, set("power", "running"), failsToStart, apply),
-			"during a backup":          do(failsToStart, keep.then, reverts, appliesDuringBackup(20000)),
+			"with the reinstall":       do(keep.then, isInterruptedAtTheStart, reverts, restores),
+			"with the revert":          do(isInterruptedAtTheStart, keep.then, reverts, restores),
+			"with a revert that fails": do(isInterruptedAtTheStart, keep.then, reverts, isInterruptedAtTheStart, apply),
+			"after a failed revert":    do(isInterruptedAtTheStart, reverts, isInterruptedAtTheStart, keep.then, isNotTold("scsi0: replaced"), apply),
+			"without a refresh":        do(isInterruptedAtTheStart, keep.then, reverts, noRefresh, apply, restores),
+			"as an unknown value":      do(isInterruptedAtTheStart, keep.then, reverts, unknown("reinstall.keep"), apply),
+			"with an unknown trigger":  do(isInterruptedAtTheStart, keep.then, reverts, unknown("reinstall.trigger"), apply),
+			"while the VM is stopped":  do(isInterruptedAtTheStart, stops, keep.then, isNotTold("scsi0: replaced"), apply, isSettled, reverts, restores),
+			"with a failed restart":    do(isInterruptedAtTheStart, stops, keep.then, reverts, set("power", "running"), isInterruptedAtTheStart, apply),
+			"during a backup":          do(isInterruptedAtTheStart, keep.then, reverts, appliesDuringBackup(20000)),
 		} {
 			t.Run(name+" "+when, func(t *testing.T) {
 				t.Parallel()
@@ -71,12 +69,12 @@ func TestAChangeOfKeepIsNoNewSource(t *testing.T) {
 func TestARevertMayRemoveTheWholeReinstallAttribute(t *testing.T) {
 	t.Parallel()
 	story(t, vm, hasTwoDataDisks, keepsOnly("scsi1"), applied("storage", "local-lvm", "wait_for", "agent"),
-		keepsAllDisks(set("reinstall.trigger", "2"), failsToStart, omit("reinstall"), apply))
+		keepsAllDisks(set("reinstall.trigger", "2"), isInterruptedAtTheStart, omit("reinstall"), apply))
 }
 
 func TestTheRetryOfAReinstallReplacesADiskThatIsNoLongerKept(t *testing.T) {
 	t.Parallel()
-	story(t, vm, hasTwoDataDisks, keepsOnly("scsi1"), needsCheckedReinstall, failsToStart,
+	story(t, vm, hasTwoDataDisks, keepsOnly("scsi1"), needsCheckedReinstall, isInterruptedAtTheStart,
 		keepsOnly(), planSays("scsi1: replaced by an empty disk"), apply, isSettled)
 }
 
@@ -93,15 +91,15 @@ func TestAChangeOfKeepTogetherWithAChangeOfItsDisk(t *testing.T) {
 	}
 	const ifReverted = "if the VM gets its old disks back"
 	for name, tc := range map[string]struct{ keep, edits action }{
-		"the disk of the new image is kept":   {none, do(first, imageB, failsToStart, one, planSays("scsi1: kept. This is the new disk"), apply)},
-		"a kept disk gets another image":      {none, do(failsToStart, stops, one, onlyUpdates, imageB, onlyUpdates)},
-		"a kept disk is removed":              {one, do(failsToStart, stops, none, omit("disks.scsi1"), onlyUpdates)},
-		"only the trigger is reverted":        {one, do(none, imageB, failsToStart, stops, first, runs, installsB)},
-		"only a second reinstall is reverted": {one, do(first, none, imageB, failsToStart, stops, second, runs, failsToStart, first, installsB)},
-		"a revert needs the former keep":      {one, keepsAllDisks(none, imageB, failsToStart, stops, first, imageA, one, apply)},
-		"keep is unknown in the retry":        {none, do(failsToStart, one, mayDelete("reinstall.keep", "if the reinstall replaces it"))},
-		"the image is unknown in a revert":    {none, keepsAllDisks(failsToStart, first, one, mayDelete(imagePath, ifReverted))},
-		"the trigger is unknown in a revert":  {none, keepsAllDisks(failsToStart, first, one, mayDelete("reinstall.trigger", ifReverted))},
+		"the disk of the new image is kept":   {none, do(first, imageB, isInterruptedAtTheStart, one, planSays("scsi1: kept. This is the new disk"), apply)},
+		"a kept disk gets another image":      {none, do(isInterruptedAtTheStart, stops, one, onlyUpdates, imageB, onlyUpdates)},
+		"a kept disk is removed":              {one, do(isInterruptedAtTheStart, stops, none, omit("disks.scsi1"), onlyUpdates)},
+		"only the trigger is reverted":        {one, do(none, imageB, isInterruptedAtTheStart, stops, first, runs, installsB)},
+		"only a second reinstall is reverted": {one, do(first, none, imageB, isInterruptedAtTheStart, stops, second, runs, isInterruptedAtTheStart, first, installsB)},
+		"a revert needs the former keep":      {one, keepsAllDisks(none, imageB, isInterruptedAtTheStart, stops, first, imageA, one, apply)},
+		"keep is unknown in the retry":        {none, do(isInterruptedAtTheStart, one, mayDelete("reinstall.keep", "if the reinstall replaces it"))},
+		"the image is unknown in a revert":    {none, keepsAllDisks(isInterruptedAtTheStart, first, one, mayDelete(imagePath, ifReverted))},
+		"the trigger is unknown in a revert":  {none, keepsAllDisks(isInterruptedAtTheStart, first, one, mayDelete("reinstall.trigger", ifReverted))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

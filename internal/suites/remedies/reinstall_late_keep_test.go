@@ -26,7 +26,7 @@ func TestThePlanTellsThatKeepIsTooLateForAReplacedDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			story(t, vm, hasTwoDataDisks, keepsOnly("scsi2"), needsCheckedReinstall,
-				keepsAllDisks(failsToStart, edits, isTooLate, applied("reinstall.trigger", "1")))
+				keepsAllDisks(isInterruptedAtTheStart, edits, isTooLate, applied("reinstall.trigger", "1")))
 		})
 	}
 }
@@ -47,7 +47,7 @@ func TestAnOldDiskIsAttachedIfNoRevertBringsItBack(t *testing.T) {
 			t.Parallel()
 			story(t, vm, hasTwoDataDisks, needsCheckedReinstall, func(u *user) {
 				want := u.lab.Contents(20000)["scsi1"]
-				do(failsToStart, edits, planSays("set attach"), applied("disks.scsi3.attach", oldDisk), runs, apply, isSettled)(u)
+				do(isInterruptedAtTheStart, edits, planSays("set attach"), applied("disks.scsi3.attach", oldDisk), runs, apply, isSettled)(u)
 				if got := u.lab.Contents(20000)["scsi3"]; got != want || want == "" {
 					t.Errorf("scsi3 has the data %q, want %q", got, want)
 				}
@@ -60,13 +60,13 @@ func TestThePlanTellsThatAnUnknownKeepProtectsNoOldDisk(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"reinstall", "reinstall.keep"} {
 		story(t, vm, hasTwoDataDisks, needsCheckedReinstall, keepsAllDisks(
-			failsToStart, applied("power", "stopped"), keepsOnly("scsi1"), set("power", "running"),
+			isInterruptedAtTheStart, applied("power", "stopped"), keepsOnly("scsi1"), set("power", "running"),
 			unknown(path), planSays("reinstall.keep does not protect", "first unfinished reinstall"), applied("reinstall.trigger", "1")))
 	}
 }
 
 func TestAnEmptySlotHasNoNewDiskToKeep(t *testing.T) {
 	t.Parallel()
-	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, failsToStart, applied("power", "stopped"), omit("disks.scsi1"), apply,
+	story(t, vm, hasTwoDataDisks, needsCheckedReinstall, isInterruptedAtTheStart, applied("power", "stopped"), omit("disks.scsi1"), apply,
 		keepsOnly("scsi1"), set("power", "running"), isNotTold("This is the new disk"), apply, isSettled)
 }

@@ -55,7 +55,7 @@ func TestAReinstallRestartsAVMThatIsStartedAfterThePlan(t *testing.T) {
 
 func TestAReinstallChecksAVMThatRunsAlthoughPowerIsStopped(t *testing.T) {
 	t.Parallel()
-	fails := do(stopped, needsCheckedReinstall, startedByHand, planSays("If it does not become ready"), failsOnce(http.MethodPost, ".*/status/start"))
+	fails := do(stopped, needsCheckedReinstall, startedByHand, planSays("If it does not become ready"), isInterruptedAtTheStart)
 	finishes := do(hasVolumes("disk-0", "disk-1"), startedByHand, planSays("once the VM is ready"), apply, hasVolumes("disk-1"), has("status", "running"), isSettled)
 	story(t, vm, fails, finishes)
 	story(t, vm, fails, apply, isSettled, finishes)
@@ -80,6 +80,6 @@ func TestHAStartsAStoppedGuestAfterItsReinstall(t *testing.T) {
 
 func TestThePlanOfARetryAnnouncesTheCheckOfAVMThatItsReinstallHasStopped(t *testing.T) {
 	t.Parallel()
-	story(t, vm, needsCheckedReinstall, failsOnce(http.MethodPost, ".*/status/start"), set("reinstall.trigger", "3"),
+	story(t, vm, needsCheckedReinstall, isInterruptedAtTheStart, set("reinstall.trigger", "3"),
 		planSays("If it does not become ready"), apply, has("status", "running"), hasVolumes("disk-2"), isSettled)
 }

@@ -150,7 +150,7 @@ func TestAFinishedRestoreOutlivesAKill(t *testing.T) {
 	t.Parallel()
 	eachGuest(t, func(t *testing.T, g guest) {
 		story(t, g.subject, g.withTwoBackups(), names(0), trigger("1"), killed, later, writesTo(g.slot),
-			g.dataIsKept(announces(returnsTrigger), apply, isSettled, has("restored_from", "vzdump")))
+			g.dataIsKept(announces("An interrupted apply has restored a guest"), apply, isSettled, has("restored_from", "vzdump")))
 	})
 }
 

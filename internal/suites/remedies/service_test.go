@@ -45,7 +45,7 @@ func TestReadiness(t *testing.T) {
 			do(stopped, failing("resize"), set("disks.scsi0.size_gib", 20), isTold("Cannot create"), untaint, post("status/start", nil), later),
 			either(do(applied("power", "running"), has("status", "running"))),
 		},
-		{"To keep the old disks until then", do(reinstall, failing("status/start"), isTold("refused")), either(do(awaited, planSays("once the VM is ready")))},
+		{"To keep the old disks until then", do(reinstall, isInterruptedAtTheStart), either(do(awaited, planSays("once the VM is ready")))},
 	})
 }
 
