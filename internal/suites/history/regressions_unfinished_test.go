@@ -55,7 +55,7 @@ func TestNewDiskInTheSlotOfAHeldVolume(t *testing.T) {
 			Want:     killed,
 		},
 		{Before: []act{{Do: "add a disk", On: "proxmox_container.c", Slot: "mp0"}}, Want: failed + "Cannot undo the failed reinstall of container; Cannot update container"},
-	}, Obstacles: []outcome{failed + "Cannot undo the failed reinstall of container"}})
+	}, Obstacles: []outcome{failed + "Cannot undo the failed reinstall of container; Cannot update container"}})
 }
 
 func TestRollbackKeepsTheOldDiskOfAnEarlierReinstall(t *testing.T) {

@@ -5,9 +5,7 @@ import (
 	"testing"
 )
 
-var (
-	hasTwoDataDisks = do(set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"}), keepsOnly())
-)
+var hasTwoDataDisks = do(set("disks.scsi1", object{"size_gib": 1, "storage": "local-lvm"}, "disks.scsi2", object{"size_gib": 1, "storage": "local-lvm"}), keepsOnly())
 
 // keepsOnly puts some of the two data disks into reinstall.keep, and the others into reinstall.erase.
 func keepsOnly(slots ...any) action {
