@@ -29,7 +29,8 @@ func checkUnfinished(ctx context.Context, c *proxmox.Client, o createRequest) (*
 			err = c.Clock.Sleep(ctx, pollInterval)
 		}
 		if err != nil && ctx.Err() != nil && len(s.undecided) > 0 {
-			return nil, fmt.Errorf("%s is still being cloned and may be the guest %q from an earlier run, so no duplicate was created: %w",
+			return nil, fmt.Errorf("%s is still being cloned and may be the guest %q from an earlier run, so no duplicate was created. "+
+				"Apply again when that has ended. If it belongs to another state, give each state its own vmid_range, or set vmid: %w",
 				s.names(), o.name, err)
 		}
 		if err != nil {

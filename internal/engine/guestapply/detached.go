@@ -56,12 +56,7 @@ func (v *Volumes) proveDetached(ctx context.Context, detached map[string]guests.
 	return proven, nil
 }
 
-// recreates reports whether the update destroys a container and creates it again. Its volumes return from a holder
-// container with other names.
-func (v *Volumes) recreates() bool {
-	return v.Kind.Kind == guestconfig.KindContainer && v.Decided.Rebuild.Exchanges()
-}
-
+// renamesVolumes reports whether volumes may get other names, as those do that return from a holder container.
 func (v *Volumes) renamesVolumes() bool { return v.Moves() || v.recreates() }
 
 // FollowReinstall finds the new IDs of a reinstalled container's volumes by their slots, if some of them are or will be

@@ -44,8 +44,7 @@ func (d *drift) compareWithPlan(ctx context.Context, hasCreationTask bool) error
 	isUnpacked := d.Kind.Kind == guestconfig.KindContainer && d.State.Devices() != nil
 	losesVolume := d.State.Devices() != nil && slices.ContainsFunc(d.Decided.Touches, d.givesUp)
 	hasItsDevices := d.WasConfigured || isUnpacked || losesVolume
-	recreates := d.Decided.Rebuild.Exchanges() && d.Kind.Kind == guestconfig.KindContainer
-	wasConfigured := hasItsDevices && !recreates
+	wasConfigured := hasItsDevices && !d.recreates()
 	if !d.State.Provisioned() && !wasConfigured {
 		return nil
 	}
@@ -53,7 +52,7 @@ func (d *drift) compareWithPlan(ctx context.Context, hasCreationTask bool) error
 		return nil
 	}
 	d.shown = d.Kind.Expect(d.State)
-	d.shown.Destroys = recreates
+	d.shown.Destroys = d.recreates()
 	d.compareAtEachCheck(d.shown.Comparing(func(config *guestconfig.Config, writes proxmox.Writes) []string {
 		d.shown.Deletes = d.Volumes.Deletes // A migration may have renamed the volumes that are to be deleted.
 		changes := d.shown.Differences(config, d.slotsToChange(config))

@@ -87,7 +87,7 @@ func (n *Notes) addTo(ctx context.Context, config *guestconfig.Config, update pr
 		description = config.Description()
 	}
 	marker, isMarked := records.ParseMarker(description, config.VMID)
-	hasOtherProgress := marker.Creating && !marker.IsReopened() && !n.isRebuild()
+	hasOtherProgress := marker.IsBuilding() && !n.isRebuild()
 	isDue := len(update.Set)+len(update.Delete) > 0 || (n.isRebuild() && n.lacksServices())
 	if !n.keepsRecord() || n.isDenied || !isMarked || hasOtherProgress || !isDue {
 		return update

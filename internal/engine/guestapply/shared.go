@@ -110,3 +110,8 @@ func (s *Shared) isElsewhere() bool {
 func (s *Shared) restartsToMigrate() bool {
 	return s.Kind.Kind == guestconfig.KindContainer && s.Moves()
 }
+
+// recreates reports whether the apply destroys a container, and creates it again.
+func (s *Shared) recreates() bool {
+	return s.Kind.Kind == guestconfig.KindContainer && s.Decided.Rebuild.Exchanges()
+}

@@ -9,6 +9,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -47,6 +48,14 @@ func (d *Draft) PlanRestore(ctx context.Context) {
 func (d *Draft) recordRestore() {
 	d.Plan.Values[guestschema.RestoredFromName] = d.Plan.Values[backupName]
 	d.Plan.Values[guestschema.RestoreHistoryName] = guests.RestoreHistoryWith(guests.RestoreHistoryOf(d.State), d.Plan)
+}
+
+// RememberRestore adds the trigger of an unfinished restore to the history, if the guest keeps that restore's data. The
+// trigger then overwrites nothing if it returns after a revert. The argument source is from the restore's record.
+func (d *Draft) RememberRestore(source string) {
+	if request := records.RequestIn(source); request != "" && !settings.IsUnknown(d.Plan.Values[guestschema.RestoreHistoryName]) {
+		d.Plan.Values[guestschema.RestoreHistoryName] = guests.RestoreHistoryValue(guests.RestoreHistoryOf(d.Plan).With(request))
+	}
 }
 
 // planFirstBackup plans a new guest. If it has a backup, the apply finds out whether it succeeds the guest in that backup.

@@ -7,7 +7,7 @@ import "terraform-provider-proxmox/internal/engine/settings"
 type Rebuild struct {
 	Source RebuildSource
 	Step   RebuildStep
-	// Digest identifies a VM's source in its marker.
+	// Digest identifies the source in the guest's marker. A container's reinstall has none.
 	Digest string `json:",omitempty"`
 	// Backup is the backup that a container is restored from. An unfinished restore may have another than the
 	// configuration.
@@ -67,6 +67,3 @@ func (r Rebuild) Returns() bool { return r.Source == FromOldVolumes }
 
 // RollsBack reports whether reinstall.rollback is set.
 func RollsBack(d settings.Document) bool { return settings.IsTrue(d.Reinstall()["rollback"]) }
-
-// RestoreAgainRemedy follows the announcement that an apply only finishes a restore.
-const RestoreAgainRemedy = "To restore it once more, give it another restore_trigger after this apply."

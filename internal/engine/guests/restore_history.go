@@ -26,12 +26,18 @@ func RestoreHistoryWith(earlier records.RestoreHistory, plan settings.Document) 
 	case settings.IsUnknown(trigger), settings.TextOf(trigger) != "" && settings.IsUnknown(backup):
 		return types.ListUnknown(types.StringType)
 	case settings.TextOf(trigger) != "":
-		earlier = earlier.With(records.RestoreRequest(settings.TextOf(trigger), settings.TextOf(backup)))
+		earlier = earlier.With(RestoreHistoryEntry(plan))
 	}
-	return restoreHistoryValue(earlier)
+	return RestoreHistoryValue(earlier)
 }
 
-func restoreHistoryValue(history records.RestoreHistory) attr.Value {
+// RestoreHistoryEntry returns the [records.RestoreRequest] of a plan's trigger and backup.
+func RestoreHistoryEntry(plan settings.Document) string {
+	return records.RestoreRequest(plan.Text(guestschema.RestoreTriggerName), plan.Text(guestschema.RestoreFromName))
+}
+
+// RestoreHistoryValue returns a history as the value of restore_history.
+func RestoreHistoryValue(history records.RestoreHistory) attr.Value {
 	if len(history) == 0 {
 		return types.ListNull(types.StringType)
 	}
@@ -46,5 +52,5 @@ func (f *Refresh) takeOverRestores() {
 		return
 	}
 	f.State = f.State.Clone()
-	f.State.Values[guestschema.RestoreHistoryName] = restoreHistoryValue(known.With(noted...))
+	f.State.Values[guestschema.RestoreHistoryName] = RestoreHistoryValue(known.With(noted...))
 }

@@ -213,7 +213,7 @@ func (r *Reinstallation) migrateHolderToGuest(ctx context.Context) error {
 // ACL to it. The argument config is the old container's configuration.
 func (r *Reinstallation) prepareHolder(ctx context.Context, config *guestconfig.Config) error {
 	marker, _ := config.Marker()
-	if r.holdsAccess && marker.Creating && !marker.IsReopened() {
+	if r.holdsAccess && marker.IsBuilding() {
 		// The existing container is not the original: an interrupted reinstall has created it. So the holder
 		// container's copy of the original firewall and ACL must not be overwritten.
 		return nil

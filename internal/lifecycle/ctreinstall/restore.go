@@ -81,7 +81,9 @@ func (r *Reinstallation) tryBackup(ctx context.Context, old records.Marker) erro
 		return fmt.Errorf("the container was not changed: %w", err)
 	}
 	defer claimed.Release()
-	tried := records.TriedBackup{VolID: r.spec.Backup.VolID, OldProgress: old.Progress, Config: essentialsOf(r.spec.Backup.Config, r.guest.VMID)}
+	tried := records.TriedBackup{
+		VolID: r.spec.Backup.VolID, Request: records.RequestIn(r.spec.New.Source), OldProgress: old.Progress, Config: essentialsOf(r.spec.Backup.Config, r.guest.VMID),
+	}
 	tried.Copies = slices.DeleteFunc(slices.Sorted(maps.Keys(mounts)), func(slot string) bool { return slot == rootSlot || slices.Contains(r.spec.Keep, slot) })
 	spec := r.holderSpec(tried.String())
 	spec.Settings = mounts

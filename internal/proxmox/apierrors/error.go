@@ -155,10 +155,7 @@ func (e *ClusterMismatchError) Error() string {
 }
 
 // AsResponse returns PVE's error response in err's chain, if there is one.
-func AsResponse(err error) (*Error, bool) {
-	e, ok := errors.AsType[*Error](err)
-	return e, ok
-}
+func AsResponse(err error) (*Error, bool) { return errors.AsType[*Error](err) }
 
 // HasStatus reports whether PVE responded with the given HTTP status.
 func HasStatus(err error, status int) bool {

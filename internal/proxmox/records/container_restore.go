@@ -5,8 +5,10 @@ import (
 	"strings"
 )
 
-// ContainerRestore returns the progress of a container that is restored in place from a backup.
-func ContainerRestore(volid string) string { return containerRestorePrefix + sourceDigest(volid) }
+// ContainerRestore returns the progress of a container that is restored in place from a backup, for a [RestoreRequest].
+func ContainerRestore(volid, request string) string {
+	return containerRestorePrefix + restoreDigest(volid, request)
+}
 
 // IsRestoredContainer reports whether the marker is that of a container whose restore in place is unfinished.
 func (m Marker) IsRestoredContainer() bool {
@@ -17,6 +19,8 @@ func (m Marker) IsRestoredContainer() bool {
 // query.
 type TriedBackup struct {
 	VolID string
+	// Request is the [RestoreRequest]. A stored line may lack it.
+	Request string
 	// OldProgress is the [Marker.Progress] of the container that is to be restored.
 	OldProgress string
 	// Config has those keys of the backup that its restore needs. A token with privileges through a pool cannot read
@@ -30,6 +34,9 @@ const triedConfigPrefix = "c."
 
 func (b TriedBackup) String() string {
 	values := url.Values{"volid": {b.VolID}, "progress": {b.OldProgress}, "copy": b.Copies}
+	if b.Request != "" {
+		values.Set("request", b.Request)
+	}
 	for key, value := range b.Config {
 		values.Set(triedConfigPrefix+key, value)
 	}
@@ -43,7 +50,9 @@ func TriedBackupIn(description string) TriedBackup {
 		if err != nil {
 			continue
 		}
-		tried := TriedBackup{VolID: values.Get("volid"), OldProgress: values.Get("progress"), Config: map[string]string{}, Copies: values["copy"]}
+		tried := TriedBackup{
+			VolID: values.Get("volid"), Request: values.Get("request"), OldProgress: values.Get("progress"), Config: map[string]string{}, Copies: values["copy"],
+		}
 		for name := range values {
 			if key, isConfig := strings.CutPrefix(name, triedConfigPrefix); isConfig {
 				tried.Config[key] = values.Get(name)

@@ -77,8 +77,8 @@ func (m Marker) Succeeding(description string) Marker {
 	m.Reinstalls = max(m.Reinstalls, ReinstallsIn(description))
 	if former, _ := ParseMarker(description, m.VMID); former.UID == m.UID {
 		update := UpdateIn(description, m.VMID)
-		earlier, goesOn := update.Earlier, m.isBuilding() && former.isBuilding()
-		if update.OwesStart = m.IsReopened(); m.isBuilding() { // A reinstall has a wait of its own.
+		earlier, goesOn := update.Earlier, m.IsBuilding() && former.IsBuilding()
+		if update.OwesStart = m.IsReopened(); m.IsBuilding() { // A reinstall has a wait of its own.
 			update = update.Closed()
 		}
 		if update.Earlier = nil; goesOn || update.IsOpen() {

@@ -39,8 +39,8 @@ func VMSource(template int, trigger string, kept []string, images map[string]str
 // backupPrefix starts the source of a restore. No digest starts with it.
 const backupPrefix = "restore"
 
-// BackupSource identifies the backup that a VM's new disks come from.
-func BackupSource(volid string) string { return backupPrefix + sourceDigest(volid) }
+// BackupSource identifies the restore that a VM's new disks come from: its backup, and its [RestoreRequest].
+func BackupSource(volid, request string) string { return backupPrefix + restoreDigest(volid, request) }
 
 // IsBackupSource reports whether the source of a [Swap] is a backup.
 func IsBackupSource(source string) bool { return strings.HasPrefix(source, backupPrefix) }

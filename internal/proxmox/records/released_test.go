@@ -252,9 +252,19 @@ func TestReleasedContainerHolders(t *testing.T) {
 			VolID: "pbs:backup/ct/20001", OldProgress: "changing", Config: map[string]string{"hostname": "db"},
 		},
 	})
+	checkBothWays(t, TriedBackupIn, TriedBackup.String, map[string]TriedBackup{
+		"terraform-proxmox-backup=progress=&request=6b86b273ff-ba7816&volid=abc": {VolID: "abc", Request: RestoreRequest("1", "abc"), Config: map[string]string{}},
+	})
 	const restored = "restored:ba7816bf8f01cfea"
-	if got := ContainerRestore("abc"); got != restored || !(Marker{Creating: true, Progress: restored}).IsRestoredContainer() {
+	if got := ContainerRestore("abc", ""); got != restored || !(Marker{Creating: true, Progress: restored}).IsRestoredContainer() {
 		t.Errorf("the progress of a restored container is %q, want %q", got, restored)
+	}
+	first, second := ContainerRestore("abc", RestoreRequest("1", "abc")), ContainerRestore("abc", RestoreRequest("2", "abc"))
+	if first != restored+"+6b86b273ff-ba7816" || RequestIn(first) != "6b86b273ff-ba7816" {
+		t.Errorf("the progress of a requested restore is %q", first)
+	}
+	if !IsSameRestore(restored, second) || IsSameRestore(first, second) || IsSameRestore("", second) {
+		t.Error("only a progress without a request stands for another request")
 	}
 	checkBothWays(t, OldSourceIn, OldSourceLine, map[string]string{"terraform-proxmox-from=0123456789abcdef": source})
 	checkBothWays(t, OldConfigIn, func(had map[string]string) string { return OldConfigLine(had, 0) }, map[string]map[string]string{

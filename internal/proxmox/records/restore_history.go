@@ -29,6 +29,27 @@ func triggerPrefix(trigger string) string {
 	return fmt.Sprintf("%.5x-", sha256.Sum256([]byte(trigger)))
 }
 
+// requestInfix precedes the [RestoreRequest] in the source of an unfinished restore. A stored source may lack both.
+const requestInfix = "+"
+
+func restoreDigest(volid, request string) string {
+	return strings.TrimSuffix(sourceDigest(volid)+requestInfix+request, requestInfix)
+}
+
+// RequestIn returns the [RestoreRequest] in a [BackupSource] or a [ContainerRestore], and "" for any other text.
+func RequestIn(source string) string {
+	if _, request, _ := strings.Cut(source, requestInfix); requestPattern.MatchString(request) {
+		return request
+	}
+	return ""
+}
+
+// IsSameRestore reports whether the recorded source of an unfinished restore is the wanted one. A record without a request
+// stands for each request of its backup.
+func IsSameRestore(recorded, wanted string) bool {
+	return recorded == wanted || strings.HasPrefix(wanted, recorded+requestInfix)
+}
+
 // HasTrigger reports whether the guest has had a trigger with any backup.
 func (h RestoreHistory) HasTrigger(trigger string) bool {
 	prefix := triggerPrefix(trigger)

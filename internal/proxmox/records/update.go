@@ -69,7 +69,7 @@ type Changes struct {
 func RebuildRequest(restores bool, values ...string) string {
 	text := strings.Join(values, "\x00")
 	if restores {
-		return BackupSource(text)
+		return backupPrefix + sourceDigest(text)
 	}
 	return sourceDigest(text)
 }
@@ -83,8 +83,8 @@ const Reopened = reopenedWord
 // IsReopened reports whether the guest is finished, and the restart for a change has not ended.
 func (m Marker) IsReopened() bool { return m.Progress == Reopened }
 
-// isBuilding reports whether the guest's creation or rebuild is unfinished.
-func (m Marker) isBuilding() bool { return m.Creating && !m.IsReopened() }
+// IsBuilding reports whether the guest's creation or rebuild is unfinished.
+func (m Marker) IsBuilding() bool { return m.Creating && !m.IsReopened() }
 
 // NoChanges returns empty changes, whose maps can be written to.
 func NoChanges() Changes {

@@ -45,7 +45,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 	if !isOmittedDefault {
 		state.Values["unprivileged"] = types.BoolValue(unprivileged)
 	}
-	if marker, _ := f.Inspection.Config.Marker(); awaitsVolumes(ctx, f) || (marker.Creating && !marker.IsReopened()) {
+	if marker, _ := f.Inspection.Config.Marker(); awaitsVolumes(ctx, f) || marker.IsBuilding() {
 		guests.SetUnprovisioned(state)
 	}
 	ctmodel.PrivateSetup.SetOrDrop(ctx, f.Private, ctmodel.SetupStageOf(f.Inspection.Config), f.Diags)

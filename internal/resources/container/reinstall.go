@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
@@ -165,7 +164,7 @@ func (a *containerApply) previousConfig(ctx context.Context) (map[string]string,
 func (a *containerApply) checkRawLines(ctx context.Context, config *guestconfig.Config) error {
 	verb, source := "reinstall", ctmodel.SourceDigest(a.Plan)
 	if a.Decided.Rebuild.Backup != "" {
-		verb, source = "restore", records.ContainerRestore(a.Decided.Rebuild.Backup)
+		verb, source = "restore", a.Decided.Rebuild.Digest
 	}
 	getsLinesOfBackup := a.Decided.Rebuild.Backup != "" && a.Client.IsRoot()
 	if isNew := ctmodel.IsUnfinishedFrom(config, source); isNew || getsLinesOfBackup {

@@ -11,7 +11,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/ctreinstall"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
@@ -25,7 +24,7 @@ func (a *containerApply) describeRestore(ctx context.Context) (spec ctreinstall.
 	spec = ctreinstall.ReinstallSpec{
 		Guest: a.Guest, Keep: a.Decided.Keeps, Power: a.Power.DiscardOptions(ctx), OldConfig: had, WasRunning: a.Power.RunsAfterReinstall(),
 		Backup: ctreinstall.Backup{VolID: volid, LimitKiB: a.Plan.Integer(guestschema.CopyLimit.Name)},
-		New:    lifecycle.ContainerSpec{Source: records.ContainerRestore(volid), Progress: a.Progress(ctx)},
+		New:    lifecycle.ContainerSpec{Source: a.Decided.Rebuild.Digest, Progress: a.Progress(ctx)},
 		Tag:    a.Turn.TagHolderOrNewContainer, Check: a.Volumes.CheckDeletions,
 	}
 	if spec.New.Pool, err = a.currentPool(ctx); err != nil {

@@ -18,7 +18,7 @@ import (
 // old ones. A restore gets them from a temporary VM, and swaps the settings too.
 type vmRebuild struct{ *vmApply }
 
-// rebuild reinstalls or restores the VM, and reports whether it is finished.
+// rebuild reinstalls or restores the VM.
 func (a *vmApply) rebuild(ctx context.Context) guestapply.Outcome {
 	a.Turn.OnHalt(a.reinstall.unstageEarlier)
 	a.RecordProvisioned() // The rebuild starts the VM, and its last write marks it as finished.

@@ -2,8 +2,10 @@ package remedies
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/labtest"
@@ -151,6 +153,43 @@ func TestAFinishedRestoreOutlivesAKill(t *testing.T) {
 	eachGuest(t, func(t *testing.T, g guest) {
 		story(t, g.subject, g.withTwoBackups(), names(0), trigger("1"), killed, later, writesTo(g.slot),
 			g.dataIsKept(announces("An interrupted apply has restored a guest"), apply, isSettled, has("restored_from", "vzdump")))
+	})
+}
+
+// withUnfinishedRestore has a guest with the data of its first backup, whose restore for the trigger "1" was interrupted.
+func (g guest) withUnfinishedRestore() action {
+	return do(g.withTwoBackups(), applied("power", "running"), later, names(0), trigger("1"), isInterruptedAtTheStart)
+}
+
+func TestANewTriggerDoesNotOnlyFinishAnEarlierRestore(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		first := map[string]action{vm.resource: do(planFails("restore is unfinished"), trigger("1"), apply, trigger("2")), container.resource: do()}[g.resource]
+		story(t, g.subject, g.withUnfinishedRestore(), trigger("2"), first, g.isRestoredInPlace, writesTo(g.slot),
+			trigger("1"), g.dataIsKept(announces(returnsTrigger), apply, isSettled))
+	})
+}
+
+func losesAnOldDisk(u *user) {
+	var config params
+	protocol.Must(u.t, u.lab.Hand.Call(u.t.Context(), http.MethodGet, u.path+"/config", nil, &config))
+	keys := slices.Sorted(maps.Keys(config))
+	configured(params{"delete": keys[slices.IndexFunc(keys, func(key string) bool { return strings.HasPrefix(key, "unused") })]})(u)
+}
+
+func TestARevertedTriggerIsRememberedUnlessItsRestoreIsUndone(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		returns := do(omitsRestore, apply, isSettled, writesTo(g.slot), names(0), trigger("1"))
+		isRecorded := g.dataIsKept(announces(returnsTrigger), apply, isSettled)
+		if g.resource == vm.resource {
+			story(t, g.subject, g.withUnfinishedRestore(), returns, g.isRestoredInPlace)
+			story(t, g.subject, g.withUnfinishedRestore(), losesAnOldDisk, returns, isRecorded)
+			return
+		}
+		story(t, g.subject, g.withUnfinishedRestore(), returns, isRecorded)
+		story(t, g.subject, g.withTwoBackups(), applied(`mount_points["mp5"]`, object{"size_gib": 1, "storage": "local-lvm", "path": "/kept"}),
+			names(0), trigger("1"), interruptedAt(http.MethodPost, ".*/lxc/20001/move_volume"), returns, isRecorded)
 	})
 }
 

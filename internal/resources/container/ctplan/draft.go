@@ -70,7 +70,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 		return
 	}
 	if d.Decided.Rebuild.Restores() && len(d.Replaces) == 0 {
-		d.planRestore(ctx, d.Plan.Text(guestschema.RestoreFromName))
+		d.planRestore(ctx, d.Plan.Text(guestschema.RestoreFromName), guests.RestoreHistoryEntry(d.Plan))
 	}
 	d.planFailedSetup()
 	if !d.Decided.Rebuild.Exchanges() { // A reinstall renames the volume that the slot would get back.
@@ -83,6 +83,7 @@ func (d *containerDraft) Fill(ctx context.Context) {
 	d.PlanReported(ctx)
 	d.planVolumes()
 	d.planUndo(ctx)
+	d.rememberEarlierRestore(ctx)
 	d.planHolder()
 	d.planResumedDeletions(ctx)
 	if d.HasHolder && d.Decided.Rebuild.Step == 0 { // The old container is gone, and the state has the new source.

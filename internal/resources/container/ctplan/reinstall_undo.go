@@ -72,7 +72,8 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 		d.Diags.AddAttributeWarning(here, "An unfinished restore is finished by this apply",
 			fmt.Sprintf("The restore of container %d cannot be undone, because the old container or one of its volumes is gone. "+
 				"The container gets the data in %s, and its kept volumes.", guest.VMID, holders[0].Backup.VolID))
-		d.planRestore(ctx, holders[0].Backup.VolID)
+		d.planRestore(ctx, holders[0].Backup.VolID, holders[0].Backup.Request)
+		d.RememberRestore(d.Decided.Rebuild.Digest)
 	default:
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is finished by this apply",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old container or one of its volumes is gone. "+
@@ -188,7 +189,7 @@ func (d *containerDraft) planWithoutHolder(ctx context.Context) {
 	case marker.IsRestoredContainer():
 		d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An unfinished restore is finished by this apply",
 			fmt.Sprintf("The restore of container %d cannot be undone, because the old container is gone. The container keeps the data from the backup.", d.State.VMID()))
-	case marker.Creating && !marker.IsReopened():
+	case marker.IsBuilding():
 		d.planReturn(records.SourceIn(marker.Progress))
 	}
 }

@@ -58,17 +58,28 @@ func guestOf(c *guestplan.Change) proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindContainer, VMID: c.State.VMID(), Node: c.State.Node(), UID: c.State.UID()}
 }
 
-// planRestore plans the restore from a backup. If an earlier run has already created the container from it, the apply
-// only finishes that.
-func (d *containerDraft) planRestore(ctx context.Context, volid string) {
-	d.Decided.Rebuild = guests.Rebuild{Source: guests.FromBackup, Step: guests.Finishes, Backup: volid}
+// rememberEarlierRestore keeps the trigger of an unfinished restore that has created the container, whatever the plan asks
+// for now.
+func (d *containerDraft) rememberEarlierRestore(ctx context.Context) {
+	if !d.continuesUnfinished() {
+		return
+	}
+	for _, holder := range d.holders {
+		d.RememberRestore(holder.Backup.OldProgress)
+	}
+	if config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID()); err == nil && !d.IsLost() {
+		marker, _ := config.Marker()
+		d.RememberRestore(marker.Progress)
+	}
+}
+
+// planRestore plans the restore from a backup, for a [records.RestoreRequest]. If an earlier run has already created the
+// container for that request, the apply only finishes that.
+func (d *containerDraft) planRestore(ctx context.Context, volid, request string) {
+	d.Decided.Rebuild = guests.Rebuild{Source: guests.FromBackup, Step: guests.Finishes, Backup: volid, Digest: records.ContainerRestore(volid, request)}
 	if d.Unfinished() && !d.IsLost() {
 		config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID())
-		if err == nil && ctmodel.IsUnfinishedFrom(config, records.ContainerRestore(volid)) {
-			if d.Plan.Text(guestschema.RestoreFromName) == volid { // Otherwise the plan says that it cannot be undone.
-				d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An unfinished restore is finished by this apply",
-					fmt.Sprintf("Container %d has the data from the backup already, and keeps what it has written since. ", d.State.VMID())+guests.RestoreAgainRemedy)
-			}
+		if err == nil && d.finishesRestore(config) {
 			return
 		}
 		if err == nil { // Otherwise the apply reports the error.
@@ -86,6 +97,20 @@ func (d *containerDraft) planRestore(ctx context.Context, volid string) {
 	if d.Unfinished() {
 		d.Decided.Rebuild.Step, d.HasOldContainer = guests.Resumes, true
 	}
+}
+
+// finishesRestore reports whether the container is from the planned restore already, and tells of that.
+func (d *containerDraft) finishesRestore(config *guestconfig.Config) bool {
+	marker, _ := config.Marker()
+	if !records.IsSameRestore(marker.Progress, d.Decided.Rebuild.Digest) {
+		return false
+	}
+	d.Decided.Rebuild.Digest = marker.Progress
+	if d.Plan.Text(guestschema.RestoreFromName) == d.Decided.Rebuild.Backup { // Otherwise the plan says that it cannot be undone.
+		d.Diags.AddAttributeWarning(settings.At(guestschema.RestoreFromName), "An unfinished restore is finished by this apply",
+			fmt.Sprintf("Container %d has the data from the backup already, and keeps what it has written since.", d.State.VMID()))
+	}
+	return true
 }
 
 // showRestore plans the values that come from the backup, and what happens to each volume.

@@ -287,7 +287,11 @@ func (r *ReinstallDecision) decideAbandonedRestore() (hasNewSource bool) {
 
 // DecideRestore is [ReinstallDecision.Decide] for a VM that is restored from the planned backup.
 func (r *ReinstallDecision) DecideRestore(plan, state settings.Document) {
-	r.Wanted, r.awaitsStart, r.recognized = true, !state.Provisioned(), records.BackupSource(plan.Text(guestschema.RestoreFromName))
+	r.Wanted, r.awaitsStart = true, !state.Provisioned()
+	r.recognized = records.BackupSource(plan.Text(guestschema.RestoreFromName), guests.RestoreHistoryEntry(plan))
+	if records.IsSameRestore(r.Saved.Source, r.recognized) {
+		r.recognized = r.Saved.Source
+	}
 }
 
 // BlocksRestore reports whether the VM has the disks of another unfinished reinstall or restore, and its old ones too.

@@ -178,7 +178,7 @@ func (d *vmDraft) planSwappedRestore() {
 	d.Plan.Values[vmmodel.ReinstallationName] = types.MapValueMust(types.StringType, effects)
 	d.Diags.AddAttributeWarning(restoreFrom, "An unfinished restore is finished by this apply",
 		fmt.Sprintf("VM %d has the disks from the backup already. The apply writes its settings, starts it if the restore has stopped it, and deletes its old disks. "+
-			"To get those back instead, give restore_from and restore_trigger their former values, or remove them. ", d.State.VMID())+guests.RestoreAgainRemedy)
+			"To get those back instead, give restore_from and restore_trigger their former values, or remove them.", d.State.VMID()))
 }
 
 // planAbandonedRestore plans the part of an update that is specific to an unfinished restore which is no longer
@@ -193,6 +193,9 @@ func (d *vmDraft) planAbandonedRestore() bool {
 	case d.Decided.Rebuild.Returns():
 		d.planReplacedSettings()
 	case r.Saved.Swapped:
+		if !r.Saved.Returned {
+			d.RememberRestore(r.Saved.Source)
+		}
 		d.Diags.AddAttributeWarning(restoreFrom, "An unfinished restore cannot be undone",
 			fmt.Sprintf("VM %d keeps the disks and settings from the backup, because one of its old disks is gone, has changed, or has lost its slot.", vmid))
 	case !r.Wanted:
