@@ -52,8 +52,8 @@ func prefixed(what string, err error) error {
 
 // exceptionText formats an error as Perl does when it interpolates it into another message.
 func exceptionText(err error) string {
-	e := (*apiError)(nil)
-	if !errors.As(err, &e) || e.status == http.StatusInternalServerError {
+	e, ok := errors.AsType[*apiError](err)
+	if !ok || e.status == http.StatusInternalServerError {
 		return err.Error()
 	}
 	return fmt.Sprintf("%d %s", e.status, e.Error())

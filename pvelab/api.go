@@ -120,7 +120,7 @@ func (e *endpoint) serveCall(req *http.Request, path string, rt *route, values m
 func authFailure(err error) *response {
 	resp := emptyResponse(http.StatusUnauthorized, err.Error())
 	resp.delay = authDelay
-	if ae := (*apiError)(nil); errors.As(err, &ae) {
+	if ae, ok := errors.AsType[*apiError](err); ok {
 		resp.status = ae.status
 	}
 	return resp
@@ -365,8 +365,8 @@ func failure(err error) *response {
 	if err == nil {
 		return nil
 	}
-	ae := (*apiError)(nil)
-	if !errors.As(err, &ae) {
+	ae, ok := errors.AsType[*apiError](err)
+	if !ok {
 		ae = &apiError{status: http.StatusInternalServerError, text: err.Error()}
 	}
 	if ae.bare {

@@ -41,7 +41,7 @@ func DeleteVolumes(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 		return ignoreRootBusError(ctx, c, own.Config(), DeleteTracked(ctx, t, own, list, tried))
 	})
 	err = t.CleanUp(ctx, RevertRejected(ctx, c, guest, before, tried, err))
-	if left := new(LeftoverError); err != nil && len(detached) > 0 && !errors.As(err, &left) {
+	if _, isLeftover := errors.AsType[*LeftoverError](err); err != nil && len(detached) > 0 && !isLeftover {
 		return &LeftoverError{VMID: guest.VMID, Volumes: detached, Unchecked: wasInterrupted(ctx, err), Err: err}
 	}
 	return err

@@ -362,11 +362,11 @@ func (d *destruction) firstNotFound() bool {
 
 // end returns the error of the last attempt, unless it means that the guest no longer exists.
 func (d *destruction) end(err error) error {
-	var refused *proxmox.OwnershipError
-	if errors.As(err, &refused) && refused.Ownership == proxmox.Gone {
+	refused, isRefused := errors.AsType[*proxmox.OwnershipError](err)
+	if isRefused && refused.Ownership == proxmox.Gone {
 		return nil
 	}
-	if errors.As(err, &refused) && refused.Ownership == proxmox.Unmanaged {
+	if isRefused && refused.Ownership == proxmox.Unmanaged {
 		d.result.Unmanaged = refused
 		return nil
 	}

@@ -30,8 +30,8 @@ func lastFailure(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ty
 	if i < 0 || tasks[i].Succeeded() {
 		return nil
 	}
-	var failed *apierrors.TaskError
-	if _, err := c.Tasks.Wait(ctx, tasks[i].UPID, proxmox.WaitOptions{}); errors.As(err, &failed) {
+	_, err := c.Tasks.Wait(ctx, tasks[i].UPID, proxmox.WaitOptions{})
+	if failed, ok := errors.AsType[*apierrors.TaskError](err); ok {
 		return failed
 	}
 	return nil

@@ -28,7 +28,7 @@ func ResumeClone(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, up
 			return Created{Guest: guest}, err
 		}
 		// Only a failed task matters. If PVE no longer knows the task, the guest shows the result.
-		errors.As(err, &failed)
+		failed, _ = errors.AsType[*apierrors.TaskError](err)
 		warnings = warningsOf(result)
 	}
 	s, err := AwaitSettled(ctx, c, guest, node)

@@ -71,8 +71,7 @@ func (m *Member) runHook(parent context.Context, attribute string, command []str
 	}
 	m.log(fmt.Sprintf("%s runs its %s in VM %d", m.name, attribute, failure.VMID))
 	failure.Err = m.execute(ctx, command)
-	var unknown *agent.UnknownResultError
-	failure.mayRun = errors.As(failure.Err, &unknown)
+	_, failure.mayRun = errors.AsType[*agent.UnknownResultError](failure.Err)
 	switch {
 	case failure.Err == nil:
 		return nil

@@ -38,19 +38,16 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 	defer cancel()
 
 	config, err := find(ctx, client, w)
-	var (
-		notFound *notFoundError
-		silent   *silentError
-	)
-	hasNoMatch := errors.As(err, &notFound) && !notFound.ambiguous
-	isMissing := hasNoMatch || errors.As(err, &silent)
+	notFound, isNotFound := errors.AsType[*notFoundError](err)
+	silent, isSilent := errors.AsType[*silentError](err)
+	isMissing := isSilent || (isNotFound && !notFound.ambiguous)
 	if isMissing && allowMissing.ValueBool() {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Cannot find %s", w), err.Error()+" VMs that exist do not need it, but none can be created from it.")
 		resp.State.Raw = req.Config.Raw
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("vmid"), int64(w.vmid))...)
 		return
 	}
-	if silent != nil {
+	if isSilent {
 		resp.Diagnostics.AddError(fmt.Sprintf("Cannot find %s", w), silent.Error()+" Plan again when the node is back, or set allow_missing = true, "+
 			"which leaves existing VMs as they are.\n\n"+silent.err.Error())
 		return

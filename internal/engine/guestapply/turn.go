@@ -217,7 +217,7 @@ func (t *Turn) takeIf(ctx context.Context, check func() error) error {
 		t.Diags.AddWarning("The before_command of an unavailable member failed",
 			fmt.Sprintf("%s was not ready before its turn, so it is updated although %s.", t.Kind.Describe(t.State), skipped))
 	}
-	if hook := new(rolling.HookError); err == nil || errors.As(err, &hook) {
+	if _, isHook := errors.AsType[*rolling.HookError](err); err == nil || isHook {
 		return err
 	}
 	restored := t.retag(proxmox.Recovering(ctx), func(tags *records.GroupTags) { tags.NotReady, tags.InTurn = before.NotReady, before.InTurn })

@@ -232,7 +232,7 @@ func describeFailure(err error) string {
 	if err == nil {
 		return ""
 	}
-	if waited := new(WaitError); errors.As(err, &waited) {
+	if waited, ok := errors.AsType[*WaitError](err); ok {
 		return fmt.Sprintf("The provider %s: %s", waited.outcome(), waited.cause())
 	}
 	return err.Error()

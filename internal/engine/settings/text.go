@@ -159,8 +159,8 @@ func (s *Setting) textProblem(value attr.Value) string {
 	if s.Place == nil {
 		return ""
 	}
-	var separator *codec.PropError
-	if _, err := s.Place.Put("", printed); errors.As(err, &separator) {
+	_, err := s.Place.Put("", printed)
+	if _, hasSeparator := errors.AsType[*codec.PropError](err); hasSeparator {
 		return "contains a comma, a control character or, as the first value of a line, an equals sign. Proxmox VE uses these as " +
 			"separators: remove the character"
 	}

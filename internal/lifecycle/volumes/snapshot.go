@@ -223,8 +223,8 @@ func lockLeftBy(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, cau
 // would make every later snapshot with the same name fail. The volume is ours if the task timed out deleting a
 // volume, since the task creates no other volume.
 func freeSavedMemory(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, cause error) error {
-	var failed *apierrors.TaskError
-	if !r.Memory || !errors.As(cause, &failed) {
+	failed, isTask := errors.AsType[*apierrors.TaskError](cause)
+	if !r.Memory || !isTask {
 		return cause
 	}
 	guest.Node = failed.UPID.Node

@@ -38,8 +38,8 @@ func IsProxyRefusal(err error) bool {
 
 // IsTooLargeForProxy reports whether a proxy did not accept a request's body because of its size.
 func IsTooLargeForProxy(err error) bool {
-	var e *ProxyError
-	return errors.As(err, &e) && e.Status == http.StatusRequestEntityTooLarge
+	e, ok := errors.AsType[*ProxyError](err)
+	return ok && e.Status == http.StatusRequestEntityTooLarge
 }
 
 // IsWordedByServer reports whether a text is an error of PVE's HTTP server.

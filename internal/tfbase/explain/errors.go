@@ -42,8 +42,7 @@ func explain(err error) explanation {
 
 // withTextOf adds the error's own text unless there is a message, and the end of a failed task's log.
 func (e explanation) withTextOf(err error) explanation {
-	var task *apierrors.TaskError
-	isTask := errors.As(err, &task)
+	task, isTask := errors.AsType[*apierrors.TaskError](err)
 	_, isResponse := apierrors.AsResponse(err)
 	switch {
 	case e.message != "":
@@ -60,8 +59,8 @@ func (e explanation) withTextOf(err error) explanation {
 
 // TaskLog returns a paragraph to append to a message, with the end of the log of an error's failed task, or "".
 func TaskLog(err error) string {
-	var task *apierrors.TaskError
-	if !errors.As(err, &task) || len(task.LogTail) == 0 {
+	task, isTask := errors.AsType[*apierrors.TaskError](err)
+	if !isTask || len(task.LogTail) == 0 {
 		return ""
 	}
 	return "\n\n" + logOf(task, err.Error())

@@ -13,19 +13,14 @@ import (
 
 // ownership explains why a guest may not be changed.
 func ownership(err error) (explanation, bool) {
-	var (
-		abandoned *lifecycle.StaleLockError
-		refusal   *proxmox.OwnershipError
-		ruledOut  *gueststate.RefusedError
-	)
-	if errors.As(err, &ruledOut) {
+	if ruledOut, ok := errors.AsType[*gueststate.RefusedError](err); ok {
 		return explanation{
 			cause:   ruledOut.Cause,
 			message: Sentence(strings.Replace(err.Error(), ruledOut.Error(), ruledOut.Summary(), 1)),
 			remedy:  ruledOut.Remedy + " Then apply again.",
 		}, true
 	}
-	if errors.As(err, &abandoned) {
+	if abandoned, ok := errors.AsType[*lifecycle.StaleLockError](err); ok {
 		remedy := fmt.Sprintf("An API token cannot remove this lock. As root on node %s, run `%s unlock %d`", abandoned.Node, abandoned.Kind.Tool(), abandoned.VMID)
 		if abandoned.IsIncomplete {
 			remedy += fmt.Sprintf("; if the guest is incomplete and not needed, also run `%s destroy %d`", abandoned.Kind.Tool(), abandoned.VMID)
@@ -36,7 +31,8 @@ func ownership(err error) (explanation, bool) {
 			remedy:  remedy + ". Then apply again.",
 		}, true
 	}
-	if !errors.As(err, &refusal) {
+	refusal, ok := errors.AsType[*proxmox.OwnershipError](err)
+	if !ok {
 		return explanation{}, false
 	}
 	if refusal.NoQuorum != nil {

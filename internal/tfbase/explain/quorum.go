@@ -20,7 +20,7 @@ func IsDueToBalancer(err error) bool { return apierrors.IsBalanced(endpointProbl
 
 // endpointProblem returns what keeps the gate from trusting the endpoint, or else err itself.
 func endpointProblem(err error) error {
-	if refusal := new(proxmox.OwnershipError); errors.As(err, &refusal) && refusal.NoQuorum != nil {
+	if refusal, ok := errors.AsType[*proxmox.OwnershipError](err); ok && refusal.NoQuorum != nil {
 		return refusal.NoQuorum
 	}
 	return err

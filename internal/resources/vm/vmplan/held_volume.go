@@ -160,8 +160,9 @@ func checkNewHeld(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	checkVolumeReachable(ctx, c, f, slot, volid, v.Holder.Node)
 	rejectOlderCopy(ctx, c, f, slot, v)
 	clustercheck.WarnUnseenUsers(ctx, c.Client, volid, "attaching it again corrupts its data", &f.Diagnostics)
-	var inUse *volumes.VolumeInUseError
-	if err := volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID()); !errors.As(err, &inUse) {
+	err = volumes.CheckVolumeFree(ctx, c.Client, v, c.State.VMID())
+	inUse, isInUse := errors.AsType[*volumes.VolumeInUseError](err)
+	if !isInUse {
 		explain.AddAttributeError(&f.Diagnostics, vmmodel.HeldAt(slot), "attach "+volid, err)
 		return
 	}
