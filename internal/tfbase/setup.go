@@ -10,46 +10,27 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/runfacts"
 )
 
-// reportedSetup is claimed by the plan that reports what the provider block lacks.
-var reportedSetup runfacts.Set[struct{}]
-
 // RequireSetup is [ProviderData.RequireVMIDRange] for a plan that creates a guest. Its error lists all that the provider
-// block lacks, with values that fit the cluster. Only the first plan of a run gets it, which fails the whole run.
-func (d *ProviderData) RequireSetup(ctx context.Context, diags *diag.Diagnostics) bool {
+// block lacks, with values that fit the cluster. The first plan of a run gets it, which fails the whole run. A later one
+// gets it only if its guest needs other ranges.
+func (d *ProviderData) RequireSetup(ctx context.Context, guest NewGuest, diags *diag.Diagnostics) bool {
 	hasOnlyTemplateRangeLeft := d.ForTemplates && (d.CloneRange.Configured() || d.RangeIgnored != "")
 	if d.VMIDRange.Configured() || hasOnlyTemplateRangeLeft {
 		return d.RequireVMIDRange(diags)
 	}
-	if !reportedSetup.Add(d.Facts, struct{}{}) {
+	lines, supersedes := d.suggestRanges(ctx, guest)
+	if len(lines) == 0 {
 		return false
 	}
-	lines := d.suggestRanges(ctx)
 	if defaults := d.suggestDefaults(ctx); len(defaults) > 0 {
 		lines = append(lines, "defaults = { "+strings.Join(defaults, ", ")+" }")
 	}
-	diags.AddError("No VMID range is configured", "Add these lines to the provider block. Their values fit this cluster:\n\n  "+strings.Join(lines, "\n  ")+
+	diags.AddError("No VMID range is configured", "Add these lines to the provider block. Their values fit this cluster"+supersedes+":\n\n  "+strings.Join(lines, "\n  ")+
 		"\n\nThe provider creates, changes and destroys guests only inside vmid_range, and templates inside template_range. Choose ranges in which nobody else creates guests. "+
 		"The defaults apply to resources that do not set their own. The environment variables PROXMOX_VMID_RANGE, PROXMOX_TEMPLATE_RANGE, PROXMOX_NODE, PROXMOX_STORAGE and PROXMOX_BRIDGE work too.")
 	return false
-}
-
-// suggestRanges returns the missing ranges, in which the token sees no guest.
-func (d *ProviderData) suggestRanges(ctx context.Context) []string {
-	guests, _ := d.Client.View.Guests(ctx) // The ranges are only a suggestion.
-	firstFree := func(name string, first, size int) string {
-		for slices.ContainsFunc(guests, func(g proxmox.Resource) bool { return g.VMID >= first && g.VMID < first+size }) {
-			first += size
-		}
-		return fmt.Sprintf("%s = { first = %d, last = %d }", name, first, first+size-1)
-	}
-	lines := []string{firstFree("vmid_range", 20000, 1000)}
-	if d.ForTemplates || !d.Templates.VMIDRange.Configured() {
-		lines = append(lines, firstFree("template_range", 9000, 100))
-	}
-	return lines
 }
 
 // suggestDefaults returns the missing defaults for which the token sees a value.

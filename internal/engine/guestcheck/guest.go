@@ -34,7 +34,11 @@ func MayBePlannedTemplate(c *guestplan.Change, vmid int) bool {
 // ProviderSettings rejects a new guest if the provider block has no VMID range. The error lists every setting that the
 // provider lacks, so the later checks are skipped.
 func ProviderSettings(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if c.Creates() && c.Client != nil && !c.Data.RequireSetup(ctx, &f.Diagnostics) {
+	if !c.Creates() || c.Client == nil {
+		return
+	}
+	guest := tfbase.NewGuest{VMID: c.Config.VMID(), Source: c.Config.Integer(c.Kind.SourceAttribute)}
+	if !c.Data.RequireSetup(ctx, guest, &f.Diagnostics) {
 		f.Halt()
 	}
 }

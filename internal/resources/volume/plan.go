@@ -124,7 +124,7 @@ func (r *Resource) planCreate(ctx context.Context, plan model, req resource.Modi
 	if !placed {
 		plan.Node = types.StringUnknown()
 	}
-	if !r.Ready() || !r.Data.RequireSetup(ctx, diags) || !r.Data.RequireQuorum(ctx, diags) {
+	if !r.Ready() || !r.Data.RequireSetup(ctx, tfbase.NewGuest{}, diags) || !r.Data.RequireQuorum(ctx, diags) {
 		return plan
 	}
 	old := plannedPredecessor.Get(ctx, req.Private, diags)

@@ -74,3 +74,30 @@ func TestVMIDWithStrayVolumesIsNotReused(t *testing.T) {
 		story(t, test.subject, prepared, unmanagedVM(params{"vmid": 20001}), later, failsInApply(stray), freed("local-lvm:"+stray), apply, has("vmid", "20000"), isSettled)
 	}
 }
+
+func TestTheSuggestedRangesFitTheConfiguration(t *testing.T) {
+	t.Parallel()
+	noRanges := do(unmanagedVM(params{"vmid": 106, "name": "debian", "scsi0": "local-zfs:1"}), post("/nodes/pve1/qemu/106/template", nil), later,
+		provide("vmid_range", nil, "template_range", nil))
+	// nextSays plans another resource in the same run.
+	nextSays := func(s subject, vmid int, words ...string) action {
+		return func(u *user) {
+			_, said := u.lab.Manage(u.t, s.resource).Plan(u.t, s.config.With(u.t, "vmid", vmid))
+			if len(words) > 0 {
+				said.Single(u.t, words...)
+			} else if len(said) > 0 {
+				u.t.Errorf("the plan of %d says: %s", vmid, said)
+			}
+		}
+	}
+	const small, free = "vmid_range = { first = 100, last = 999, except = [106] }", "template_range = { first = 9100, last = 9199 }"
+	ranges := provide("vmid_range", object{"first": 100, "last": 999, "except": list{106}}, "template_range", object{"first": 9100, "last": 9199})
+	story(t, vm, noRanges, set("vmid", 101, "template", 106), planSays(small, free), nextSays(container, 250),
+		nextSays(container, 1200, "first = 100, last = 1999, except = [106]", "than those of 1 other error"),
+		nextSays(template, 8050, "template_range = { first = 8000, last = 8099 }", "2 other errors"), ranges, ends)
+	story(t, container, noRanges, set("vmid", 101), planSays(small, free), ranges, ends)
+	story(t, vm, noRanges, set("vmid", 9050), planSays("vmid_range = { first = 9000, last = 9999, except = [9000, 9001", "template_range = { first = 10000, last = 10099 }"))
+	story(t, vm, noRanges, set("vmid", 101, "template", 106), planSays(small),
+		nextSays(template, 150, "vmid_range = { first = 100, last = 149, except = [106] }", "template_range = { first = 150, last = 150 }"))
+	story(t, vm, provide("vmid_range", nil), set("vmid", 9050), planSays("first = 9000, last = 9099, except = [9000, 9001"))
+}
