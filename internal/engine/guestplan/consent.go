@@ -59,6 +59,14 @@ func (c *Change) followsNewSource() bool {
 	return c.Defaults.Replace == guestschema.ReplaceAuto || settings.IsTrue(guests.RollingFields(c.Config)["allow_replace"]) || c.hasNoData()
 }
 
+// isAskedToStay reports whether replace = "never" is written, on the guest or else in the provider's defaults.
+func (c *Change) isAskedToStay() bool {
+	if replace := c.Config.Values[guestschema.ReplaceName]; !settings.IsNull(replace) {
+		return settings.TextOf(replace) == guestschema.ReplaceNever
+	}
+	return c.Defaults.Replace == guestschema.ReplaceNever
+}
+
 // ReplaceAsAsked plans a replacement that needs no replace = "auto", because another setting asks for it.
 func (d *Draft) ReplaceAsAsked(at path.Path) {
 	d.Replaces.Append(at)

@@ -74,7 +74,9 @@ func (d *Draft) checkNewSources(ctx context.Context) {
 	if len(d.newSources) == 0 || d.isReplaced() || d.isInDestroy() {
 		return
 	}
-	d.rejectBootHardware()
+	if !d.isAskedToStay() {
+		d.rejectBootHardware()
+	}
 	for _, source := range d.newSources {
 		if d.namesClonedGuest(source.at) {
 			d.rejectStayingLinkedClone(ctx, source.at)
@@ -105,8 +107,8 @@ func (d *Draft) warnOfNewSource(source newSource) {
 		inPlace = "A reinstall, which keeps the mount points, needs template instead of clone_from."
 	}
 	d.Diags.AddAttributeWarning(source.at, "A new source does not change an existing guest",
-		fmt.Sprintf("%s is now %s, which only new guests get: %s keeps its system and its data, unless the plan shows its replacement.\n\n%s "+
-			`To destroy it with all its disks and create it again, use -replace, or set replace = "auto". To keep it without this warning, set replace = "never".`,
+		fmt.Sprintf("%s is now %s, which only new guests get: %s keeps its system and its data, unless the plan shows its replacement.\n\n"+
+			`To keep it without this warning, set replace = "never". %s To destroy it with all its disks and create it again, use -replace, or set replace = "auto".`,
 			source.at, value, d.Kind.Describe(d.State), inPlace))
 }
 
@@ -135,10 +137,11 @@ func (d *Draft) rejectBootHardware() {
 	}
 	if edits := d.bootEdits(); len(edits) > 0 {
 		at := d.newSources[i].at
-		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot change the boot hardware of %s together with its source", d.Kind.Describe(d.State)),
+		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot change the boot hardware of %s while its source differs", d.Kind.Describe(d.State)),
 			fmt.Sprintf("The new %s does not change an existing VM, and its present system may not boot after the change of %s.\n\n"+
-				`To give the VM the new system, set reinstall = {}, which erases its system disk, or replace = "auto", which destroys it with all its disks; -replace needs that too. `+
-				"If the change is meant for the present system, add %[1]s to lifecycle { ignore_changes }.", at, strings.Join(edits, ", "))+pastRefusal)
+				`If the change is meant for the present system, set replace = "never", which keeps its data. `+
+				`To give the VM the new system, set reinstall = {}, which erases its system disk, or replace = "auto", which destroys it with all its disks; -replace needs that too.`,
+				at, strings.Join(edits, ", "))+pastRefusal)
 	}
 }
 

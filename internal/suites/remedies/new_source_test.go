@@ -113,13 +113,15 @@ func TestOtherReplacementsNeedConsent(t *testing.T) {
 
 func TestAKeptVMGetsNoBootHardwareOfTheNewImage(t *testing.T) {
 	t.Parallel()
-	const refusal = "together with its source"
+	const refusal = "Cannot change the boot hardware"
 	first := do(bothTemplates, applied(`disks["scsi0"].size_gib`, 2, "cpu.type", "host"), set("template", 9011))
 	follow(t, vm, []remedy{
 		{refusal, do(first, set("bios", "ovmf")), either(replaceable, do(ignore("template"), apply, has("template", "9010")), set("reinstall", object{}, "efi_disk", object{}))},
-		{refusal, do(first, set("replace", "never"), omit("cpu")), either(replaceable)},
+		{refusal, do(first, apply, omit("cpu")), either(replaceable, set("replace", "never"), provide("defaults.replace", "never"))},
 		{refusal, do(first, set("disks", object{"virtio0": object{"size_gib": 2}})), either(set("disks", object{"scsi0": object{"size_gib": 2}}))},
 	})
+	story(t, vm, first, set("cpu.type", "kvm64"), planSays(`present system, set replace = "never", which keeps its data. To give`),
+		set("replace", "never"), apply, has("template", "9010"), stores("cpu", "kvm64"))
 	story(t, vm, first, set("memory.mib", 2048, `disks["scsi1"].size_gib`, 1), announces(keepsSource), apply, stores("memory", "2048"))
 
 	const data = `disks["scsi1"].import_from`
