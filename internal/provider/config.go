@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
@@ -200,7 +203,20 @@ func (s *settings) defaults() tfbase.Defaults {
 		Pool:         s.pool.value,
 		Replace:      s.replace.value,
 		OnKeyRemoval: s.onKeyRemoval.value,
+		Reboot:       s.reboot.value,
+		WaitFor:      s.waitFor.value,
 	}
+}
+
+// knownDefaults returns the defaults that decide whether a guest restarts or is waited for, from a provider block with
+// unknown values. Without them, the plan would omit a restart that the apply performs.
+func knownDefaults(ctx context.Context, config tfsdk.Config, diags *diag.Diagnostics) tfbase.Defaults {
+	text := func(name string) string {
+		var value types.String
+		diags.Append(config.GetAttribute(ctx, path.Root("defaults").AtName(name), &value)...)
+		return value.ValueString()
+	}
+	return tfbase.Defaults{Reboot: text("reboot"), WaitFor: text("wait_for")}
 }
 
 func (s *settings) fenceScope() proxmox.FenceScope {

@@ -53,6 +53,8 @@ type defaultsModel struct {
 	Pool         *string `tfsdk:"pool"`
 	Replace      *string `tfsdk:"replace"`
 	OnKeyRemoval *string `tfsdk:"on_ssh_key_removal"`
+	Reboot       *string `tfsdk:"reboot"`
+	WaitFor      *string `tfsdk:"wait_for"`
 }
 
 type limitsModel struct {

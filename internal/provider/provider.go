@@ -108,6 +108,7 @@ func (p *proxmoxProvider) Configure(ctx context.Context, req provider.ConfigureR
 	data.IgnoredChecks = ignoredChecks(ctx, req.Config, p.env, &resp.Diagnostics)
 	data.Unknown = unknownAttributes(req.Config, &resp.Diagnostics)
 	if len(data.Unknown) > 0 {
+		data.Defaults = knownDefaults(ctx, req.Config, &resp.Diagnostics)
 		if req.ClientCapabilities.DeferralAllowed {
 			resp.Deferred = &provider.Deferred{Reason: provider.DeferredReasonProviderConfigUnknown}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -222,6 +223,16 @@ func defaultsAttribute() schema.Attribute {
 				Optional: true, Validators: []validator.String{stringvalidator.OneOf(guestschema.OnKeyRemovalFail, guestschema.OnKeyRemovalWarn)},
 				MarkdownDescription: "Whether the removal of an SSH key that would still log in fails the plan (`fail`) or only warns (`warn`), " +
 					"for the VMs and containers that do not set `on_ssh_key_removal`. Defaults to `fail`, and has no environment variable.",
+			},
+			guestschema.RebootName: schema.StringAttribute{
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf(guestschema.RebootNever, guestschema.RebootAuto, guestschema.RebootCloudInit)},
+				MarkdownDescription: "The `reboot` of the VMs and containers that do not set their own. For a container, `auto-cloud-init` means `auto`. " +
+					"Setting it causes no diff, but the next apply restarts each guest whose pending changes it covers. It has no environment variable.",
+			},
+			guestschema.WaitForName: schema.StringAttribute{
+				Optional: true, Validators: []validator.String{stringvalidator.OneOf(guestschema.WaitNone, guestschema.WaitAddresses, vmsettings.WaitAgent, vmsettings.WaitCloudInit)},
+				MarkdownDescription: "The `wait_for` of the VMs and containers that do not set their own. Containers ignore `agent` and `cloud-init`. " +
+					"It does not apply to a VM whose agent is disabled, or to a container without a configured address. Setting it causes no diff. It has no environment variable.",
 			},
 		},
 	}

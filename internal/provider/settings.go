@@ -36,7 +36,7 @@ type settings struct {
 	clientKeyFile, clientKeyPEM                          *setting
 	cluster, previousCluster, vmidRange, templateRange   *setting
 	node, storage, bridge, pool, replace, onKeyRemoval   *setting
-	reportInherited                                      *setting
+	reboot, waitFor, reportInherited                     *setting
 
 	limits                                  *setting
 	requests, tasksPerNode, tasksPerStorage *setting
@@ -94,6 +94,8 @@ func newSettings(config model, env lookup) *settings {
 		pool:              nested(defaults, "pool", "PROXMOX_POOL", config.Defaults.Pool),
 		replace:           nested(defaults, "replace", "", config.Defaults.Replace),
 		onKeyRemoval:      nested(defaults, "on_ssh_key_removal", "", config.Defaults.OnKeyRemoval),
+		reboot:            nested(defaults, "reboot", "", config.Defaults.Reboot),
+		waitFor:           nested(defaults, "wait_for", "", config.Defaults.WaitFor),
 		reportInherited:   root("report_inherited_values", "PROXMOX_REPORT_INHERITED_VALUES", boolText(config.ReportInherited)),
 		limits:            root("limits", "", nil),
 		requests:          nested(limits, "requests", "PROXMOX_LIMIT_REQUESTS", numberText(config.Limits.Requests)),

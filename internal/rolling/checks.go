@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -41,6 +42,18 @@ func (c Checks) Digest(kind guestconfig.Kind) string {
 		return ""
 	}
 	return records.ChecksDigest(kind.String(), c.WaitFor, c.Command, c.URL)
+}
+
+// MayHaveDigest reports whether a digest is that of the checks in a state. Without wait_for, the guest may have waited
+// as the provider's defaults specified, which no state has.
+func (c Checks) MayHaveDigest(kind guestconfig.Kind, digest string) bool {
+	if c.WaitFor != "" {
+		return c.Digest(kind) == digest
+	}
+	return slices.ContainsFunc(waits, func(wait string) bool {
+		c.WaitFor = wait
+		return c.Digest(kind) == digest
+	})
 }
 
 // forMember returns the checks that a guest of the given kind can run on another member, and

@@ -74,6 +74,8 @@ type Defaults struct {
 	Replace string
 	// OnKeyRemoval says whether the removal of an SSH key that stays valid fails the plan.
 	OnKeyRemoval string
+	// Reboot and WaitFor are the values for the guests that do not set reboot and wait_for.
+	Reboot, WaitFor string
 	// ReportInherited makes guests also report the settings that they do not configure.
 	ReportInherited bool
 }

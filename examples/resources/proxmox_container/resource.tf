@@ -12,7 +12,7 @@ resource "proxmox_container" "db" {
   }
 
   network  = { net0 = { name = "eth0", bridge = "vmbr0", ipv4 = { method = "dhcp" } } }
-  wait_for = "addresses" # without it, the first apply ends before DHCP has given an address
+  wait_for = "addresses" # also after a restart, and for longer than two minutes
 
   # Changing the template rebuilds the root volume and keeps mp0 with its data.
   # Without reinstall, that change would leave the container as it is.

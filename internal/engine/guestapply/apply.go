@@ -93,6 +93,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 		return nil
 	}
 	job.State = settings.Load(ctx, req.State, diags)
+	job.State.Defaulted = job.Decided.WasDefaulted
 	r.Data.Run().RecordWork(ctx, job.State.VMID())
 	if job.onlyAllowsNodes(ctx) {
 		job.Plan.Save(ctx, &resp.State.Raw, diags)
@@ -120,6 +121,7 @@ func loadJob(ctx context.Context, r *guests.Resource, plan tfsdk.Plan, writeOnly
 	if diags.HasError() {
 		return nil
 	}
+	job.Plan.Defaulted = job.Decided.Defaulted
 	job.facts, job.IgnoresRoom = r.Data.Facts, slices.Contains(r.Data.IgnoredChecks, forecast.Storage)
 	r.Data.Run().RecordTemplateApplied(job.Plan.VMID())
 	job.Managed = job.Decided.Configured.Select(job.Plan, writeOnly)
@@ -208,7 +210,7 @@ func (a *Apply) recordCandidate(err error) {
 		return
 	}
 	candidate := &successor.Candidate{
-		VMID: a.Guest.VMID, UID: a.Guest.UID, Name: a.Plan.Text(a.Kind.NameAttribute), WaitFor: a.Plan.WaitFor(),
+		VMID: a.Guest.VMID, UID: a.Guest.UID, Name: a.Plan.Text(a.Kind.NameAttribute), WaitFor: a.Readiness.waitFor(),
 		Kind: a.Kind, Group: guests.PolicyOf(a.Plan).Group, Unfinished: describeFailure(err), HasFailed: a.Diags.HasError(), Namesakes: a.Creation.namesakes,
 		IsStopped: err == nil && a.Power.Status() != guests.PowerRunning && !a.Kind.IsTemplate(a.Plan), WasToRun: a.State.Exists() && guests.ShouldRun(a.State),
 	}

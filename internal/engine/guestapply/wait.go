@@ -29,18 +29,20 @@ type Readiness struct {
 	found *guestnet.FoundAddresses
 	// hasFailed is set if the last wait has failed.
 	hasFailed bool
+	// hasAwaitedLeases is set once [Readiness.awaitLeases] has read the addresses.
+	hasAwaitedLeases bool
 }
 
 // findAddresses queries a running guest for its addresses. It skips the query if the guest was just started without
 // wait_for, because the guest has no addresses yet.
 func (r *Readiness) findAddresses(ctx context.Context) guestnet.FoundAddresses {
-	asks := r.Power.Status() == guests.PowerRunning && (guests.Waits(r.Plan) || !r.Power.Started)
+	asks := r.Power.Status() == guests.PowerRunning && (r.waits() || !r.Power.Started)
 	return r.Kind.Addresses(ctx, r.Client, r.Latest, r.Plan, asks)
 }
 
 // readAddressesNow reads the guest's addresses ahead of an API call that has to be the last.
 func (r *Readiness) readAddressesNow(ctx context.Context) {
-	if r.Latest != nil {
+	if r.Latest != nil && !r.hasAwaitedLeases {
 		r.found = new(r.findAddresses(ctx))
 	}
 }
@@ -56,11 +58,28 @@ func (r *Readiness) addresses(ctx context.Context) guestnet.FoundAddresses {
 // awaited names what each value of wait_for waits for.
 var awaited = map[string]string{"agent": "the guest agent", "cloud-init": "cloud-init in the guest"}
 
+// waitFor returns the guest's wait_for. The provider's default does not apply to a guest that could never meet it.
+func (r *Readiness) waitFor() string {
+	expected, config := r.expected(), cmp.Or(r.Latest, r.lastRead())
+	if what := expected.Defaulted.WaitFor; what != "" && config != nil && !r.Kind.CanAwait(config, what) {
+		return guestschema.WaitNone
+	}
+	return expected.WaitFor()
+}
+
+func (r *Readiness) waits() bool {
+	return cmp.Or(r.waitFor(), guestschema.WaitNone) != guestschema.WaitNone
+}
+
 // Wait waits for the condition in wait_for, if the apply has started the guest, or an earlier apply's wait has failed.
+// Without wait_for, it waits briefly for a new guest's addresses from DHCP.
 func (r *Readiness) Wait(ctx context.Context) error {
 	isDue := r.Power.Started || r.Notes.owesWait()
-	if !guests.Waits(r.expected()) || !isDue || r.Power.Status() != guests.PowerRunning {
+	if !isDue || r.Power.Status() != guests.PowerRunning {
 		return nil
+	}
+	if !r.waits() {
+		return r.awaitLeases(ctx)
 	}
 	if r.Latest == nil { // HA has started the guest.
 		if err := r.Permission.readLatest(ctx); err != nil {

@@ -14,7 +14,7 @@ import (
 // unless a written reboot attribute decides on that start. The value mode of that attribute restarts the guest for such
 // a change, and the function lost names what the guest lacks. An unknown value is left to the plan that the apply repeats.
 func RejectCutOff(c *guestplan.Change, f *guestplan.Findings, mode string, lost func() []string) {
-	network, reboot := c.Kind.Network.Name, c.Config.Text(guestschema.RebootName)
+	network, reboot := c.Kind.Network.Name, c.Config.Reboot()
 	isUndecided := !settings.IsFullyKnown(c.Config.Values[network]) || c.HasUnknown(guestschema.RebootName)
 	isChosen := reboot == mode || reboot == guestschema.RebootNever
 	if isUndecided || isChosen || !c.UpdatesInPlace() || c.Unfinished() {

@@ -9,10 +9,12 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/privileges"
@@ -51,6 +53,21 @@ func settingUses(c *guestplan.Change) []tfbase.Use {
 	c.Kind.Table.EachIn(path.Empty(), c.Config.Object(), c.Plan.Object(), c.Current(), visit)
 	for _, r := range c.Reverts().Changed() {
 		visit(r.Row, r.At, r.Result, r.Prior)
+	}
+	return append(uses, defaultWaitUses(c)...)
+}
+
+// defaultWaitUses is [settingUses] for a wait_for that comes from the provider's defaults.
+func defaultWaitUses(c *guestplan.Change) (uses []tfbase.Use) {
+	if !c.HasDefaultWait() || c.State.Provisioned() {
+		return nil
+	}
+	rows, values := c.Kind.Table.Settings, map[string]attr.Value{guestschema.WaitForName: types.StringValue(c.Plan.WaitFor())}
+	row := slices.IndexFunc(rows, func(s settings.Setting) bool { return s.Name == guestschema.WaitForName })
+	for _, use := range rows[row].Uses {
+		if use.If(values) {
+			uses = addUse(uses, use, values)
+		}
 	}
 	return uses
 }

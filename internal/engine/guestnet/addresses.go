@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -20,6 +19,8 @@ type FoundAddresses struct {
 	// Stale is set if the guest was not queried or did not respond. [FoundAddresses.Slots] then contains at most the
 	// configured addresses.
 	Stale bool
+	// Err is the error of a query that has failed.
+	Err error
 	// FromAgent is set if Slots contains only what a VM's agent reported.
 	FromAgent bool
 	Slots     map[string][]netip.Prefix
@@ -37,7 +38,8 @@ type FoundAddresses struct {
 // argument asks is false or the query fails, it returns the configured addresses in f, marked as stale.
 func (f FoundAddresses) OrReported(asks bool, query func() (FoundAddresses, error)) FoundAddresses {
 	if asks {
-		if reported, err := query(); err == nil {
+		var reported FoundAddresses
+		if reported, f.Err = query(); f.Err == nil {
 			return reported
 		}
 	}
@@ -60,42 +62,6 @@ func (f FoundAddresses) AddReported(macs map[string]string, interfaces []proxmox
 			f.Interfaces[slot] = cmp.Or(f.Interfaces[slot], each.Name)
 		}
 	}
-}
-
-// Missing describes the configured addresses that the guest's devices do not have yet, or returns "" if they have all.
-// If no address is configured, one IPv4 address on any device suffices.
-func (f FoundAddresses) Missing() string {
-	var missing []string
-	for _, slot := range SortedSlots(f.Given) {
-		missing = append(missing, f.missingOn(slot)...)
-	}
-	if len(f.Given) > 0 {
-		return strings.Join(missing, ", and ")
-	}
-	for slot := range f.Slots {
-		if ipv4, _ := f.reachable(slot); len(ipv4) > 0 {
-			return ""
-		}
-	}
-	return "no network device has an IPv4 address"
-}
-
-// missingOn returns a clause for each configured address that a device lacks.
-func (f FoundAddresses) missingOn(slot string) (missing []string) {
-	given := f.Given[slot]
-	ipv4, ipv6 := f.reachable(slot)
-	for _, address := range given.Static {
-		if !slices.Contains(ipv4, address) && !slices.Contains(ipv6, address) {
-			missing = append(missing, slot+" does not have the address "+address.String())
-		}
-	}
-	if given.Leases4 && len(ipv4) == 0 {
-		missing = append(missing, slot+" has no IPv4 address from DHCP")
-	}
-	if given.Leases6 && len(ipv6) == 0 {
-		missing = append(missing, slot+" has no IPv6 address from SLAAC or DHCPv6")
-	}
-	return missing
 }
 
 // reachable returns the [proxmox.ReachableAddresses] of the device in a slot, split into IPv4 and IPv6.
@@ -148,6 +114,9 @@ type Addressing struct {
 	// Dynamic is set if the device has addresses that only the guest can report.
 	Dynamic bool
 }
+
+// HasIPv4 reports whether the device gets an IPv4 address, static or by DHCP.
+func (a Addressing) HasIPv4() bool { return a.Leases4 || slices.ContainsFunc(a.Static, netip.Addr.Is4) }
 
 // AddressingOf parses the "ip" and "ip6" properties of a PVE property string.
 func AddressingOf(value string) Addressing {

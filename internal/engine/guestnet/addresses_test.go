@@ -99,7 +99,7 @@ func TestMissingAddressesAreNamed(t *testing.T) {
 		if test.ipv4 != "" || test.ipv6 != "" {
 			found.Given = map[string]Addressing{"net0": ParseAddressing(test.ipv4, test.ipv6)}
 		}
-		if got := found.Missing(); got != test.want {
+		if got := Expect(found.Given, nil).Missing(found); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}

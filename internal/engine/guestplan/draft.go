@@ -101,6 +101,7 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	if diags.HasError() {
 		return nil
 	}
+	d.loadDefaulted()
 	d.keepNullEntries()
 	d.forgetImported()
 	d.acceptUnsavedRebuild()
@@ -261,7 +262,7 @@ func (d *Draft) planTable(keepLocal bool) {
 		table = p.Object(d.Kind.Table, path.Empty(), config, state)
 	}
 	if !keepLocal {
-		d.table = table
+		d.table, d.Plan.Defaulted = table, d.Config.Defaulted
 	}
 	d.Plan.Put(table)
 	if guests.HasServices(d.Plan) {

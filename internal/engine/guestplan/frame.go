@@ -140,6 +140,7 @@ func (d *Draft) planResult(ctx context.Context, planner Planner) {
 		d.planMissingVolumes(ctx, planner)
 	}
 	d.planVolumes()
+	d.planDefaultWait()
 	d.planReadiness()
 	d.planPredicted()
 }

@@ -22,7 +22,7 @@ func (n nodePlan) restartsUnasked(ctx context.Context) predict.Fact {
 	switch {
 	case n.Kind.Kind != guestconfig.KindContainer, !keepsRunning, n.Unfinished():
 		return predict.No
-	case n.Config.Text(guestschema.RebootName) == guestschema.RebootAuto, n.isPlaceEdited(ctx):
+	case n.Config.Reboot() == guestschema.RebootAuto, n.isPlaceEdited(ctx):
 		return predict.No
 	case n.HasUnknownPower():
 		return predict.Maybe

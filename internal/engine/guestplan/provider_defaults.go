@@ -5,10 +5,37 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
+
+// loadDefaulted gives the guest the provider's defaults for reboot and wait_for, unless it sets its own. The state gets
+// only the wait, which a rollback repeats.
+func (d *Draft) loadDefaulted() {
+	if d.Kind.OnlyTemplates || d.Kind.IsTemplate(d.Config) {
+		return
+	}
+	reboot, wait := d.Defaults.Reboot, d.Defaults.WaitFor
+	if d.Kind.Kind == guestconfig.KindContainer {
+		if reboot == guestschema.RebootCloudInit {
+			reboot = guestschema.RebootAuto
+		}
+		if wait != guestschema.WaitNone && wait != guestschema.WaitAddresses {
+			wait = ""
+		}
+	}
+	if settings.IsNull(d.Config.Values[guestschema.RebootName]) {
+		d.Config.Defaulted.Reboot = reboot
+	}
+	if settings.IsNull(d.Config.Values[guestschema.WaitForName]) {
+		d.Config.Defaulted.WaitFor = wait
+	}
+	if d.State.Exists() && !d.Applied.Has(settings.At(guestschema.WaitForName)) && !guests.Waits(d.State) {
+		d.State.Defaulted.WaitFor = wait
+	}
+}
 
 // planProviderDefaults shows the pool and the storage that a new guest gets from the provider's defaults. They stay in
 // the state like imported values, and so a later change of the defaults causes no diff.

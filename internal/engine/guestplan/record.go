@@ -25,6 +25,7 @@ func (d *Draft) record(ctx context.Context, resp *resource.ModifyPlanResponse) {
 	d.announceForgotten()
 	d.Decided.Configured, d.Decided.Applied, d.Decided.FollowsDestroy = settings.ShapeOf(d.Config), d.appliedAfter(), d.FollowsDestroy
 	d.Decided.Removed, d.Decided.UnsavedRebuild = d.removedPaths(d.Decided.Applied), d.unsavedRebuild()
+	d.Decided.Defaulted, d.Decided.WasDefaulted = d.Plan.Defaulted, d.State.Defaulted
 	if d.UpdatesInPlace() {
 		d.Decided.Touches = d.TouchedSlots()
 	}

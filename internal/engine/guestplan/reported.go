@@ -79,7 +79,7 @@ func (d *Draft) PlanReported(ctx context.Context) {
 // performs only in a stopped guest. The argument moves specifies whether the update has such a move.
 func (d *Draft) planStopToMove(moves predict.Fact) {
 	restartsAnyway := d.Kind.Kind == guestconfig.KindContainer && d.isCertainToMove()
-	isAllowed := d.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway
+	isAllowed := d.Plan.Reboot() == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Plan) || restartsAnyway
 	runs := d.State.Status() == guests.PowerRunning && d.Plan.Power() != guests.PowerStopped
 	mayStop := isAllowed && runs
 	getsNewSystem := d.Decided.Rebuild.Runs() || len(d.Replaces) > 0

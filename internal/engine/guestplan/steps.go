@@ -186,7 +186,7 @@ func (c *Change) mayReboot() bool {
 }
 
 func (c *Change) allowsReboot() bool {
-	isAllowed := c.Plan.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(c.Plan)
+	isAllowed := c.Plan.Reboot() == guestschema.RebootAuto || guests.RebootsForCloudInit(c.Plan)
 	resumes := c.State.Status() == guests.PowerPaused && c.Plan.Power() == guests.PowerRunning
 	runs := c.State.Status() == guests.PowerRunning || resumes
 	return isAllowed && runs && !guests.Stops(c.Plan, c.State)

@@ -15,6 +15,8 @@ import (
 type Decision struct {
 	// Configured records which of the planned values are set in the Terraform configuration.
 	Configured settings.Shape
+	// Defaulted has the planned values that come from the provider's defaults, and WasDefaulted those of the prior state.
+	Defaulted, WasDefaulted settings.Defaulted `json:",omitzero"`
 	// Applied has the attribute paths that the apply records in the state as written by the provider.
 	Applied settings.Applied
 	// Removed has the attribute paths that are no longer in the Terraform configuration: the devices that the apply

@@ -50,6 +50,11 @@ type Kind struct {
 	// guest's plan, or empty if the plan is not known. The result unmet describes what the guest still lacks. The
 	// condition is met if unmet is "" and there is no error.
 	Awaited func(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, what string) (unmet string, err error)
+	// CanAwait reports whether a guest's settings let it ever meet a condition of wait_for.
+	CanAwait func(config *guestconfig.Config, what string) bool
+	// ExpectedAtCreation returns the addresses that a new guest is known to get, and to be able to report. The argument
+	// managed has the values that its Terraform configuration sets.
+	ExpectedAtCreation func(config *guestconfig.Config, plan, managed settings.Document) guestnet.Expected
 	// AddressInputs returns the values that a network device's addresses depend on, apart from
 	// cloud-init's.
 	AddressInputs func(d settings.Document, slot string) []attr.Value

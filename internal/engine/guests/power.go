@@ -45,7 +45,7 @@ func Stops(plan, state settings.Document) bool {
 
 // RebootsForCloudInit reports whether the plan may allow a reboot for changes of cloud-init.
 func RebootsForCloudInit(plan settings.Document) bool {
-	return plan.Text("reboot") == guestschema.RebootCloudInit || plan.Values["reboot"].IsUnknown()
+	return plan.Reboot() == guestschema.RebootCloudInit || plan.Values["reboot"].IsUnknown()
 }
 
 // RebootsFor returns those of the pending keys for which the plan's reboot setting may cause a reboot. Keys of

@@ -42,7 +42,7 @@ func PolicyOf(d settings.Document) rolling.Policy {
 		Hooks: rolling.Hooks{Before: wordsOf(fields[rolling.BeforeCommand]), After: wordsOf(fields[rolling.AfterCommand]), VMID: int(hookVMID.ValueInt64())},
 	}
 	if Waits(d) {
-		policy.Checks.WaitFor = d.Text("wait_for")
+		policy.Checks.WaitFor = d.WaitFor()
 	}
 	return policy
 }
@@ -94,7 +94,7 @@ func (f *Refresh) readGroups(state settings.Document) {
 		SetRolling(state, "group", types.StringValue(tags.Group))
 	// The guest's tag does not match its readiness checks, so the other members would not check this guest. Setting
 	// ready to null shows that as drift.
-	case !tags.NotReady && tags.Checks != policy.Checks.Digest(f.Inspection.Config.Kind):
+	case !tags.NotReady && !policy.Checks.MayHaveDigest(f.Inspection.Config.Kind, tags.Checks):
 		SetRolling(state, "ready", types.BoolNull())
 	}
 	if group := state.Text(guestschema.AntiAffinityName); group != "" && group != tags.AntiAffinity {

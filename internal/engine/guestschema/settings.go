@@ -101,6 +101,7 @@ const RebootName = "reboot"
 func Reboot(kind string) settings.Setting {
 	return settings.Setting{
 		Name: RebootName, Source: settings.Local, Absent: types.StringValue(RebootNever), Form: settings.Choice(RebootNever, RebootAuto),
+		Default: "the provider's `defaults.reboot`, and otherwise to `never`",
 		Doc: fmt.Sprintf("Whether an update may reboot a running %s to apply pending changes. "+
 			"With `auto`, the plan announces the reboot. Otherwise `reboot_required` lists them, and every plan warns of them unless `never` is written.", kind),
 	}

@@ -8,6 +8,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 )
 
+// WaitForName is the name of the setting [WaitFor].
+const WaitForName = "wait_for"
+
 // These are the values of wait_for that VMs and containers share.
 const (
 	WaitNone      = "none"
@@ -29,11 +32,12 @@ const (
 // privileges.
 func WaitFor(kind, doc string, uses []settings.Use, words ...string) settings.Setting {
 	return settings.Setting{
-		Name: "wait_for", Source: settings.Local, Absent: types.StringValue(WaitNone),
-		Form: settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
-		Uses: uses,
+		Name: WaitForName, Source: settings.Local, Absent: types.StringValue(WaitNone),
+		Default: "the provider's `defaults.wait_for`. Without either, only a creation waits, [for up to two minutes and only for DHCP](../guides/how-guests-change.md#what-an-apply-waits-for)",
+		Form:    settings.Choice(append([]string{WaitNone, WaitAddresses}, words...)...),
+		Uses:    uses,
 		Doc: fmt.Sprintf("What an apply waits for after it starts the %s: `none`; `addresses`, "+
-			"until each network device has its configured addresses, whether static or from DHCP, DHCPv6 or SLAAC, or, if none are configured, until one device has an IPv4 address; %s The wait fails if the %[1]s stops. A refresh never waits.", kind, doc),
+			"until each connected network device has its configured addresses, whether static or from DHCP, DHCPv6 or SLAAC, or, if none are configured, until one device has an IPv4 address; %s The wait fails if the %[1]s stops. A refresh never waits.", kind, doc),
 	}
 }
 

@@ -21,6 +21,8 @@ type Document struct {
 	Types map[string]attr.Type
 	// Values is nil for a resource that does not exist.
 	Values map[string]attr.Value
+	// Defaulted is not among the values, so it is in no diff and no state.
+	Defaulted Defaulted
 	// withNulls holds the original values of the attributes that contain null map entries, such as net1 = null. The
 	// field Values has the same attributes without those entries.
 	withNulls map[string]attr.Value

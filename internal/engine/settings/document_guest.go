@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 
@@ -46,8 +47,18 @@ func (d Document) Provisioned() bool {
 	return IsTrue(d.Values["provisioned"]) || strings.Contains(d.Text(AppliedName), " "+openWord)
 }
 
+// Defaulted has the values that a guest gets from the provider's defaults, because its Terraform configuration omits
+// them. They take precedence over the value that an import has put into the state. "" means no such value.
+type Defaulted struct {
+	Reboot  string `json:",omitempty"`
+	WaitFor string `json:",omitempty"`
+}
+
 // WaitFor returns what an apply waits for after it has started the guest.
-func (d Document) WaitFor() string { return d.Text("wait_for") }
+func (d Document) WaitFor() string { return cmp.Or(d.Defaulted.WaitFor, d.Text("wait_for")) }
+
+// Reboot returns for which pending changes an update may reboot the guest.
+func (d Document) Reboot() string { return cmp.Or(d.Defaulted.Reboot, d.Text("reboot")) }
 
 // RebootRequired returns the keys whose changes are pending until the guest's next start.
 func (d Document) RebootRequired() []string { return d.List("reboot_required") }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -161,9 +160,9 @@ func (s *setupWork) steps(ctx context.Context) ctsetup.Setup {
 
 // networkOf returns the addresses that a container's script waits for.
 func networkOf(config *guestconfig.Config) (network ctsetup.Network) {
-	for _, given := range ctmodel.Addressing(config) {
+	for _, given := range ctmodel.Expected(config).Given {
 		network.HasAddress = true
-		if given.Leases4 || slices.ContainsFunc(given.Static, netip.Addr.Is4) {
+		if given.HasIPv4() {
 			network.IPv4++
 		}
 	}

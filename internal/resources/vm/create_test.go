@@ -65,8 +65,8 @@ func TestAddresses(t *testing.T) {
 		want  map[string]string
 	}{
 		"from the agent, by MAC": {agent, map[string]string{"net0": "[10.0.0.9/24 2001:db8::5/64]"}},
-		"from cloud-init":        {guestnet.ConfiguredAddresses(vmmodel.Addressing(nics, documentOf(t, o{}))), map[string]string{"net0": "[10.0.0.7/32]"}},
-		"from the seed":          {guestnet.ConfiguredAddresses(vmmodel.Addressing(nics, documentOf(t, o{"seed": seed}))), map[string]string{"net1": "[10.0.1.8/32]"}},
+		"from cloud-init":        {guestnet.ConfiguredAddresses(vmmodel.Expected(nics, documentOf(t, o{})).Given), map[string]string{"net0": "[10.0.0.7/32]"}},
+		"from the seed":          {guestnet.ConfiguredAddresses(vmmodel.Expected(nics, documentOf(t, o{"seed": seed})).Given), map[string]string{"net1": "[10.0.1.8/32]"}},
 	} {
 		got := map[string]string{}
 		for slot, addresses := range test.found.Slots {

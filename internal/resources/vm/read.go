@@ -58,9 +58,9 @@ func readGone(ctx context.Context, f *guests.Refresh, resp *resource.ReadRespons
 }
 
 // shownStatus distinguishes a guest in which cloud-init is still working from one that is just
-// running.
+// running. The provider's default for wait_for does not count, because a refresh cannot know that it applies.
 func shownStatus(status string, d settings.Document) string {
-	if status == guests.PowerRunning && !d.Provisioned() && d.WaitFor() == vmsettings.WaitCloudInit {
+	if status == guests.PowerRunning && !d.Provisioned() && d.Text("wait_for") == vmsettings.WaitCloudInit {
 		return vmsettings.StatusInstalling
 	}
 	return status

@@ -28,20 +28,30 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 }
 
 // missingAddresses is the container's [guests.Kind.Awaited]. A static address counts once the container has it, or if
-// the container cannot get it: its interface is disconnected, or has a pending change.
+// the container cannot get it because its interface has a pending change.
 func missingAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, _ settings.Document, _ string) (string, error) {
 	found := configuredAddresses(config)
-	maps.DeleteFunc(found.Slots, func(slot string, _ []netip.Prefix) bool {
-		linkDown, _ := settings.Prop{Name: "link_down"}.Get(config.Current[slot])
-		return linkDown != "1" && !slices.Contains(config.PendingKeys(), slot)
-	})
+	maps.DeleteFunc(found.Slots, func(slot string, _ []netip.Prefix) bool { return !slices.Contains(config.PendingKeys(), slot) })
 	found, err := withReported(ctx, client, config, found)
-	return found.Missing(), err
+	return Expected(config).Missing(found), err
+}
+
+// Expected returns the addresses that a wait may ask of a container.
+func Expected(config *guestconfig.Config) guestnet.Expected {
+	return guestnet.Expect(addressing(config), guests.EffectiveValues(config))
+}
+
+// canAwait is the container's [guests.Kind.CanAwait]. PVE does not bring up an interface without an address.
+func canAwait(config *guestconfig.Config, _ string) bool { return len(addressing(config)) > 0 }
+
+// expectedAtCreation is the container's [guests.Kind.ExpectedAtCreation].
+func expectedAtCreation(config *guestconfig.Config, _, _ settings.Document) guestnet.Expected {
+	return Expected(config)
 }
 
 // configuredAddresses returns the static addresses, and the names of the interfaces.
 func configuredAddresses(config *guestconfig.Config) guestnet.FoundAddresses {
-	found := guestnet.ConfiguredAddresses(Addressing(config))
+	found := guestnet.ConfiguredAddresses(addressing(config))
 	for key, value := range guests.EffectiveValues(config) {
 		if NetworkGroup.Has(key) {
 			found.Interfaces[key], _ = settings.Prop{Name: "name"}.Get(value)
@@ -63,8 +73,8 @@ func withReported(ctx context.Context, client *proxmox.Client, config *guestconf
 	return found, err
 }
 
-// Addressing returns the addressing of each interface that configures any.
-func Addressing(config *guestconfig.Config) map[string]guestnet.Addressing {
+// addressing returns the addressing of each interface that configures any.
+func addressing(config *guestconfig.Config) map[string]guestnet.Addressing {
 	given := map[string]guestnet.Addressing{}
 	for key, value := range guests.EffectiveValues(config) {
 		how := guestnet.AddressingOf(value)

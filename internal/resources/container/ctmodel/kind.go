@@ -23,7 +23,8 @@ var Kind = &guests.Kind{
 	TemplateAttribute: AsTemplate,
 	RenewClones:       "replace the containers",
 	Addresses:         findAddresses,
-	Awaited:           missingAddresses, AddressInputs: addressInputs,
+	CanAwait:          canAwait, ExpectedAtCreation: expectedAtCreation,
+	Awaited: missingAddresses, AddressInputs: addressInputs,
 
 	VolumesWithoutSource: volumesWithoutSource,
 }

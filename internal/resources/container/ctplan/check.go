@@ -12,13 +12,11 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestcheck"
-	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/startcheck"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
 )
@@ -137,17 +135,7 @@ func warnOfMountsWithoutBackup(_ context.Context, c *guestplan.Change, f *guestp
 // bring up an interface without an address, unless the OS type is unmanaged.
 func checkWaitHasAddress(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	waitsAfterCreation := c.Creates() && guests.Waits(c.Plan) && c.Plan.Power() != guests.PowerStopped
-	if !waitsAfterCreation || settings.TextOf(c.Predicted("os_type")) == ctmodel.UnmanagedOS {
-		return
-	}
-	after := c.After().Wanted
-	mayHaveAddress := func(slot string) bool {
-		device := after.Get(slot)
-		how := guestnet.AddressingOf(device.Text)
-		knowsAddressing := device.Knows("ip") && device.Knows("ip6")
-		return !knowsAddressing || how.Dynamic || len(how.Static) > 0
-	}
-	if !after.KnowsSlots(guestconfig.NetworkSlots) || slices.ContainsFunc(after.Keys(guestconfig.NetworkSlots), mayHaveAddress) {
+	if !waitsAfterCreation || settings.TextOf(c.Predicted("os_type")) == ctmodel.UnmanagedOS || !c.LacksAddress() {
 		return
 	}
 	f.AddAttributeWarning(settings.At("wait_for"), "Cannot wait for an address: none is configured for the container",

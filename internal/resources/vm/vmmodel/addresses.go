@@ -10,6 +10,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
@@ -25,7 +26,7 @@ const agentTimeout = 5 * time.Second
 // the agent is enabled.
 func findAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document, asks bool) guestnet.FoundAddresses {
 	values := guests.EffectiveValues(config)
-	found := guestnet.ConfiguredAddresses(Addressing(values, d))
+	found := guestnet.ConfiguredAddresses(Expected(values, d).Given)
 	if !agentEnabled(values) {
 		return found
 	}
@@ -40,7 +41,7 @@ func findAddresses(ctx context.Context, client *proxmox.Client, config *guestcon
 func agentAddresses(ctx context.Context, client *proxmox.Client, config *guestconfig.Config, d settings.Document) (guestnet.FoundAddresses, error) {
 	interfaces, err := client.VMs.AgentInterfaces(ctx, config.Node, config.VMID)
 	values := guests.EffectiveValues(config)
-	return ReportedAddresses(values, Addressing(values, d), interfaces), err
+	return ReportedAddresses(values, Expected(values, d).Given, interfaces), err
 }
 
 func agentEnabled(values map[string]string) bool {
@@ -48,24 +49,41 @@ func agentEnabled(values map[string]string) bool {
 	return settings.IsTrue(r.Value(&vmsettings.AgentGroup.Settings[0], ""))
 }
 
-// Addressing returns how each network device is configured to get its addresses: by the VM's seed
+// canAwait is the VM's [guests.Kind.CanAwait].
+func canAwait(config *guestconfig.Config, what string) bool {
+	values := guests.EffectiveValues(config)
+	return agentEnabled(values) && (what != guestschema.WaitAddresses || len(guestnet.Devices(values)) > 0)
+}
+
+// expectedAtCreation is the VM's [guests.Kind.ExpectedAtCreation]. Only a written agent.enabled suggests that the agent is
+// installed: templates often enable it for images that lack it.
+func expectedAtCreation(config *guestconfig.Config, plan, managed settings.Document) guestnet.Expected {
+	if !settings.IsTrue(settings.Field(managed.Values[vmsettings.AgentGroup.Name], "enabled")) {
+		return guestnet.Expected{}
+	}
+	values := guests.EffectiveValues(config)
+	if slots := guestnet.Devices(values); HasSeedImage(plan) && !seedHasNetwork(managed) && len(slots) > 0 {
+		return guestnet.Expect(map[string]guestnet.Addressing{slots[0]: guestnet.ParseAddressing("dhcp", "")}, values) // See [FallbackDevice].
+	}
+	return Expected(values, plan)
+}
+
+// Expected returns how each network device is configured to get its addresses: by the VM's seed
 // if it has one, otherwise by PVE's cloud-init.
-func Addressing(values map[string]string, d settings.Document) map[string]guestnet.Addressing {
+func Expected(values map[string]string, d settings.Document) guestnet.Expected {
 	given := map[string]guestnet.Addressing{}
 	seeded := settings.Entries(d.Seed()["interfaces"])
 	for _, slot := range vmsettings.NetworkGroup.Slots.Found(values) {
-		down, _ := settings.Prop{Name: "link_down"}.Get(values[slot])
 		device, isSeeded := seeded[slot]
 		value, isGiven := values[vmsettings.InterfaceSlots.KeyOf(slot)]
 		switch {
-		case down == "1":
 		case isSeeded:
 			given[slot] = SeededAddressing(device)
 		case isGiven && !HasSeedImage(d):
 			given[slot] = guestnet.AddressingOf(value)
 		}
 	}
-	return given
+	return guestnet.Expect(given, values)
 }
 
 // SeededAddressing returns the addressing of one of a seed's interfaces.

@@ -25,7 +25,7 @@ func TestWhereADevicesAddressingComesFrom(t *testing.T) {
 		"a shared seed":            {plan: object{"cdrom": object{"ide0": object{"volume_id": sharedSeed}}}, configured: "net0", fallback: "net0"},
 	} {
 		plan := document(t, devices, test.plan)
-		configured := strings.Join(slices.Sorted(maps.Keys(vmmodel.Addressing(vm, plan))), " ")
+		configured := strings.Join(slices.Sorted(maps.Keys(vmmodel.Expected(vm, plan).Given)), " ")
 		if fallback := vmmodel.FallbackDevice(plan, plan); configured != test.configured || fallback != test.fallback {
 			t.Errorf("%s: %q is configured, and %q falls back to DHCP", name, configured, fallback)
 		}

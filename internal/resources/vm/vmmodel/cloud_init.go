@@ -84,13 +84,18 @@ func HasDriveAgain(state settings.Document) bool {
 // no network, or "". The guest ties that to the MAC address until its next boot. A shared seed counts
 // as one without a network, since the apply does not know its contents.
 func FallbackDevice(plan, state settings.Document) string {
-	seed, slots := plan.Seed(), guestnet.SortedSlots(state.Addresses())
-	hasNetwork := slices.ContainsFunc([]string{"interfaces", "network_config", "network_config_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) })
+	slots := guestnet.SortedSlots(state.Addresses())
 	hasSeed := HasSeedImage(plan) || len(SharedSeedSlots(plan)) > 0
-	if !hasSeed || hasNetwork || len(slots) == 0 {
+	if !hasSeed || seedHasNetwork(plan) || len(slots) == 0 {
 		return ""
 	}
 	return slots[0]
+}
+
+// seedHasNetwork reports whether the VM's own seed configures its network.
+func seedHasNetwork(d settings.Document) bool {
+	seed := d.Seed()
+	return slices.ContainsFunc([]string{"interfaces", "network_config", "network_config_wo", "network_config_wo_version"}, func(name string) bool { return !settings.IsNull(seed[name]) })
 }
 
 // PrivateImportedPassword marks, for the plan, a VM that has the cloud-init password it was imported with.

@@ -27,7 +27,8 @@ var Kind = &guests.Kind{
 	Clones:           func(settings.Document) bool { return true },
 	Content:          "images",
 	Addresses:        findAddresses,
-	Awaited:          unmetCondition, AddressInputs: addressInputs,
+	CanAwait:         canAwait, ExpectedAtCreation: expectedAtCreation,
+	Awaited: unmetCondition, AddressInputs: addressInputs,
 }
 
 // TemplateTable contains the VM settings that clones inherit, and the sources of the template's
@@ -89,7 +90,7 @@ func unmetCondition(ctx context.Context, client *proxmox.Client, config *guestco
 		return "cloud-init has not finished", nil
 	}
 	found, err := agentAddresses(ctx, client, config, d)
-	return found.Missing(), err
+	return Expected(guests.EffectiveValues(config), d).Missing(found), err
 }
 
 // mayHaveCloudInitData reports whether a VM's settings may give cloud-init a datasource. Besides Proxmox VE's drive, any

@@ -88,11 +88,7 @@ func checkNewDisk(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot
 
 // checkWait rejects wait_for if the guest agent is disabled.
 func checkWait(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if !guests.Waits(c.Plan) {
-		return
-	}
-	enabled := c.Predicted("agent.enabled")
-	if settings.IsKnown(enabled) && !settings.IsTrue(enabled) {
+	if guests.Waits(c.Plan) && !c.HasDefaultWait() && c.LacksAgent() {
 		f.Forecast(forecast.Settings.Finds(settings.At("wait_for"), "Cannot wait for the guest agent: it is disabled", "wait_for needs the QEMU guest agent. Set agent.enabled = true, or remove wait_for."))
 	}
 }
@@ -116,7 +112,7 @@ func checkAddressConfigured(_ context.Context, c *guestplan.Change, f *guestplan
 	switch {
 	case c.Plan.WaitFor() == guestschema.WaitAddresses && c.Plan.Power() != guests.PowerStopped:
 		f.AddAttributeWarning(settings.At("wait_for"), "wait_for waits for an address, but none is configured",
-			"The VM's cloud-init drive configures no address, so most systems get none, and the apply would time out. Set cloud_init = { "+dhcp+" }, or remove wait_for.")
+			"The VM's cloud-init drive configures no address, so most systems get none, and the apply would time out. Set cloud_init = { "+dhcp+` }, or wait_for = "none".`)
 	case hasLogin && hasDevice && !guests.IsRestored(c.Plan):
 		f.AddAttributeWarning(settings.At(vmsettings.CloudInitGroup.Name), "A new VM has a login, but no address",
 			"Add "+dhcp+" to cloud_init, or a static address. The VM's cloud-init drive configures no interface, so most systems start without a network.")

@@ -29,7 +29,7 @@ func (d *vmDraft) fill(ctx context.Context) {
 	d.PlanRestore(ctx)
 	isDue := d.LacksSource()
 	if vmmodel.MovesCloudInitDrive(d.Config, d.State) { // Any update would have to move it.
-		isDue = !keepsRunning(d.Change) || d.Config.Text("reboot") == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Config)
+		isDue = !keepsRunning(d.Change) || d.Config.Reboot() == guestschema.RebootAuto || guests.RebootsForCloudInit(d.Config)
 	}
 	needsNoUpdate := !d.reinstalls.Unfinished && !isDue && len(d.seed.Due()) == 0
 	if d.OnlyImported() && needsNoUpdate {

@@ -47,6 +47,7 @@ func (d *vmDraft) planReinstall(ctx context.Context) {
 	if !d.Decided.Rebuild.Runs() || (r.HasUnfinishedRestore() && !d.planAbandonedRestore()) {
 		return
 	}
+	d.checkDefaultWait(ctx)
 	d.Decided.OldDisks = d.decideOldDisks(d.Change)
 	stillKeepsOldDisks := r.Saved.Kept && d.Decided.OldDisks == guests.KeepOldDisks
 	if stillKeepsOldDisks && !r.Wanted && !r.Possible {
@@ -142,6 +143,23 @@ func (v *vmFacts) effectOn(c *guestplan.Change, slot string) (effect, detail str
 		return vmmodel.DiskReplaced, " by an empty disk"
 	}
 	return vmmodel.DiskKept, ""
+}
+
+// checkDefaultWait keeps the provider's default wait from counting as a check of the new system, on which the old disks
+// depend, if the VM has no agent.
+func (d *vmDraft) checkDefaultWait(ctx context.Context) {
+	if !d.HasDefaultWait() {
+		return
+	}
+	enabled := settings.Field(d.Config.Values[vmsettings.AgentGroup.Name], "enabled")
+	lacksAgent := settings.IsFalse(enabled)
+	if settings.IsNull(enabled) && d.Client != nil {
+		config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindVM, d.State.Node(), d.State.VMID())
+		lacksAgent = err == nil && !d.Kind.CanAwait(config, d.Plan.WaitFor()) // The reinstall's own read reports an error.
+	}
+	if lacksAgent {
+		d.IgnoreDefaultWait()
+	}
 }
 
 // readReinstalled reads the VM, and reports whether that was possible.
