@@ -63,6 +63,8 @@ type Statement struct {
 	At path.Path
 	// Detail is the warning's detail, in whole sentences.
 	Detail string
+	// IsImplied is set if another warning of the plan has all that this one would report.
+	IsImplied bool
 }
 
 // Warn adds the statement as a warning, unless the consequence is known not to occur. guest is the guest's name as it

@@ -38,7 +38,9 @@ func (k checker) announceConsequences(ctx context.Context, c *Change, f *Finding
 		k.Diags.AddWarning("A removed disk keeps its data, and blocks the guest's destroy", kept)
 	}
 	for _, s := range statements {
-		s.Warn(k.Diags, c.Kind.Kind, c.who())
+		if !s.IsImplied {
+			s.Warn(k.Diags, c.Kind.Kind, c.who())
+		}
 		if s.Of == consequences.Pending && s.Holds != predict.No {
 			warnsOfPending = true
 		}
@@ -217,12 +219,12 @@ func (a announcement) describeRoute() string {
 }
 
 // disconnection returns the plan's warning that the update disconnects network devices. There is no warning for a guest
-// that goes down anyway, or for a device whose link_down the diff turns on.
+// that goes down anyway, or where the diff shows all that happens to the device.
 func (a announcement) disconnection() consequences.Statement {
 	after := a.After()
 	s := consequences.Statement{Of: consequences.Disconnection, At: settings.At("network")}
 	for _, slot := range slices.Sorted(maps.Keys(after.Disconnected)) {
-		if after.GoesDown == predict.Yes || a.turnsLinkDown(slot) {
+		if after.GoesDown == predict.Yes || a.turnsLinkDown(slot) || a.isOnlyRewired(slot) {
 			continue
 		}
 		s.Holds = max(s.Holds, after.Disconnected[slot])
@@ -235,8 +237,8 @@ func (a announcement) disconnection() consequences.Statement {
 		case a.keepsOldLease(slot):
 			s.Detail += fmt.Sprintf(" %s changes its network at once, but gets an address from DHCP or SLAAC in the new network only at the next start. "+
 				"Unless the old address works there, the container is cut off until it is restarted. To let the apply do that, set reboot = %q.", slot, guestschema.RebootAuto)
-		case a.Kind.Kind == guestconfig.KindContainer && after.Pending[slot] == predict.Yes && strings.Contains(after.Wanted.Get(slot).Text, "=dhcp"):
-			s.Detail += fmt.Sprintf(" %s gets no address from DHCP until the container is restarted.", slot)
+		case a.awaitsDHCPClient(slot):
+			s.Detail += fmt.Sprintf(" %s gets no address from DHCP until the container is restarted. To let the apply do that, set reboot = %q.", slot, guestschema.RebootAuto)
 		case slices.Contains(a.found.CutOff, slot):
 			s.Detail += fmt.Sprintf(" %s changes its network at once, but its address only at the next boot. Unless the old address works in the new network, the VM is cut off there "+
 				"until it is rebooted. To let the apply do that, set reboot = %q.", slot, guestschema.RebootCloudInit)
@@ -258,6 +260,31 @@ func (a announcement) disconnection() consequences.Statement {
 func (a announcement) turnsLinkDown(slot string) bool {
 	at := settings.At("network").AtMapKey(slot).AtName("link_down")
 	return settings.IsTrue(a.Config.At(at)) && !settings.IsTrue(a.State.At(at))
+}
+
+// isOnlyRewired reports whether the diff shows an edit of a container's interface that is connected again at once.
+func (a announcement) isOnlyRewired(slot string) bool {
+	after, at := a.After(), settings.At("network").AtMapKey(slot)
+	device := after.Wanted.Get(slot)
+	isDown, isKnown := device.Property("link_down")
+	isConnected := device.Exists() == predict.Yes && isKnown && isDown != "1"
+	planned := a.Plan.Network()[slot]
+	isEdited := !settings.IsNull(a.Config.At(at)) && settings.IsFullyKnown(a.Config.At(at)) && !settings.IsSame(planned, a.State.Network()[slot])
+	return a.Kind.Kind == guestconfig.KindContainer && isEdited && isConnected && after.Pending[slot] == predict.No
+}
+
+// awaitsDHCPClient reports whether an interface of a running container gets its DHCP client only at the next start.
+func (a announcement) awaitsDHCPClient(slot string) bool {
+	after := a.After()
+	return a.Kind.Kind == guestconfig.KindContainer && after.Pending[slot] == predict.Yes && strings.Contains(after.Wanted.Get(slot).Text, "=dhcp")
+}
+
+// isCutOffUntilRestart reports whether the warning about a disconnection asks for a restart because of this device.
+func (a announcement) isCutOffUntilRestart(slot string) bool {
+	after := a.After()
+	isDown, _ := after.Wanted.Get(slot).Property("link_down")
+	isAnnounced := after.Disconnected[slot] == predict.Yes && after.GoesDown != predict.Yes && isDown != "1"
+	return isAnnounced && (a.keepsOldLease(slot) || a.awaitsDHCPClient(slot) || slices.Contains(a.found.CutOff, slot))
 }
 
 // keepsOldLease reports whether an interface of a running container moves to another network, but keeps the address

@@ -3,6 +3,7 @@ package guestplan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -76,7 +77,23 @@ func (a announcement) pendingChanges() consequences.Statement {
 	if s.Holds = min(s.Holds, holds); slices.Equal(names, unlisted) && !isListed {
 		s.Detail = a.describeUnlisted(names)
 	}
+	s.IsImplied = a.areAllCutOff(names)
 	return s
+}
+
+// areAllCutOff reports whether the pending changes with these names only end the disconnections that the plan announces.
+func (a announcement) areAllCutOff(names []string) bool {
+	after := a.After()
+	cutOff := slices.DeleteFunc(slices.Collect(maps.Keys(after.Disconnected)), func(slot string) bool { return !a.isCutOffUntilRestart(slot) })
+	implied := []string{"cloud_init", guests.SeedKey} // A VM's address waits for its boot.
+	if a.Kind.Kind == guestconfig.KindContainer {
+		implied = []string{"network"}
+	}
+	hasOtherDevice := slices.ContainsFunc(after.Wanted.Keys(guestconfig.NetworkSlots), func(slot string) bool {
+		return after.Pending[slot] != predict.No && !slices.Contains(cutOff, slot)
+	})
+	hasOtherName := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(implied, name) })
+	return len(cutOff) > 0 && !hasOtherDevice && !hasOtherName
 }
 
 // earlierChanges returns the PVE keys that were pending before the update, and that it does not take back.
@@ -117,7 +134,7 @@ func (a announcement) describePending(names []string) consequences.Statement {
 // warnOfEarlierChanges warns in every plan of the changes that a running guest still lacks, unless reboot = "never" is
 // written. All guests share the summary, so that the CLI folds their warnings into one.
 func (a announcement) warnOfEarlierChanges(diags *diag.Diagnostics) {
-	isAccepted := a.Config.Text(guestschema.RebootName) == guestschema.RebootNever
+	isAccepted := a.Config.Reboot() == guestschema.RebootNever
 	if isAccepted || a.isInDestroy() || !a.KeepsRunning() || a.Decided.Rebuild.Runs() {
 		return
 	}

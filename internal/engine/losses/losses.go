@@ -83,7 +83,8 @@ func (l Loss) Who() string { return proxmox.NameGuest(l.Guest.Kind, l.Guest.VMID
 
 // lostDisks describes the volumes whose loss deserves a warning. The boot disk counts only if the guest is restored
 // from its own backup, because only then does the user expect to keep the system. In a plain destroy, the disks that
-// the resource manages do not count, because the user expects them to be deleted.
+// the resource manages do not count, because the user expects them to be deleted. With unknown_disks = "destroy", that
+// holds for all disks.
 func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 	disks := DataDisks(l.Config)
 	if l.RestoresOwnBackup {
@@ -91,7 +92,8 @@ func (l Loss) lostDisks(ctx context.Context) (lines []string) {
 		maps.DeleteFunc(disks, func(slot, _ string) bool { return slices.Contains(l.Restored, slot) })
 	} else if !l.Replaced {
 		maps.DeleteFunc(disks, func(slot, _ string) bool {
-			return slices.Contains(l.Guest.Known.Slots, slot) && !strings.HasPrefix(slot, "unused")
+			isManaged := slices.Contains(l.Guest.Known.Slots, slot) && !strings.HasPrefix(slot, "unused")
+			return isManaged || l.Guest.AnyDisks
 		})
 	}
 	for _, slot := range slices.Sorted(maps.Keys(disks)) {

@@ -50,9 +50,9 @@ func TestAnotherNetworkNeedsARestartForItsLease(t *testing.T) {
 					guest.State.Want(t, object{attribute: applied})
 				}
 
-				change(moved, []string{"net0"}, "the container is cut off until it is restarted", "Changes are pending")
+				change(moved, []string{"net0"}, "the container is cut off until it is restarted")
 				guest.State.Want(t, object{attribute: old})
-				change(first, nil, "for a moment")
+				change(first, nil)
 				change(moved.With(t, "reboot", "auto"), nil, "is restarted by this apply")
 				if address := guest.State[attribute]; address == nil || address == old {
 					t.Errorf("the address is %v after the restart, and was %v", address, old)

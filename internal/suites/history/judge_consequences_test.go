@@ -37,6 +37,8 @@ var (
 	deletion       = saying("a deletion", `deletes volumes with their data: `+named, `may delete volumes with their data: `+named)
 	userDataRun    = saying("a run of the user data", `runs the user data again`, `may run the user data again`)
 
+	untilRestart = regexp.MustCompile(`until (it|the container) is (restarted|rebooted)`)
+
 	allConsequences = []consequence{restart, shutdown, liveMigration, coldMigration, disconnection, unplugging, pendingChange, reinstallation, deletion, userDataRun}
 	// sideEffects are those that no configuration asks for, so nothing is missing if they do not happen.
 	sideEffects = []consequence{restart, disconnection, pendingChange}
@@ -105,7 +107,13 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	cameBack := before.running && after.running && !wentDown.IsZero()
 	isLive := before.running && !moved.IsZero() && before.kind == "qemu" && (wentDown.IsZero() || wentDown.After(moved))
 	isCold := cameBack && !moved.IsZero() && !isLive
-	isDisconnected := slices.ContainsFunc(r.lab.Disconnects()[r.before.disconnects:], func(d pvelab.Disconnect) bool { return d.VMID == before.vmid })
+	disconnects := slices.DeleteFunc(r.lab.Disconnects()[r.before.disconnects:], func(d pvelab.Disconnect) bool { return d.VMID != before.vmid })
+	isDisconnected := len(disconnects) > 0
+	// The diff announces the edit of a container's interface that works again at once.
+	isHiddenByDiff := slices.ContainsFunc(disconnects, func(d pvelab.Disconnect) bool {
+		isBack := after.config[d.Slot] != "" && !strings.Contains(after.config[d.Slot], "link_down=1") && !slices.Contains(r.lab.AwaitingStart(d.VMID), d.Slot)
+		return before.kind != "lxc" || !isBack || !s.changes("network."+d.Slot)
+	})
 	isFinished := s.Before["provisioned"] == true
 	getsLostSeedBack := before.instance == "" && get(s.Before, "seed") != nil && !s.changes("seed.user_data")
 	hasOtherInstance := after.instance != "" && after.instance != before.instance && !getsLostSeedBack
@@ -126,6 +134,10 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 	hasNewPending = hasNewPending || slices.ContainsFunc(awaiting, func(key string) bool { return after.config[key] != before.config[key] })
 	hasUnlisted := len(awaiting) > 0 || after.instance != before.instance
 
+	// The warning about a disconnection that lasts until a restart also announces the pending address.
+	isPartOfCutOff := s.warns(disconnection.will) && untilRestart.MatchString(s.Planning.Warnings().String()) &&
+		!slices.ContainsFunc(after.pendingKeys(), func(key string) bool { return !strings.HasPrefix(key, "net") })
+
 	isShutDown := before.running && !after.running
 	deleted, left := r.deletionOf(s, before), r.disksThatLeft(before, after)
 	exactly := func(happened bool) effect { return effect{happened, happened} }
@@ -134,11 +146,11 @@ func (r *run) effectsOn(s said, before, after *guest) map[string]effect {
 		shutdown.name:      {isShutDown, isShutDown && !s.changes("power")},
 		liveMigration.name: {isLive, isLive && s.block["node"] == nil},
 		coldMigration.name: exactly(isCold),
-		disconnection.name: {isDisconnected, isDisconnected && keepsRunning},
+		disconnection.name: {isDisconnected, isHiddenByDiff && keepsRunning},
 		unplugging.name:    {len(left) > 0, keepsRunning && slices.ContainsFunc(left, r.keepsAllCopiesOf)}, // A deletion has its own warning.
 		pendingChange.name: {
 			after.running && (len(after.pendingKeys()) > 0 || hasUnlisted || len(r.lab.LostNICs(after.vmid)) > 0),
-			keepsRunning && isFinished && (hasNewPending || isNewToGuest),
+			keepsRunning && isFinished && (hasNewPending || isNewToGuest) && !isPartOfCutOff,
 		},
 		reinstallation.name: {isReinstalled && deleted.happened, isReinstalled && !s.restores()},
 		deletion.name:       deleted,

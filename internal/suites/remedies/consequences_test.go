@@ -64,7 +64,7 @@ func TestEachConsequenceHasItsOwnSummary(t *testing.T) {
 		{container, set("network.net0.link_down", true), nil},
 		{container, do(set("node", "pve2"), stopped), nil},
 		{vm, set("network.net0.vlan", 7), []string{`VM 20000 "web" is disconnected from a network by this apply`}},
-		{container, set("network.net0.vlan", 7), []string{`Container 20000 "web" is disconnected from a network by this apply`}},
+		{container, set("network.net0.vlan", 7), nil},
 		{vm, set("memory.mib", 4096, "network.net0.vlan", 7), []string{restarted}},
 		{vm, set("memory.mib", 4096, "reboot", "never"), []string{"Changes are pending until the VM is rebooted"}},
 		{vm, set("cloud_init.drive_storage", "local-zfs"), []string{restarted}},

@@ -17,3 +17,16 @@ func TestAContainerIsNotLeftWithoutItsNetwork(t *testing.T) {
 	story(t, container, firstGateway, apply, later, toDHCP, set("power", "stopped"), ends)
 	story(t, container, apply, later, dhcp, ends) // It has no address to lose.
 }
+
+func TestAGuestThatIsCutOffGetsOneWarning(t *testing.T) {
+	t.Parallel()
+	const disconnected, pending = "is disconnected from a network by this apply", "is rebooted"
+	chosen := do(set("reboot", "never"), apply, later, set("network.net0.vlan", 30))
+	leased := do(set("network.net0.ipv4.method", "dhcp"), chosen)
+	story(t, container, leased, announces(disconnected), appliesQuietly, has("reboot_required", "net0"))
+	story(t, container, leased, set("console.tty_count", 4), announces(disconnected, pending))
+	moved := do(addressIn("cloud_init", "10.20.0.10/24"), chosen, addressIn("cloud_init", "10.30.0.10/24"))
+	story(t, vm, moved, planSays(disconnected), isNotTold("Changes are pending"), appliesQuietly, has("reboot_required", "ipconfig0"))
+	story(t, vm, moved, set("memory.mib", 4096), planSays(disconnected, "Changes are pending"))
+	story(t, container, firstGateway, apply, later, set("network.net0.ipv4.address", "10.7.0.6/24"), announces(), appliesQuietly)
+}

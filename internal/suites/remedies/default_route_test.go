@@ -13,6 +13,9 @@ import (
 
 const pendingInContainer = "Changes are pending until the container is rebooted"
 
+// awaitsDHCP is in the warning about a disconnection, which takes the place of that about pending changes.
+const awaitsDHCP = `gets no address from DHCP until the container is restarted. To let the apply do that, set reboot = "auto".`
+
 func routesThrough(gateways ...string) action {
 	return func(u *user) {
 		u.t.Helper()
@@ -62,7 +65,11 @@ func TestAContainerKeepsItsDefaultRoute(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story(t, container, set("reboot", "auto"), test.first, apply, later, test.edit, announces("is disconnected from a network by this apply"), func(u *user) {
+			warns := announces("is disconnected from a network by this apply")
+			if strings.HasPrefix(name, "moved") { // The diff shows the edit of each interface that is interrupted.
+				warns = announces()
+			}
+			story(t, container, set("reboot", "auto"), test.first, apply, later, test.edit, warns, func(u *user) {
 				starts := len(u.lab.PowerChanges())
 				if appliesQuietly(u); len(u.lab.PowerChanges()) != starts {
 					u.t.Error("the container was restarted")
@@ -95,13 +102,17 @@ func TestADefaultRouteWaitsForARestart(t *testing.T) {
 		"from DHCP":      {do(dhcp, apply, later, secondGateway), omit("network.net1"), "the default route of net0", "dhcp"},
 		"not configured": {unmanaged, secondGateway, "the default route of net0", "10.7.0.1"},
 		"link-local":     {set("network.net0.ipv6.address", "2001:db8::5/64"), set("network.net0.ipv6.gateway", "fe80::1"), "network", "fe80::1"},
-		"host-managed":   {do(firstGateway, set("network.net0.host_managed", true)), set("network.net0.ipv4", object{"method": "dhcp"}), "network", "dhcp"},
+		"host-managed":   {do(firstGateway, set("network.net0.host_managed", true)), set("network.net0.ipv4", object{"method": "dhcp"}), awaitsDHCP, "dhcp"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			edited := do(set("reboot", "never"), test.first, apply, later, test.edit)
 			restarts := do(set("reboot", "auto"), planSays("restarted"), appliesQuietly, awaitsStart(), routesThrough(test.want))
 			story(t, container, edited, restarts)
-			story(t, container, edited, planSays(pendingInContainer, test.says), appliesQuietly, awaitsStart("net0"), announces(), restarts)
+			warns := planSays(pendingInContainer, test.says)
+			if test.says == awaitsDHCP {
+				warns = planSays(awaitsDHCP)
+			}
+			story(t, container, edited, warns, appliesQuietly, awaitsStart("net0"), announces(), restarts)
 		})
 	}
 	lost := do(set("reboot", "never"), dhcp, secondGateway, apply, later, omit("network.net1"), apply, routesThrough())

@@ -97,3 +97,15 @@ func TestARestartDetachesARemovedMountPointThatASnapshotHas(t *testing.T) {
 		t.Run(name, func(t *testing.T) { story(t, container, steps) })
 	}
 }
+
+func TestADestroyOfUnknownDisksIsSilentOnceItIsAllowed(t *testing.T) {
+	t.Parallel()
+	for _, g := range []struct {
+		subject
+		disk params
+	}{{vm, params{"scsi1": "local-zfs:1"}}, {container, params{"mp0": "local-zfs:1,mp=/data"}}} {
+		added := do(stopped, applied("on_destroy.unknown_disks", "destroy"), configured(g.disk))
+		story(t, g.subject, added, remove, announces(), apply)
+		story(t, g.subject, added, taint, planSays("has data disks"))
+	}
+}

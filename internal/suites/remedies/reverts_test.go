@@ -205,7 +205,11 @@ func TestAContainerWaitsForARestart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			edited, restarts := do(set("reboot", "never"), test.first, apply, later, test.edit), do(set("reboot", "auto"), planSays("restarted"), appliesQuietly, awaits())
 			story(t, container, edited, restarts)
-			story(t, container, edited, planSays(pending), appliesQuietly, awaits(test.key), announces(), restarts)
+			warning := pending
+			if name == "to DHCP" || name == "renamed" {
+				warning = awaitsDHCP
+			}
+			story(t, container, edited, planSays(warning), appliesQuietly, awaits(test.key), announces(), restarts)
 		})
 	}
 	story(t, container, static, set("reboot", "auto"), reverts(do(set("network.net0.mtu", 1500), announces()), announces()), awaits())
