@@ -177,6 +177,11 @@ func (p *taskPlan) begin(t *task) error {
 	return err
 }
 
+// failsAfterWork reports whether the task fails although its work has an effect.
+func (p *taskPlan) failsAfterWork() bool {
+	return p.fault != nil && p.fault.After && p.fault.Exit != ""
+}
+
 // isKilled reports whether a failed worker cannot clean up.
 func (p *taskPlan) isKilled() bool { return p.fault != nil && p.fault.Killed }
 

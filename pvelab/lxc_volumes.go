@@ -94,6 +94,9 @@ func (ch *mountChange) grow(t *task) error {
 	if err := t.lab.resizeVolume(ch.g.node, ch.v.volid, ch.size); err != nil {
 		return err
 	}
+	if t.plan.failsAfterWork() {
+		return nil // PVE writes the new size, and grows the file system, only after the storage's command has succeeded.
+	}
 	ch.m.SetSize(ch.size)
 	ch.g.conf[ch.key] = ch.m.Print()
 	if ch.v.format != "raw" {

@@ -19,12 +19,12 @@ func resizeDisk(c *call) (any, error) {
 	vmid := c.params.integer("vmid")
 	return c.lab.startTask(c, c.node, "resize", strconv.Itoa(vmid), func(t *task) error {
 		return t.withLock(vmid, func() error {
-			return t.step(func() error { return c.resize(t.logf) })
+			return t.step(func() error { return c.resize(t) })
 		})
 	}), nil
 }
 
-func (c *call) resize(log logger) error {
+func (c *call) resize(t *task) error {
 	g, err := c.vm()
 	if err != nil {
 		return err
@@ -67,8 +67,11 @@ func (c *call) resize(log logger) error {
 	if err := c.lab.resizeVolume(g.node, d.File(), size); err != nil {
 		return err
 	}
+	if t.plan.failsAfterWork() {
+		return nil // PVE writes the new size only after the storage's command has succeeded.
+	}
 	if g.run == nil && v.storage.path != "" {
-		log("Image resized.")
+		t.logf("Image resized.")
 	}
 	d.SetSize(size)
 	g.conf[slot] = d.Print()

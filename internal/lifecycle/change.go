@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -195,8 +196,17 @@ func RevertPending(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, 
 
 // Grow resizes a volume to size. It does nothing if the volume already has that size, and fails without changing
 // anything if it is larger. It returns the guest's PVE configuration from before the change.
-func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (*guestconfig.Config, error) {
-	return Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
+func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot string, size codec.Size, progress func(line string)) (before *guestconfig.Config, _ error) {
+	err := RepeatResize(ctx, c, func(isRepeated bool) (err error) {
+		before, err = Perform(ctx, c, guest, own, growCall(ctx, c, guest, slot, size, isRepeated, progress))
+		own = nil
+		return err
+	})
+	return before, err
+}
+
+func growCall(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, slot string, size codec.Size, followsTimeout bool, progress func(line string)) func(*proxmox.Owned) error {
+	return func(own *proxmox.Owned) error {
 		has, ok := own.Config().SizeOf(slot)
 		switch {
 		case !ok:
@@ -214,11 +224,16 @@ func Grow(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if err == nil {
 			_, err = c.Tasks.Wait(ctx, upid, proxmox.WaitOptions{Progress: progress, ReadLog: proxmox.ResizeHidesFailures(guest.GuestKind())})
 		}
-		if HasSizeAlready(err, has, size) {
-			return nil // Only size= in the configuration is stale.
+		hasFileSystem := guest.GuestKind() == guestconfig.KindContainer && !strings.Contains(own.Config().Get(slot), "subvol-")
+		switch {
+		case !HasSizeAlready(err, has, size):
+			return err
+		case followsTimeout && hasFileSystem:
+			return fmt.Errorf("a resize that timed out has grown the volume to %s, but not its file system. "+
+				"Proxmox VE grows that only along with the volume: raise size_gib once more, and apply", size)
 		}
-		return err
-	})
+		return nil // Only size= in the configuration is stale.
+	}
 }
 
 // HasSizeAlready reports whether a resize failed because the volume already has the requested size. The argument shown

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/rolling"
@@ -105,6 +106,9 @@ func (otherError) report(e ending) bool {
 		e.warnUnfinished(fmt.Sprintf("timed out after %s", e.limit),
 			"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+e.err.Error())
+	case canResumeAfterTimeout && errors.As(e.err, new(*lifecycle.ResizeTimeoutError)):
+		e.warnUnfinished(explain.ResizeTimeoutCause,
+			"The guest is in the state with provisioned = false, and the next apply finishes provisioning it. "+explain.ResizeTimeoutRemedy+"\n\n"+e.err.Error())
 	default:
 		explain.AddError(e.Diags, e.action, e.err, e.advice...)
 	}

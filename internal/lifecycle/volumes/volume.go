@@ -226,14 +226,15 @@ func GrowVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec
 const growAttempts = 3
 
 func growWhereAttached(ctx context.Context, c *proxmox.Client, v HeldVolume, size codec.Size) error {
-	switch user, err := ResizingUser(ctx, c, v); {
-	case err != nil, v.Disk.Size != nil && v.Disk.Size.Satisfies(size):
+	user, err := ResizingUser(ctx, c, v)
+	if err != nil || (v.Disk.Size != nil && v.Disk.Size.Satisfies(size)) {
 		return err
-	case user == nil:
-		return growThrough(ctx, c, v, v.Holder, size)
-	default:
-		return growThrough(ctx, c, v, user.Guest, size)
 	}
+	through := v.Holder
+	if user != nil {
+		through = user.Guest
+	}
+	return lifecycle.RepeatResize(ctx, c, func(bool) error { return growThrough(ctx, c, v, through, size) })
 }
 
 // ResizingUser returns the VM through which to resize a volume, or nil to resize it through its holder VM. It fails

@@ -51,6 +51,16 @@ func IsReplicated(err error) bool { return matchesAny(reasons(err), textReplicat
 // IsShrinking reports whether a resize was rejected because the volume is larger than requested.
 func IsShrinking(err error) bool { return matchesAny(reasons(err), textShrinking) }
 
+var textCommandTimeout = lazyregexp.New(`command '.*' failed(:| -) got timeout`)
+
+// IsCommandTimeout reports whether a node has given up on a program or on a command to QEMU, which may have had its effect.
+func IsCommandTimeout(err error) bool { return matchesAny(reasons(err), textCommandTimeout) }
+
+var textNotQCOW2 = lazyregexp.New(`Image is not in qcow2 format`)
+
+// IsNotQCOW2 reports whether a node has rejected a file that is named like a qcow2 image, and is none.
+func IsNotQCOW2(err error) bool { return matchesAny(texts(err), textNotQCOW2) }
+
 // Only the storage layer puts the volume's ID in quotes.
 var textUnseenVolume = lazyregexp.New(`volume '?[^\s':]+:[^']+'? does not exist`)
 

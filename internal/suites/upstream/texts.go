@@ -49,7 +49,8 @@ var watched = map[string][]text{
 	},
 	"pve-common": {
 		{"textLockTimeout, textStorageLock", `"can't lock file '$filename' - $@"`},
-		{"textLockTimeout, textStorageLock", `"got timeout\n"`},
+		{"textLockTimeout, textStorageLock, textCommandTimeout", `"got timeout\n"`},
+		{"textCommandTimeout", `"command '$cmdstr' failed: $err"`},
 		{"textDigest", `"detected modified configuration - file changed by other user? Try again.\n"`},
 		{"textNoWorker", `"got no worker upid - start worker failed\n"`},
 		{"textNoWorker", `"got strange worker upid ('$readbuf' != '$upid') - start worker failed\n"`},

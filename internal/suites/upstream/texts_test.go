@@ -15,7 +15,7 @@ var excused = map[string][]string{
 	"without a match, a creation only waits longer": {"textRestoredBackup"},
 	"it only chooses advice, or what a message shows": {
 		"textBrokenRBDList", "textChecksum", "textContentRefused", "textCopyLeft", "textEmptyLog", "textKeptLocked", "textNoBridge", "textNoLogicalVolume",
-		"textNoSnapshots", "textNoSpace", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead", "textUnpacking",
+		"textNoSnapshots", "textNoSpace", "textNotQCOW2", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead", "textUnpacking",
 	},
 	"its text comes from QEMU, LVM or the C library": {"textCloneVolume", "textCreatedName", "textNoVolume"},
 	"it matches common words of any error":           {"textProblem"},

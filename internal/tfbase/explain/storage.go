@@ -3,6 +3,7 @@ package explain
 import (
 	"errors"
 
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/volumes"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -10,11 +11,13 @@ import (
 // storageFailure explains errors of a storage that is slow, dead, inactive or lacks its pool or a feature.
 func storageFailure(err error) (explanation, bool) {
 	switch {
+	case errors.As(err, new(*lifecycle.ResizeTimeoutError)):
+		return explanation{cause: ResizeTimeoutCause, remedy: ResizeTimeoutRemedy}, true
 	case apierrors.IsStorageTimeout(err), apierrors.IsStorageDead(err):
 		return explanation{
 			cause: "the storage did not respond in time",
 			remedy: "Check it on the node with `pvesm status`, and apply again once it responds. The node may also be waiting for another " +
-				"of its storages, or be overloaded.",
+				"of its storages, or be overloaded. If it was creating a large qcow2 file, set the storage's preallocation = \"off\".",
 		}, true
 	case apierrors.IsStorageDisabled(err):
 		return explanation{cause: "the storage is disabled", remedy: "Enable it under Datacenter, Storage, or with `pvesm set <storage> --disable 0`."}, true
@@ -46,6 +49,14 @@ func storageFailure(err error) (explanation, bool) {
 	}
 	return explanation{}, false
 }
+
+// The explanation of a [lifecycle.ResizeTimeoutError].
+const (
+	ResizeTimeoutCause  = "the resize keeps timing out on the node"
+	ResizeTimeoutRemedy = "Apply again once the storage is less busy. Before libpve-storage-perl 9.1.11, a qcow2 file has ten seconds to grow and to preallocate its metadata. " +
+		`For such a file, update the node, or set the storage's preallocation = "off" (` + "`pvesm set <storage> --preallocation off`" + `). ` +
+		`A disk that is created with format = "raw" preallocates nothing either.`
+)
 
 // NoSnapshotsRemedy is the way out for a guest of which PVE cannot take a snapshot.
 const NoSnapshotsRemedy = "All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. " +
