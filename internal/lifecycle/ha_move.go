@@ -34,7 +34,8 @@ func CheckHAMove(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, ta
 		return move, err
 	}
 	if blockers := affinity.Blockers[target]; len(blockers) > 0 {
-		move.Refusal = fmt.Sprintf("a negative HA affinity rule keeps it apart from %s on %s", strings.Join(blockers, ", "), target)
+		move.Refusal = fmt.Sprintf("a negative HA affinity rule keeps it apart from %[1]s on %[2]s. If that is to leave %[2]s, migrate %[1]s first, "+
+			"in an apply of its own, for example with -target. Two guests can swap their nodes only by way of a third node", strings.Join(blockers, ", "), target)
 		return move, nil
 	}
 	if move.Refusal = move.rejectionOf(ctx, c, guest, target); move.Refusal != "" {

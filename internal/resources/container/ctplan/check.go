@@ -236,7 +236,19 @@ func checkSizes(ctx context.Context, c *guestplan.Change, f *guestplan.Findings)
 			guestcheck.RejectShrinking(c, f, here, slot, slot+" cannot shrink: it is larger than configured",
 				fmt.Sprintf("The volume is %s, but %s is configured. PVE can neither shrink a volume nor remove its size limit: "+
 					"configure at least size_gib = %v.",
-					actual.Size, size, settings.InGiB(*actual.Size)))
+					actual.Size, size, settings.InGiB(*actual.Size))+howToShrink(c, slot))
 		}
 	}
+}
+
+// howToShrink returns the way to a smaller volume with the same data. A restore unpacks files, and so fits any size that has room for them.
+func howToShrink(c *guestplan.Change, slot string) string {
+	if c.Device(slot) == "" || c.Decided.Rebuild.Runs() || c.Kind.IsTemplate(c.State) {
+		return ""
+	}
+	steps := "shut the container down and back it up in Proxmox VE. Then apply the smaller size_gib with restore_from set to that backup, and a new restore_trigger."
+	if backup, _ := (settings.Prop{Name: "backup"}).Get(c.Device(slot)); slot != guests.RootSlot && backup != "1" {
+		steps = "first apply backup = true at its present size, because no backup has " + slot + " now. Next, " + steps
+	}
+	return " To shrink it and keep its data, " + steps
 }
