@@ -82,6 +82,9 @@ func (l *Lab) addDefaultFiles() error {
 			if v.content == "import" {
 				v.virtual = templateDisk
 			}
+			if i := slices.IndexFunc(l.appliances, func(a appliance) bool { return "vztmpl/"+a.text("template") == name }); i >= 0 {
+				v.loaded.Algorithm, v.loaded.Checksum = "sha512", l.appliances[i].text("sha512sum") // It came from that list.
+			}
 		}
 	}
 	return nil

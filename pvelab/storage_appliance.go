@@ -20,13 +20,21 @@ var defaultAppliances = []appliance{
 
 // newAppliance returns an entry with made-up checksums, which match no real file.
 func newAppliance(os, title, template string) appliance {
-	parts := strings.Split(template, "_")
+	name, rest, _ := strings.Cut(template, "_")
+	version, _, _ := strings.Cut(rest, "_")
 	return appliance{
-		"template": template, "package": parts[0], "version": parts[1], "os": os, "type": "lxc", "section": "system", "architecture": templateArch(template),
+		"template": template, "package": name, "version": version, "os": os, "type": "lxc", "section": "system", "architecture": templateArch(template),
 		"headline": title, "description": "A small " + os + " system.", "maintainer": "Proxmox Support Team <support@proxmox.com>",
 		"infopage": "https://pve.proxmox.com/wiki/Linux_Container", "source": applianceSource, "location": applianceSource + "/system/" + template,
 		"md5sum": sum("md5", []byte(template)), "sha512sum": sum("sha512", []byte(template)),
 	}
+}
+
+// OfferAppliance adds a container template, such as debian-13-standard_13.2-1_amd64.tar.zst, to the nodes' list of
+// appliances, as their daily update does.
+func (l *Lab) OfferAppliance(template string) {
+	name, _, _ := strings.Cut(template, "_")
+	l.locked(func() { l.appliances = append(l.appliances, newAppliance(name, name, template)) })
 }
 
 func (a appliance) text(field string) string { return fmt.Sprint(a[field]) }

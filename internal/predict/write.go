@@ -115,6 +115,9 @@ func (r *run) writeKey(key string, value Value, waits Fact) {
 	case waits == Maybe && guestconfig.IsMount(key) && current.Exists() == Yes:
 		r.Current.Set(key, current.Without(liveMountOptions...))
 		r.Pending[key] = Maybe
+	case value.Exists() == No && current.IsCDROM() && strings.Contains(current.Volume(), ":iso/"): // The apply ejects the image first.
+		r.Current.Set(key, Value{Text: "none,media=cdrom"})
+		r.Pending[key] = isPending
 	default:
 		r.Pending[key] = isPending
 	}

@@ -21,9 +21,6 @@ resource "proxmox_image" "talos" {
   file_name = "talos-1.11-metal-amd64.iso"
   url       = "https://images.example.com/talos-1.11-metal-amd64.iso"
   checksum  = "sha256:62e52adf4c20b14bfc01991097457c67f818554676bfe941a95a76dcfe2ff233"
-
-  # The VM gets the next ISO, under another file_name, before this one is deleted.
-  lifecycle { create_before_destroy = true }
 }
 
 resource "proxmox_vm" "talos" {
@@ -39,11 +36,11 @@ resource "proxmox_vm" "talos" {
 
 # Example: Download a container template
 
-# `pveam available` lists the values for appliance.
+# The name is the part before the first underscore in `pveam available`. It selects the newest version.
 resource "proxmox_image" "alpine" {
   storage   = "local"
   content   = "vztmpl"
-  appliance = "alpine-3.22-default_20250617_amd64.tar.xz"
+  appliance = "alpine-3.22-default"
 }
 
 resource "proxmox_container" "dns" {

@@ -18,7 +18,7 @@ import (
 // BlockedImages rejects a new guest if the proxmox_image that it uses cannot be created, because a file of that name
 // exists. The CLI destroys old guests before it tries to create the image, so they would be gone without a replacement.
 // That includes guests with other for_each keys, and the clones of an earlier template. If no destroy has been planned
-// so far, it only warns: the image resource may have moved to a new address, and the file may belong to the old
+// so far, the image's own warning is enough: the image resource may have moved to a new address, and the file may belong to the old
 // address, in a module that the CLI loads later.
 func BlockedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.Creates() || c.FollowsDestroy {
@@ -36,26 +36,21 @@ func BlockedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 func rejectBlockedImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, configured attr.Value) {
 	volid, _ := codec.OVAOf(settings.TextOf(configured))
 	file, exists := clustercheck.ExistingFiles.Get(c.Client.Facts, volid)
-	if !exists || c.Data.Run().Await(ctx, file.MayBeDeleted) {
+	losesGuest := c.OldVMID() != 0 || c.Data.Run().DestroysAnyGuest()
+	if !exists || !losesGuest || c.Data.Run().Await(ctx, file.MayBeDeleted) {
 		return
 	}
 	cause, remedy := clustercheck.ExplainExistingFile(file.Exists)
-	remedy += " If the proxmox_image only has a new address, add a moved block."
-	if c.OldVMID() == 0 && !c.Data.Run().DestroysAnyGuest() {
-		f.AddAttributeWarning(at, "The image of a new guest may not be created",
-			fmt.Sprintf("Unless this plan also destroys that image, the apply fails, because %s. %s", cause, remedy))
-		return
-	}
-	f.AddAttributeError(at, "Cannot create the image of a new guest: "+cause, remedy)
+	f.AddAttributeError(at, "Cannot create the image of a new guest: "+cause, remedy+clustercheck.MovedImageAdvice)
 }
 
-// ReplacedImages warns if the run replaces an image that the guest refers to, and the replacement will fail or have no
-// effect on the guest.
+// ReplacedImages warns if the run replaces an image that the guest refers to, and the guest's diff does not show
+// what that means for it.
 func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	if c.Client == nil || !c.UpdatesInPlace() {
 		return
 	}
-	warnOfReplacedISOs(c, f)
+	warnOfReloadedMedia(c, f)
 	if c.Decided.Rebuild.Runs() {
 		return
 	}
@@ -66,17 +61,15 @@ func ReplacedImages(_ context.Context, c *guestplan.Change, f *guestplan.Finding
 	}
 }
 
-// warnOfReplacedISOs warns of ISO images in the guest's drives that the run replaces under the same file name. The old
-// image has to be deleted first, which fails while it is in a drive.
-func warnOfReplacedISOs(c *guestplan.Change, f *guestplan.Findings) {
-	drives := c.State.CDROMs()
-	for _, slot := range slices.Sorted(maps.Keys(drives)) {
-		prior := settings.Fields(drives[slot])["volume_id"]
-		if _, isReplaced := replacedImage(c, prior, prior); isReplaced {
-			f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "The apply will fail: an ISO image cannot be replaced while it is in a drive",
-				fmt.Sprintf("Give the new image its own file_name, and set lifecycle { create_before_destroy = true } on it. "+
-					"Otherwise Terraform deletes %s first, while %s has it in %s.", settings.TextOf(prior), c.Kind.Describe(c.State), slot))
-		}
+// warnOfReloadedMedia announces the change of a running VM's medium that its diff does not show.
+func warnOfReloadedMedia(c *guestplan.Change, f *guestplan.Findings) {
+	if !c.KeepsRunning() || c.Kind.IsTemplate(c.State) {
+		return
+	}
+	media := c.ReloadedMedia()
+	for _, slot := range slices.Sorted(maps.Keys(media)) {
+		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "A running VM gets another image in its drive",
+			fmt.Sprintf("This plan replaces %s under the same name, so %s of %s is empty until the new file is complete.", media[slot], slot, c.Kind.Describe(c.State)))
 	}
 }
 

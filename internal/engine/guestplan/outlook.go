@@ -26,9 +26,27 @@ func (d *Draft) recordOutlook(ctx context.Context) {
 		outlook = inuse.OutlookOf(d.Before(), d.After().Guest)
 		outlook.LeavesNode, outlook.MayLeaveNode = d.isCertainToMove(), d.Moves()
 	}
+	for _, volid := range d.ReloadedMedia() {
+		outlook.Reloaded = append(outlook.Reloaded, run.Reference{Device: inuse.Drive, Name: volid})
+	}
 	if vmid != 0 {
 		objects.RecordOutlook(ctx, d.Data, vmid, outlook, d.Diags)
 	}
+}
+
+// ReloadedMedia returns, by slot, the ISO images that stay in their drives while the run replaces them under the same name.
+func (c *Change) ReloadedMedia() map[string]string {
+	if c.Client == nil || !c.UpdatesInPlace() {
+		return nil
+	}
+	media := map[string]string{}
+	for slot := range c.State.CDROMs() {
+		volid := guests.Medium(c.State, slot)
+		if file, _ := c.Client.View.PlannedFile(c.State.Node(), volid); file.Replaces && guests.Medium(c.Plan, slot) == volid {
+			media[slot] = volid
+		}
+	}
+	return media
 }
 
 // recordDestroyOutlook is [Draft.recordOutlook] for a destroy.

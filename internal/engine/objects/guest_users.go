@@ -116,6 +116,11 @@ func (b *Blocker) WillLeave(ctx context.Context, data *tfbase.ProviderData) bool
 	})
 }
 
+// Reloads reports whether the guest's plan expects the object to be replaced in its drives: see [run.Outlook.Reloaded].
+func (b *Blocker) Reloads(ctx context.Context) bool {
+	return run.Outlook{Dropped: promisedOutlook(ctx, b.id()).Reloaded}.Ends(b.Tie)
+}
+
 // isPlannedToLeave reports whether the plans so far end the use.
 func (b *Blocker) isPlannedToLeave(data *tfbase.ProviderData) bool {
 	return b.isEndedBy(func(id run.ResourceID) run.Outlook {

@@ -164,7 +164,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	if err == nil {
 		t.Errorf("an existing file was adopted, want an error:\n%s", output)
 	}
-	acctest.OutputContains(t, output, "already exists", "terraform import <address> "+b.Node+"/local:import/"+b.name+"-b.raw")
+	acctest.OutputContains(t, output, "already exists", `id = "`+b.Node+"/local:import/"+b.name+`-b.raw"`)
 	acctest.MustRun(t, b.Workspace, "import", address, b.Node+"/local:import/"+b.name+"-b.raw")
 	before := b.Proxy.Count()
 	b.apply(b.image("-b", one))
@@ -175,7 +175,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 	b.wantFiles()
 }
 
-// TestAccImage_upload uploads a local file and uses it in a VM.
+// TestAccImage_upload uploads a local file, and replaces and removes it while it is in a drive.
 func TestAccImage_upload(t *testing.T) {
 	t.Parallel()
 	b := newUploadBench(t, acctest.New(t))
@@ -200,11 +200,17 @@ resource "proxmox_vm" "test" {
 	}
 	b.apply(image + vm("proxmox_image.test.volume_id"))
 	b.wantFiles(".iso")
-	acctest.OutputContains(t, acctest.MustRun(t, b.Workspace, "plan", "-replace="+address), "cannot be replaced while it is in a drive")
-	// Eject it from the VM first.
-	b.apply(image + vm(`"none"`))
-	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
+
+	// The VM's plan has no change, and still carries its promise through a plan file.
+	acctest.MustRun(t, b.Workspace, "plan", "-replace="+address, "-out=replace.plan")
+	acctest.MustRun(t, b.Workspace, "apply", "replace.plan")
+	b.unchanged()
+
+	b.apply(strings.Replace(image, "}", `file_name = "`+b.name+"-2.iso\"\n}", 1) + vm("proxmox_image.test.volume_id"))
+	b.wantFiles("-2.iso")
+	b.apply(vm(`"none"`))
 	b.wantFiles()
+	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }
 
 // TestAccImage_killed kills the provider after each change that a create makes on the storage. The
@@ -223,7 +229,7 @@ func TestAccImage_killed(t *testing.T) {
 		b.settle()
 		output, err := b.Workspace.Run(ctx, "apply", "-auto-approve", "-lock=false")
 		if err != nil {
-			acctest.OutputContains(t, output, "already exists", "terraform import")
+			acctest.OutputContains(t, output, "already exists", "import {")
 			acctest.MustRun(t, b.Workspace, "import", "-lock=false", address, b.Node+"/local:import/"+b.name+".raw")
 			acctest.MustRun(t, b.Workspace, "apply", "-auto-approve", "-lock=false")
 			imported++

@@ -137,3 +137,15 @@ func TestChecksumAddedToAnUnpackedImageIsNamed(t *testing.T) {
 	image.Run(t, checked).Diagnostics().WantContains(t, "not compared with the existing image", "-replace")
 	image.WantSettled(t, checked)
 }
+
+func TestAnIMGThatTheNodeDownloadsIsNamedQCOW2(t *testing.T) {
+	t.Parallel()
+	lab, server := newLab(t), serve(t, map[string]string{"/noble.img": qcow2Disk, "/router.img": rawDisk})
+	apply(t, lab.Manage(t, kind), forImport(protocol.Object{"url": server + "/noble.img"}))
+	wantFiles(t, lab, "import/noble", "local:import/noble.qcow2")
+
+	image, raw := lab.Manage(t, kind), forImport(protocol.Object{"url": server + "/router.img"})
+	image.Apply(t, raw).Single(t, "is not a qcow2 image", `file_name = "router.raw"`)
+	apply(t, image, raw.With(t, "file_name", "router.raw"))
+	image.WantEmpty(t, raw)
+}

@@ -122,7 +122,7 @@ func TestEndingOfAURLMustMatchTheName(t *testing.T) {
 		{"a.raw.XZ", nil, `compression = "xz"`},
 		{"download?f=a.qcow2", nil, "ends in .qcow2"},
 		{"download?id=1", nil, "the extension of the file's format"},
-		{"a.img", nil, "usually a qcow2"},
+		{"a.img", protocol.Object{"file_name": "a.img"}, "usually a qcow2"},
 	} {
 		wantPlanError(t, lab, forImport(test.config).With(t, "url", server+"/"+test.path), test.says)
 	}

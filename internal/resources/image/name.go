@@ -26,9 +26,13 @@ var extensions = map[string]struct {
 }
 
 // planName plans the file's name, which defaults to that of its source.
-func (d *draft) planName(ctx context.Context) {
-	d.plan.FileName = d.config.FileName
-	if d.config.FileName.IsNull() {
+func (d *draft) planName(ctx context.Context, r *Resource) {
+	switch {
+	case !d.config.FileName.IsNull():
+		d.plan.FileName = d.config.FileName
+	case d.config.wantsNewestAppliance():
+		d.plan.FileName = d.applianceFile(ctx, r)
+	default:
 		d.plan.FileName = d.defaultName(ctx)
 	}
 	if d.plan.FileName.IsNull() {
@@ -44,8 +48,7 @@ func (d *draft) planName(ctx context.Context) {
 }
 
 // defaultName returns the source's name without the extensions of its compression and archive. A disk
-// image that the provider uploads gets the extension of its format if it is named .img, or comes
-// from an archive.
+// image gets the extension of its format if it is named .img, or comes from an archive.
 func (d *draft) defaultName(ctx context.Context) types.String {
 	source := d.config.sourceName()
 	name, content := source.ValueString(), d.config.Content.ValueString()
@@ -61,7 +64,6 @@ func (d *draft) defaultName(ctx context.Context) types.String {
 	ending := filepath.Ext(stem)
 	bare, lower := strings.TrimSuffix(stem, ending), strings.ToLower(ending)
 	dependsOnContent := archive != "" || lower == ".img" || lower != ending
-	mayBeUploaded := !d.config.SourceFile.IsNull() || d.config.isStaged() || d.config.DownloadBy.IsUnknown()
 	switch {
 	case d.config.Content.IsUnknown() && dependsOnContent:
 		return types.StringUnknown()
@@ -73,7 +75,7 @@ func (d *draft) defaultName(ctx context.Context) types.String {
 		return types.StringValue(bare + lower)
 	case lower != ".img" && archive != "":
 		return d.nameByFormat(ctx, stem)
-	case lower == ".img" && mayBeUploaded:
+	case lower == ".img":
 		return d.nameByFormat(ctx, bare)
 	}
 	return types.StringValue(stem)
@@ -86,6 +88,10 @@ func (d *draft) nameByFormat(ctx context.Context, stem string) types.String {
 		return types.StringUnknown()
 	case !d.creates && strings.TrimSuffix(prior, filepath.Ext(prior)) == stem:
 		return d.state.FileName
+	case d.config.SourceFile.IsNull() && !d.config.isStaged() && !d.config.Compression.IsUnknown():
+		// Only the node may reach the server. Most cloud images are qcow2, and PVE rejects another format under that name,
+		// whereas it would accept anything as a raw disk.
+		return types.StringValue(stem + ".qcow2")
 	case !d.creates:
 		return types.StringUnknown() // The file is replaced, and then planned again as a new one.
 	case !d.config.isReadable(), d.config.Compression.ValueString() == "lzo":

@@ -38,7 +38,7 @@ func TestOCIImage(t *testing.T) {
 		t.Errorf("the volume is %v", id)
 	}
 	lab.NextRun(t)
-	lab.Manage(t, "proxmox_image").Run(t, protocol.Step{Config: config}).Diagnostics().Single(t, "already exists")
+	lab.Manage(t, "proxmox_image").Run(t, protocol.Step{Config: config}).Diagnostics().Errors().Single(t, "already exists")
 	imported, _ := lab.Import(t, "proxmox_image", "pve1/local:vztmpl/nginx_1.29.tar", nil)
 	run(t, imported, config, protocol.Update)
 	run(t, image, oci("other.example.com/nginx:1.29"), protocol.Replace)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -50,7 +49,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	ctx, cancel := r.WithReadTimeout(ctx)
 	defer cancel()
 	d.planNode(ctx, r)
-	d.planName(ctx)
+	d.planName(ctx, r)
 	d.planFile(ctx)
 	d.awaitUnknown()
 	if !d.creates && len(d.replaces) == 0 && r.Ready() {
@@ -298,7 +297,7 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 	}
 	r.checkVersion(ctx, d)
 	if !d.config.Appliance.IsNull() {
-		r.checkAppliance(ctx, d)
+		d.checkAppliance(ctx, r.Data.Client)
 	}
 	file := d.plan.file()
 	found, there, err := client.View.File(ctx, node, file.VolID())
@@ -317,8 +316,8 @@ var keptImages runfacts.Set[string]
 // so the same file on another node must not stop a new guest.
 var startedFiles runfacts.Set[string]
 
-// checkExisting rejects a new image whose file exists, unless the run may delete that file first. The CLI may load an
-// image's old address only after this plan, so the new guests that need the image ask again.
+// checkExisting reports a new image whose file exists, unless the run deletes that file first. The CLI may load an image's
+// old address only after this plan, so that is often only a warning, and the new guests that need the image ask again.
 func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.FileExistsError) {
 	plan, facts, volid := handover.PlanOf(ctx), r.Data.Client.Facts, exists.File.VolID()
 	thing := thingOf(exists.File.Node, volid)
@@ -326,17 +325,21 @@ func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.
 		addExists(d.diags, exists)
 		return
 	}
-	d.replacedVolume = volid
-	if r.Data.Command.Destroys { // It creates no guest.
+	if r.Data.Command.Destroys { // It creates nothing.
 		return
 	}
-	clustercheck.ExistingFiles.Put(facts, volid, clustercheck.ExistingFile{
-		Exists: exists,
-		MayBeDeleted: func() bool {
-			isReleased := plan.InState(thing) && !keptImages.Has(facts, thing.Name)
-			return isReleased || startedFiles.Has(facts, volid)
-		},
-	})
+	mayBeDeleted := func() bool {
+		isReleased := plan.InState(thing) && !keptImages.Has(facts, thing.Name)
+		return isReleased || startedFiles.Has(facts, volid)
+	}
+	clustercheck.ExistingFiles.Put(facts, volid, clustercheck.ExistingFile{Exists: exists, MayBeDeleted: mayBeDeleted})
+	if r.Data.Run().Await(ctx, mayBeDeleted) {
+		d.replacedVolume = volid
+		return
+	}
+	cause, remedy := clustercheck.ExplainExistingFile(exists)
+	d.diags.AddAttributeWarning(path.Root("file_name"), "The file of a new image already exists",
+		"Unless this plan also destroys that file, the apply fails, because "+cause+". "+remedy+clustercheck.MovedImageAdvice)
 }
 
 // recordFile lets guests that are planned after the image refer to its volume. If the node, or
@@ -374,29 +377,4 @@ func (r *Resource) checkVersion(ctx context.Context, d *draft) {
 		d.diags.AddAttributeError(path.Root("file_name"), "Uncompressed container templates require Proxmox VE 9.1",
 			"The cluster runs "+version.String()+". Use a template that ends in .tar.gz, .tar.xz, .tar.zst or .tar.bz2.")
 	}
-}
-
-// checkAppliance rejects a template that is not in PVE's appliance list.
-func (r *Resource) checkAppliance(ctx context.Context, d *draft) {
-	name := d.config.Appliance.ValueString()
-	offered, err := r.Data.Client.View.Appliances(ctx, d.through)
-	if err != nil {
-		explain.AddAttributeError(d.diags, path.Root("appliance"), "list the appliances", err)
-		return
-	}
-	if slices.Contains(offered, name) {
-		return
-	}
-	product, _, _ := strings.Cut(name, "_")
-	var others []string
-	for _, each := range offered {
-		if strings.HasPrefix(each, product+"_") {
-			others = append(others, each)
-		}
-	}
-	detail := "Run `pveam update` on the node to refresh the list, and `pveam available` to show it. A new version replaces the older one in the list."
-	if len(others) > 0 {
-		detail = "The list has " + strings.Join(others, ", ") + ". " + detail
-	}
-	d.diags.AddAttributeError(path.Root("appliance"), "The appliance list of node "+d.through+" has no "+name, detail)
 }

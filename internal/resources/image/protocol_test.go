@@ -236,7 +236,7 @@ func TestInvalidPlansAreRejected(t *testing.T) {
 		"a short checksum":              {iso(protocol.Object{"url": url, "checksum": "sha512:" + strings.Repeat("0", 64)}), "64 hexadecimal digits, but sha512 has 128"},
 		"a checksum without a URL":      {iso(protocol.Object{"source_file": "a.iso", "checksum": "md5:" + strings.Repeat("0", 32)}), "url"},
 		"a name for another content":    {iso(protocol.Object{"url": url, "file_name": "a.qcow2"}), "a.qcow2 is not a valid file name for the content iso"},
-		"an image that is called .img":  {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.img"}, "a.img is not a valid file name for the content import"},
+		"an image that is called .img":  {protocol.Object{"storage": "local", "content": "import", "url": "https://x/a.img", "file_name": "a.img"}, "a.img is not a valid file name for the content import"},
 		"a name that PVE would change":  {iso(protocol.Object{"url": "https://x/a%20b.iso"}), `"a b.iso" is not a valid file name`},
 		"compression of a template":     {protocol.Object{"storage": "local", "content": "vztmpl", "url": "https://x/a.tar", "compression": "gz"}, "stay compressed"},
 		"no such node":                  {iso(protocol.Object{"url": url, "node": "pve9"}), "There is no node pve9"},
@@ -304,7 +304,7 @@ func TestUnmanagedFileIsLeftAlone(t *testing.T) {
 	plan, _ := image.Plan(t, config)
 	protocol.Must(t, lab.Hand.UploadImage(t.Context(), "pve1", "local:iso/a.iso", []byte("one")))
 	lab.NextRun(t)
-	plan.Apply(t).Single(t, "local:iso/a.iso already exists on node pve1", "terraform import")
+	plan.Apply(t).Single(t, "local:iso/a.iso already exists on node pve1", "import {")
 	if image.State != nil {
 		t.Errorf("the unmanaged file was adopted: %v", image.State)
 	}
@@ -351,7 +351,7 @@ func TestUnmanagedDownloadIsAwaited(t *testing.T) {
 	protocol.Must(t, lab.Faults().Reached(t.Context(), asked))
 	lab.Faults().Release(held)
 	lab.Faults().Release(asked)
-	(<-applied).Single(t, "local:iso/a.iso already exists on node pve1", "terraform import")
+	(<-applied).Single(t, "local:iso/a.iso already exists on node pve1", "import {")
 	var ended struct{ ExitStatus string }
 	protocol.Must(t, lab.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/tasks/"+upid+"/status", nil, &ended))
 	if ended.ExitStatus != "OK" {
@@ -367,7 +367,7 @@ func TestImageInUseIsKept(t *testing.T) {
 	image := lab.Manage(t, kind)
 	apply(t, image, iso(protocol.Object{"url": serve(t, map[string]string{"/a.iso": "one"}) + "/a.iso"}))
 	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 300, byhand.Params{"name": "theirs", "ide2": "local:iso/a.iso,media=cdrom"}))
-	image.Apply(t, nil).Single(t, "local:iso/a.iso: it is in use", "Eject local:iso/a.iso", "300", "create_before_destroy")
+	image.Apply(t, nil).Single(t, "local:iso/a.iso: it is in use", "Eject local:iso/a.iso", "300")
 	wantFiles(t, lab, "iso/a", "local:iso/a.iso")
 	protocol.Must(t, lab.Hand.Configure(t.Context(), 300, byhand.Params{"ide2": "none,media=cdrom"}))
 	lab.NextRun(t)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -13,7 +14,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/clustercheck"
-	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -48,6 +48,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	file := plan.file()
 	file.Node = r.nodeToUse(ctx, plan)
 	defer client.View.UnplanFile(file.Node, file.VolID())
+	defer r.refill(ctx, plan, &resp.Diagnostics)
 	startedFiles.Add(client.Facts, file.VolID())
 	var local localFile
 	if !plan.SourceFile.IsNull() {
@@ -202,7 +203,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	ctx, cancel := tfbase.WithTimeout(ctx, plan.Timeouts.Update, r.Data.Timeouts.Update, &resp.Diagnostics)
 	defer cancel()
 
-	if verifies(state, plan) {
+	if verifies(state, plan) && !plan.isDelisted(ctx, client) {
 		err := client.Storage.Verify(ctx, plan.file(), plan.source(ctx, localFile{}))
 		if apierrors.IsFileTaken(err) {
 			resp.Diagnostics.AddError(plan.VolumeID.ValueString()+" differs from the configured source",
@@ -225,7 +226,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	plan.identify(ctx, resp.Identity, &resp.Diagnostics)
 }
 
-// Delete deletes the file, unless it was or may have been replaced outside Terraform, or a VM has
+// Delete deletes the file, unless it was or may have been replaced outside Terraform, or a VM keeps
 // it in a drive. It succeeds if the file is already gone.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	state, client := tfbase.Begin[model](ctx, r.Data, req.State, &resp.Diagnostics)
@@ -246,7 +247,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 		return
 	}
-	if state.Content.ValueString() == "iso" && isUsed(ctx, client, node, file.VolID, &resp.Diagnostics) {
+	if !r.eject(ctx, state, &resp.Diagnostics) {
 		return
 	}
 	err := client.Storage.DeleteFile(ctx, node, file)
@@ -255,25 +256,6 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	explain.AddError(&resp.Diagnostics, action, err)
-}
-
-// isUsed reports whether VMs have or may have an ISO image in a drive, and adds the error. Disk
-// images and templates are copied, so no guest refers to them afterwards.
-func isUsed(ctx context.Context, client *proxmox.Client, node, volid string, diags *diag.Diagnostics) bool {
-	ctx = client.View.ForDeletion(ctx)
-	users, err := seedconfig.Users(ctx, client, node, volid)
-	if err != nil {
-		explain.AddError(diags, "delete "+volid, err)
-		return true
-	}
-	if len(users) == 0 {
-		if snapshots, _ := seedconfig.InSnapshots(ctx, client, node, volid); snapshots != "" {
-			diags.AddWarning("Snapshots refer to the deleted ISO image", volid+" is in "+snapshots+". After a rollback, eject the image from the VM's CD-ROM drive before you start the VM.")
-		}
-		return false
-	}
-	blockedBy(volid, users).Refuse(diags, nil)
-	return true
 }
 
 // addTransferError reports why a download or upload failed.
@@ -285,6 +267,10 @@ func addTransferError(diags *diag.Diagnostics, file proxmox.File, err error) {
 	case apierrors.IsWrongChecksum(err):
 		diags.AddAttributeError(path.Root("checksum"), "Cannot create the image: checksum mismatch",
 			err.Error()+".\n\nThe file was discarded. Check whether the URL has a new version, and get its checksum from a source that you trust.")
+	case apierrors.IsNotQCOW2(err):
+		diags.AddAttributeError(path.Root("file_name"), "Cannot create the image: the download is not a qcow2 image",
+			fmt.Sprintf(`The file was discarded. If it is a raw disk, set file_name = %q. With download_by = "provider", the plan reads the format from the file itself.`,
+				strings.TrimSuffix(file.Name, ".qcow2")+".raw")+"\n\n"+err.Error())
 	default:
 		explain.AddError(diags, "create the image "+file.VolID(), err)
 	}

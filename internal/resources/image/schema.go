@@ -26,7 +26,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Manages a disk image, ISO image or container template on a storage.\n\n" +
 			"The file is downloaded from a URL (`url`) or from Proxmox VE's appliance list (`appliance`), pulled from an OCI registry (`oci_reference`), or uploaded (`source_file`). An existing file of the " +
 			"same name is never overwritten or adopted: import it. A destroy deletes the file only if its size and modification time are unchanged, and no VM that the token can read " +
-			"has it in a drive. A value that is unknown in the plan never forces replacement; if it turns out to differ, the next plan does. The [guide on images](../guides/images.md) has more, including how to replace an image.",
+			"keeps it in a drive. A value that is unknown in the plan never forces replacement; if it turns out to differ, the next plan does. The [guide on images](../guides/images.md) has more, including how to replace an image.",
 		Attributes: map[string]schema.Attribute{
 			"node": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: []validator.String{validators.NodeName()},
@@ -45,7 +45,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 				Optional: true, Computed: true,
 				Validators: []validator.String{stringvalidator.LengthAtMost(255)},
 				MarkdownDescription: "The file's name on the storage. Defaults to the source's file name, without the extensions of its `compression`. The plan rejects a source whose format is not the one that the name says. " +
-					"If the provider uploads a disk image that ends in `.img` or comes from an archive, the name gets the extension of the image's format. If the node downloads an `.img`, set a name that ends in `.qcow2` or `.raw`.",
+					"A disk image that ends in `.img` or comes from an archive gets the extension of its format. If the node downloads an `.img`, that is `.qcow2`: for a raw disk, set a name that ends in `.raw`.",
 			},
 			"url": schema.StringAttribute{
 				Optional:   true,
@@ -86,7 +86,8 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 			"appliance": schema.StringAttribute{
 				Optional:   true,
 				Validators: []validator.String{stringvalidator.LengthAtMost(255), stringvalidator.ConflictsWith(sources[3])},
-				MarkdownDescription: "A container template from Proxmox VE's appliance list, such as `debian-13-standard_13.1-2_amd64.tar.zst`. On a node, `pveam available` shows the list " +
+				MarkdownDescription: "A container template from Proxmox VE's appliance list, by its name, such as `debian-13-standard`, or by its file, such as `debian-13-standard_13.1-2_amd64.tar.zst`. " +
+					"A name selects the newest version for the node's architecture when the image is created. A later release causes no diff: use `-replace` to get it. On a node, `pveam available` shows the list " +
 					"and `pveam update` refreshes it.",
 			},
 			"oci_reference": schema.StringAttribute{

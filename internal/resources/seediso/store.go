@@ -2,7 +2,6 @@ package seediso
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -10,17 +9,12 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/inuse"
-	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/seedconfig"
-	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // compose builds the configured image and fills in the plan's computed values.
@@ -137,16 +131,8 @@ func (k imageStore) isOutOfReach(ctx context.Context, former image) bool {
 // or a snapshot that refers to it prevents the deletion.
 func (k imageStore) remove(ctx context.Context, data *tfbase.ProviderData, former image) {
 	action := "delete the seed " + former.VolID
-	ctx = k.client.View.ForDeletion(ctx)
-	users, err := k.users(ctx, former)
-	var blockers []objects.User
-	for _, user := range stayingUsers(ctx, data, former, users) {
-		blockers = append(blockers, objects.User{Blocker: blockerOf(user, former)})
-	}
-	if objects.AwaitBlockers(ctx, data, blockers) {
-		ctx = k.client.View.ForDeletion(ctx)
-		users, err = k.users(ctx, former)
-	}
+	medium := inuse.Medium{Data: data, Node: former.Node, VolID: former.VolID, Noun: "seed"}
+	ctx, users, err := medium.AwaitUsers(ctx)
 	if err != nil {
 		explain.AddError(k.diags, action, err)
 		return
@@ -161,19 +147,7 @@ func (k imageStore) remove(ctx context.Context, data *tfbase.ProviderData, forme
 			"The seed is in "+snapshots+". After a rollback, the VM could not start without the seed. Delete the snapshot, and apply again.")
 		return
 	}
-	if staying := stayingUsers(ctx, data, former, users); len(staying) > 0 {
-		seedconfig.AddInUse(k.diags, former.VolID, staying)
-		return
-	}
-	for _, user := range users {
-		if err := lifecycle.Eject(ctx, k.client, user, former.VolID); err != nil {
-			explain.AddError(k.diags, fmt.Sprintf("eject the seed %s from %s", former.VolID, user), err)
-			return
-		}
-	}
-	if len(users) > 0 {
-		users, err = k.users(ctx, former)
-	}
+	users, err = medium.Eject(ctx, users)
 	switch {
 	case err != nil:
 	case len(users) > 0:
@@ -183,24 +157,6 @@ func (k imageStore) remove(ctx context.Context, data *tfbase.ProviderData, forme
 		err = k.client.Storage.Delete(ctx, former.Node, former.VolID)
 	}
 	explain.AddError(k.diags, action, err)
-}
-
-func blockerOf(user proxmox.VolumeUser, former image) *objects.Blocker {
-	tie := run.Tie{References: []run.Reference{{Device: inuse.Drive, Name: former.VolID}}}
-	return &objects.Blocker{VMID: user.VMID, IsManaged: user.UID != "", Tie: tie}
-}
-
-// stayingUsers returns the VMs for which an image is kept: all but the managed ones that the run takes off it, or whose
-// next start removes it from its drive.
-func stayingUsers(ctx context.Context, data *tfbase.ProviderData, former image, users []proxmox.VolumeUser) []proxmox.VolumeUser {
-	isRemovalPending := func(user proxmox.VolumeUser) bool {
-		config, err := data.Client.View.GuestConfig(ctx, guestconfig.KindVM, user.Node, user.VMID)
-		return err == nil && codec.VolumeIn(config.Wanted(user.Slot)) != former.VolID
-	}
-	return slices.DeleteFunc(slices.Clone(users), func(user proxmox.VolumeUser) bool {
-		blocker := blockerOf(user, former)
-		return blocker.IsManaged && (blocker.WillLeave(ctx, data) || isRemovalPending(user))
-	})
 }
 
 // orphans returns the resource's images that no state records, left by an update that was killed

@@ -49,6 +49,9 @@ func (a *vmApply) configure(ctx context.Context) error {
 	if err := a.seed.removeDisplacedDrive(ctx, config); err != nil {
 		return err
 	}
+	if err := a.emptyRemovedDrives(ctx, config); err != nil {
+		return err
+	}
 	if err := a.write(ctx); err != nil {
 		return err
 	}

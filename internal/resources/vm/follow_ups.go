@@ -39,6 +39,9 @@ func (f *followUps) recordDrives(update proxmox.ConfigUpdate) {
 	f.createsEFIDisk = f.createsEFIDisk || codec.RequestsVolume(update.Set[vmsettings.EFIGroup.Device])
 }
 
+// recordEjection records that a write of its own has emptied a CD-ROM drive.
+func (f *followUps) recordEjection() { f.writesDrive = true }
+
 // setsDrive reports whether an update sets a CD-ROM drive other than
 // cloud-init's.
 func setsDrive(update proxmox.ConfigUpdate) bool {

@@ -91,7 +91,7 @@ func (n *planNotes) takeInto(e *entry, thing claim.Thing) {
 		}
 	}
 	if d := new(destruction); e.noted == nil && json.Unmarshal(content, d) == nil {
-		e.noted = d
+		e.noted, e.stored = d, true
 	}
 }
 

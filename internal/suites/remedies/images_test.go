@@ -115,14 +115,6 @@ func TestReplacedImages(t *testing.T) {
 			either(replace),
 		},
 	})
-	story(t, image, source("a.iso", rawDisk()), applied("content", "iso"), func(u *user) {
-		guest := u.another(vm, set("cdrom.ide0.volume_id", "local:iso/a.iso"))
-		source("a.iso", bytes.Repeat(rawDisk(), 2))(u)
-		guest.planAfter(u).Planning.WantContains(u.t, "Give the new image its own file_name")
-		isTold("To rename or replace it: Set create_before_destroy")(u)
-		do(set("file_name", "b.iso"), createFirst)(u)
-		do(set("cdrom.ide0.volume_id", "local:iso/b.iso"), ends)(guest)
-	}, destroyDeposed, isSettled)
 	story(t, image, old, apply, longer, func(u *user) {
 		guest := u.another(vm, omit("template"), set("storage", "local-lvm", "disks.scsi0.import_from", volid))
 		before := guest.managed.State["uid"]
@@ -141,12 +133,12 @@ func TestAnImageThatIsInUse(t *testing.T) {
 	for name, ejects := range map[string]action{
 		"in Proxmox VE":        do(configured(params{"ide0": "none,media=cdrom"}), ejected),
 		"in the configuration": ejected,
-		"with its drive":       do(omit("cdrom"), set("reboot", "auto")),
+		"with its drive":       do(omit("cdrom"), set("reboot", "never")),
 	} {
 		t.Run(name, func(t *testing.T) {
 			story(t, image, source("a.iso", rawDisk()), applied("content", "iso"), func(u *user) {
 				guest, kept := u.another(vm, set("cdrom.ide0.volume_id", "local:iso/a.iso")), u.config
-				do(remove, isTold("use two applies: keep it in the configuration"))(u)
+				do(remove, isTold("Remove the drive from cdrom"))(u)
 				u.config = kept
 				isSettled(u)
 				do(ejects, ends)(guest)
@@ -232,9 +224,9 @@ func TestAnExistingFileStopsOnlyARunThatDestroysAGuest(t *testing.T) {
 		}
 
 		u.lab.Restart(u.t)
-		harmless := planNewGuest()
-		u.must(harmless)
-		harmless.WantContains(u.t, "The image of a new guest may not be created", "already exists")
+		if said := planNewGuest(); said.Contains("already exists") {
+			u.t.Errorf("the guest repeats the image's warning: %s", said)
+		}
 
 		u.lab.Restart(u.t)
 		u.must(removed.managed.Save(u.t, protocol.Step{}).Planning)

@@ -65,9 +65,10 @@ func TestAFailedMigrationKeepsTheBootOrder(t *testing.T) {
 		set("node", "pve1"), isSettled, applied("node", "pve2"), isSettled)
 }
 
-func TestAnImageInARemovedDriveNeedsARebootBeforeAMigration(t *testing.T) {
+func TestOnlyADriveThatIsRemovedByHandNeedsARebootBeforeAMigration(t *testing.T) {
 	t.Parallel()
-	story(t, vm, applied("cdrom.ide0.volume_id", installer), omit("cdrom"), apply,
+	story(t, vm, applied("cdrom.ide0.volume_id", installer), omit("cdrom"), apply, applied("node", "pve2"), has("node", "pve2"))
+	story(t, vm, applied("cdrom.ide0.volume_id", installer), configured(params{"delete": "ide0"}), omit("cdrom"), apply,
 		set("node", "pve2"), planSays("reboot it from Proxmox VE, and apply again"),
 		later, inPVE(http.MethodPost, "status/reboot", nil), apply, has("node", "pve2"), isSettled)
 }

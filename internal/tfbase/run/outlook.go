@@ -32,11 +32,14 @@ type Outlook struct {
 	// Dropped has the references that are neither in effect nor pending after the apply, and Undecided those that
 	// depend on an unknown value.
 	Dropped, Undecided []Reference `json:",omitzero"`
+	// Reloaded has the ISO images that stay in their drives while the run replaces them under the same name. The image's
+	// apply ejects the old file, and inserts the new one.
+	Reloaded []Reference `json:",omitzero"`
 }
 
-// MayEndATie reports whether [Outlook.Ends] is true for any tie.
+// MayEndATie reports whether [Outlook.Ends] is true for any tie, or a tie is interrupted.
 func (o Outlook) MayEndATie() bool {
-	return o.IsDestroyed || o.LeavesNode || o.OnlyOn != "" || len(o.Dropped) > 0
+	return o.IsDestroyed || o.LeavesNode || o.OnlyOn != "" || len(o.Dropped)+len(o.Reloaded) > 0
 }
 
 // Ends reports whether the guest or job is certain to stop using an object.

@@ -40,7 +40,7 @@ var (
 // CDROMGroup contains only the configured drives, not the seed's or the template's own.
 var CDROMGroup = &settings.Group{
 	Name: "cdrom", Slots: &settings.Slots{Names: guestconfig.DiskSlots, Holds: IsDrive}, InDevices: true, Uses: []settings.Use{images, hostCDROM},
-	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot. " +
+	Doc: "CD-ROM drives, by slot (`ide2`, `sata0`, `scsi2` …). The image can change while the VM runs; adding or removing a drive needs a reboot, but a removed drive is emptied at once. " +
 		"If you configure the slot of PVE's cloud-init drive, your drive replaces the cloud-init drive, unless `cloud_init` is set.",
 	Settings: []settings.Setting{{
 		Name: "volume_id", Source: settings.Required, Place: Medium{},
