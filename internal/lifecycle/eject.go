@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -57,8 +58,9 @@ func changeMedia(ctx context.Context, c *proxmox.Client, user proxmox.VolumeUser
 		}
 		return update, nil
 	})
-	if err == nil && !IsEmptyUpdate(repair) {
-		_, err = Configure(ctx, c, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return repair, nil })
+	if !IsEmptyUpdate(repair) { // PVE has stored its own changes even if QEMU has rejected the medium.
+		_, unrepaired := Configure(ctx, c, guest, nil, func(*guestconfig.Config) (proxmox.ConfigUpdate, error) { return repair, nil })
+		err = cmp.Or(err, unrepaired)
 	}
 	if proxmox.HasOwnership(err, proxmox.Gone) {
 		return nil

@@ -31,6 +31,8 @@ var (
 	textNoCPUModel  = lazyregexp.New(`Custom cputype '[^']*' not found|custom CPU model '[^']*' does not exist`)
 	textLocked      = lazyregexp.New(`\b(VM|CT)( \d+)? is locked\b`)
 	textLockTimeout = lazyregexp.New(`can't lock file '[^']*' - got timeout|got lock request timeout|Failed to obtain guest migration lock`)
+	// textClosedTray is the error of a new medium whose guest has closed the tray between PVE's commands to open and to fill it.
+	textClosedTray = lazyregexp.New(`Tray of the device is not open`)
 	// textEndedContainer is the error of a change that found a container running, just before its start failed.
 	textEndedContainer = lazyregexp.New(`unable to get PID for CT`)
 	// A worker that writes the configuration for a VMID that is taken on another node fails with

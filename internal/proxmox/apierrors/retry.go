@@ -69,7 +69,8 @@ func CanRetryRead(err error) bool {
 // failed at all. Read the object first, then try again.
 func CanRetryChange(err error) bool {
 	isBusy := IsLocked(err) || IsLockTimeout(err) || IsNoWorker(err)
-	if isBusy || matchesAny(reasons(err), textEndedContainer) {
+	hasLostRace := matchesAny(reasons(err), textEndedContainer) || matchesAny(reasons(err), textClosedTray)
+	if isBusy || hasLostRace {
 		return true
 	}
 	return CanResendChange(err) || IsLostResponse(err)

@@ -179,6 +179,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 func TestAccImage_upload(t *testing.T) {
 	t.Parallel()
 	b := newUploadBench(t, acctest.New(t))
+	b.Workspace.Setenv("TF_IN_AUTOMATION", "1") // Only a provider that the CLI starts itself reads a saved plan.
 	local := filepath.Join(t.TempDir(), b.name+".iso")
 	acctest.Must(t, os.WriteFile(local, []byte(disk(one)), 0o600))
 	image := fmt.Sprintf(`
@@ -208,7 +209,9 @@ resource "proxmox_vm" "test" {
 
 	b.apply(strings.Replace(image, "}", `file_name = "`+b.name+"-2.iso\"\n}", 1) + vm("proxmox_image.test.volume_id"))
 	b.wantFiles("-2.iso")
-	b.apply(vm(`"none"`))
+	b.write(vm(`"none"`))
+	acctest.MustRun(t, b.Workspace, "apply", "-auto-approve")
+	b.unchanged()
 	b.wantFiles()
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 }

@@ -154,3 +154,27 @@ func TestAnImageThatKeepsItsNameIsInsertedAgain(t *testing.T) {
 		in.wantDrive(t, firstISO, "")
 	})
 }
+
+func TestAnImageIsInsertedAlthoughTheGuestClosesTheTray(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		in := insert(t, "proxmox_vm")
+		in.lab.InjectFault(t, pvelab.Fault{
+			Method: http.MethodPut, Path: "/nodes/pve1/qemu/20000/config", Skip: 2, Status: http.StatusBadRequest, // Two writes eject it.
+			Text: "hotplug problem - VM 20000 qmp command 'blockdev-insert-medium' failed - Tray of the device is not open",
+		})
+		in.wantEdited(t, release("new/v1.iso"), in.config)
+		in.wantDrive(t, firstISO, "")
+	})
+}
+
+func TestAnImageThatQEMUDoesNotReleaseIsKept(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		in := insert(t, "proxmox_vm")
+		in.lab.Faults().HoldMedia(20000, true)
+		in.edit(t, nil, in.config.With(t, "cdrom", nil)).Errors().Single(t, "eject the image from VM 20000")
+		in.wantDrive(t, firstISO, "")
+		wantFiles(t, in.lab, "iso/v", firstISO)
+	})
+}

@@ -17,7 +17,7 @@ var excused = map[string][]string{
 		"textBrokenRBDList", "textChecksum", "textContentRefused", "textCopyLeft", "textEmptyLog", "textKeptLocked", "textNoBridge", "textNoLogicalVolume",
 		"textNoSnapshots", "textNoSpace", "textNotQCOW2", "textPaused", "textProgress", "textRuleConflict", "textSDNLocked", "textStorageDead", "textUnpacking",
 	},
-	"its text comes from QEMU, LVM or the C library": {"textCloneVolume", "textCreatedName", "textNoVolume"},
+	"its text comes from QEMU, LVM or the C library": {"textCloneVolume", "textClosedTray", "textCreatedName", "textNoVolume"},
 	"it matches common words of any error":           {"textProblem"},
 	"it matches the path of a call":                  {"guestPath", "storagePath"},
 }
