@@ -92,8 +92,7 @@ func BeginUpdate(ctx context.Context, r *guests.Resource, req resource.UpdateReq
 	if job == nil {
 		return nil
 	}
-	job.State = settings.Load(ctx, req.State, diags)
-	job.State.Defaulted = job.Decided.WasDefaulted
+	job.loadState(settings.Load(ctx, req.State, diags))
 	r.Data.Run().RecordWork(ctx, job.State.VMID())
 	if job.onlyAllowsNodes(ctx) {
 		job.Plan.Save(ctx, &resp.State.Raw, diags)

@@ -51,7 +51,7 @@ func (d *drift) compareWithPlan(ctx context.Context, hasCreationTask bool) error
 	if len(d.Decided.Touches) == 0 && !d.changesTags() && d.neededPower() == "" {
 		return nil
 	}
-	d.shown = d.Kind.Expect(d.State)
+	d.shown = d.Kind.Expect(d.stored)
 	d.shown.Destroys = d.recreates()
 	d.compareAtEachCheck(d.shown.Comparing(func(config *guestconfig.Config, writes proxmox.Writes) []string {
 		d.shown.Deletes = d.Volumes.Deletes // A migration may have renamed the volumes that are to be deleted.
@@ -122,7 +122,8 @@ func (d *drift) checkPower(ctx context.Context) error {
 
 // neededPower returns the power state that the plan relies on, or "" if it relies on none. A container that the plan
 // found stopped has to stay so: a running container would be restarted for a migration, and can neither move nor remove
-// a volume. A guest that is stopped for the move of a volume has to be running, because it is started afterwards.
+// a volume. So has a VM whose disk moves to another slot.
+// A guest that is stopped for the move of a volume has to be running, because it is started afterwards.
 // So has one whose last update is open, because the plan shows no start.
 func (d *drift) neededPower() string {
 	movesOrDeletes := d.Moves() || len(d.Decided.DeletedSlots) > 0 || d.movesVolume()
@@ -131,7 +132,8 @@ func (d *drift) neededPower() string {
 		return ""
 	case d.Decided.StopsToMove, settings.BookkeepingIn(d.State).IsOpen && !d.Decided.Rebuild.Runs():
 		return guests.PowerRunning
-	case d.Kind.Kind == guestconfig.KindContainer && d.State.Status() == guests.PowerStopped && movesOrDeletes:
+	case d.State.Status() != guests.PowerStopped:
+	case d.Kind.Kind == guestconfig.KindContainer && movesOrDeletes, len(d.Decided.SlotMoves) > 0:
 		return guests.PowerStopped
 	}
 	return ""

@@ -52,6 +52,7 @@ type WriteSaver func(context.Context, settings.Document, *guestconfig.Config)
 
 // SaveFailed keeps the prior state after a failed update, and adds what the update has changed.
 func (a *Apply) SaveFailed(ctx context.Context, more ...WriteSaver) {
+	a.findMovedDisks(ctx)
 	state := a.State.Clone()
 	a.Undo.saveTo(state)
 	if a.Guest.Node != "" {
@@ -124,6 +125,9 @@ func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 		latest = writes[0].Before
 	}
 	f.before, f.after = withPendingApplied(latest), withPendingApplied(latest)
+	if !isRead {
+		f.after.Current = f.Kind.MovedValues(f.moved.PossibleIn(f.after.Current), f.after.Current)
+	}
 	for _, w := range slices.Backward(writes) {
 		if !isRead && w.Before == latest {
 			maps.Copy(f.after.Current, w.Update.Set)
@@ -136,6 +140,7 @@ func (f *failedState) readBack(ctx context.Context) (isFinal bool) {
 			f.before.Current[key] = w.Before.Wanted(key)
 		}
 	}
+	f.before.Current = f.Kind.MovedValues(f.moved.PossibleIn(f.before.Current), f.before.Current)
 	for _, key := range f.Undo.undone.keys { // They count as never written, even if an earlier apply has written them.
 		f.before.Current[key] = f.after.Get(key)
 	}

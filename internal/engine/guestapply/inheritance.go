@@ -73,7 +73,7 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 		if h.copied != nil {
 			start = settings.AtCopy
 		}
-		return new(table.NewInheritance(start, h.copied, lines))
+		return h.Kind.MovedInheritance(h.Kind.MovesOfCopy(h.Plan, h.copied), new(table.NewInheritance(start, h.copied, lines)))
 	}
 	before := h.lastRead()
 	if writes := h.writes(); len(writes) > 0 {
@@ -82,6 +82,7 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 	if before == nil || len(before.Current) == 0 {
 		return nil // The update has ended before it read the guest.
 	}
+	before = h.Kind.MovedConfig(h.moved, before)
 	edit := settings.Edit{Applied: h.Applied, State: h.State, Lines: lines, Guest: guests.EffectiveValues(before)}
 	if h.IsAsCopied() { // The unfinished creation may have written any configured setting, and has recorded what it could.
 		edit.Applied, edit.State = h.Decided.Applied, h.Plan
@@ -92,6 +93,7 @@ func (h *Inheritance) next(ctx context.Context) *settings.Inheritance {
 	} else {
 		record = h.startRecordLate(ctx, edit, before)
 	}
+	record = *h.Kind.MovedInheritance(h.moved, &record)
 	record.Add(edit)
 	record.ForgetKeys(lines, h.renewed)
 	if h.Configured {

@@ -23,7 +23,7 @@ import (
 // configuration that the CLI sends with an apply may differ from the one that was planned.
 //
 // Steps read the job. They only fill in planned values that are unknown, such as the node, and the status of a VM that
-// they have resumed. [Job.DropReverts] is the one change of the decision.
+// they have resumed. [Job.DropReverts] is the one change of the decision, and [Job.followDisks] that of the state.
 type Job struct {
 	Plan, State settings.Document
 	// Managed contains the planned values of the attributes that the Terraform configuration sets, and its write-only
@@ -44,6 +44,10 @@ type Job struct {
 	// Private writes the private state.
 	Private tfbase.PrivateWriter
 
+	// stored is the state as the CLI has sent it. State differs from it by the moves of disks in moved: the planned ones, or
+	// after a failure those that are in effect.
+	stored settings.Document
+	moved  guests.SlotMoves
 	// action names the operation in error messages.
 	action string
 	// facts is the in-memory store that all resources of this Terraform run share.
@@ -59,6 +63,22 @@ func (j *Job) DropReverts(paths ...path.Path) {
 	j.Decided.Baseline.Unlisted = nil
 	for _, at := range paths {
 		delete(j.Decided.Removed, at.String())
+	}
+}
+
+// loadState sets the prior state, with the disks in their planned slots.
+func (j *Job) loadState(stored settings.Document) {
+	stored.Defaulted = j.Decided.WasDefaulted
+	j.stored, j.moved = stored, j.Decided.SlotMoves
+	j.State = j.Kind.MovedState(j.moved, stored)
+}
+
+// followDisks puts the prior state's disks into the slots that they have in the values of a VM whose update has failed.
+func (j *Job) followDisks(values map[string]string) {
+	moves := j.Kind.UnsavedMoves(j.Decided.SlotMoves, j.stored, values)
+	if len(moves)+len(j.moved) > 0 {
+		j.moved, j.State = moves, j.Kind.FollowedState(moves, j.stored)
+		j.Applied = settings.BookkeepingIn(j.State).Applied
 	}
 }
 

@@ -24,14 +24,19 @@ const longestValue = 255
 // keyChange is what some writes do to one key. last is the value before the last of them.
 type keyChange struct{ before, last, after string }
 
-// changesByKey returns the keys that some writes set or delete. The notes count without the provider's lines.
-func changesByKey(writes proxmox.Writes) map[string]keyChange {
-	changes := map[string]keyChange{}
+// changesByKey returns the keys that some writes set or delete. The notes count without the provider's lines, and a
+// disk that has moved counts as if it had always been in its last slot.
+func (n *Notes) changesByKey(writes proxmox.Writes) map[string]keyChange {
+	changes, moves := map[string]keyChange{}, lastMoves(writes)
+	asMoved := func(values map[string]string) map[string]string {
+		return n.Kind.MovedValues(moves.PossibleIn(values), values)
+	}
 	for _, w := range writes {
-		values := guests.EffectiveValues(w.Before)
-		for _, key := range slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set)) {
+		values, written := asMoved(guests.EffectiveValues(w.Before)), asMoved(valuesAfter(w))
+		keys := slices.AppendSeq(slices.Clone(w.Update.Delete), maps.Keys(w.Update.Set))
+		for _, key := range append(keys, moves.Renamed(keys)...) {
 			change, isKnown := changes[key]
-			if change.last, change.after = values[key], w.Update.Set[key]; !isKnown {
+			if change.last, change.after = values[key], written[key]; !isKnown {
 				change.before = change.last
 			}
 			if key == notesKey {
@@ -84,7 +89,7 @@ func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
 	mayRestart := guests.WasSeenUp(n.State) || !n.State.Provisioned()
 	changes := records.NoChanges()
 	added := settings.Applied(maps.Collect(maps.All(n.services)))
-	for key, change := range changesByKey(writes) {
+	for key, change := range n.changesByKey(writes) {
 		if n.detaches(key, change) {
 			if changes.Detached[key] = change.last; n.undone[key] != "" {
 				changes.Undone[key] = n.undone[key]
@@ -116,6 +121,7 @@ func (n *Notes) ownChanges(writes proxmox.Writes) records.Changes {
 		}
 	}
 	changes.Added = added.Abbreviated()
+	maps.Copy(changes.Moved, lastMoves(writes))
 	return changes
 }
 
@@ -146,7 +152,7 @@ func (n *Notes) unread(writes proxmox.Writes) map[string]string {
 		return nil
 	}
 	before, after := writes[0].Before.Current, maps.Clone(writes[0].Before.Current)
-	for key, change := range changesByKey(writes) {
+	for key, change := range n.changesByKey(writes) {
 		if after[key] = change.after; change.after == "" {
 			delete(after, key)
 		}

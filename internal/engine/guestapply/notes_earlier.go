@@ -67,11 +67,18 @@ func (n *Notes) trusts(config *guestconfig.Config, key, value string) bool {
 	switch volid := codec.VolumeIn(value); {
 	case value == "", guestconfig.NetworkSlots.Has(key):
 		return true
+	case guestconfig.DiskSlots.Has(key) && hasFile(config, guests.FileOf(value)): // A device of the node may have moved.
+		return true
 	case n.Kind.IsDevice(key):
 		seed, isSeed := records.ParseSeed(volid)
 		return volid != "" && (config.RefersTo(volid) || isCloudInitDrive(value) || (isSeed && seed.UID == n.Guest.UID))
 	}
 	return key != "hookscript" && !n.isConfidential(key)
+}
+
+// hasFile reports whether one of a VM's disks has a volume, or a path on the node.
+func hasFile(config *guestconfig.Config, file string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(config.Disks())), func(disk codec.Disk) bool { return disk.Volume == file })
 }
 
 func isCloudInitDrive(device string) bool {

@@ -28,6 +28,7 @@ func (v *Volumes) checkRestored(ctx context.Context, config *guestconfig.Config)
 	if !v.Unprovisioned || !guests.IsRestored(v.Plan) || v.State.Status() == guests.PowerRunning {
 		return nil
 	}
+	config = v.Kind.AsCopied(v.Managed, config)
 	volumes := config.Volumes()
 	for _, slot := range slices.Sorted(maps.Keys(volumes)) {
 		volid := volumes[slot]

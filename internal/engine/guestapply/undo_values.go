@@ -42,6 +42,7 @@ func (u *Undo) putBack(ctx context.Context) (result putBackResult, _ error) {
 		}
 		err = u.write(ctx, map[string]string{guests.ProtectionName: ""})
 	}
+	u.moveDisksBack(ctx, before, wanted)
 	last := takeKeys(wanted, guests.BootKey, guests.ProtectionName) // PVE adapts the boot order to the drives.
 	if u.write(ctx, wanted) != nil {
 		for _, key := range differingKeys(before, wanted) {
@@ -55,6 +56,7 @@ func (u *Undo) putBack(ctx context.Context) (result putBackResult, _ error) {
 		return result, errors.Join(err, unread)
 	}
 	u.RecordLatest(after)
+	u.followDisks(after.WantedValues())
 	return u.describePutBack(before, after, earlier), err
 }
 

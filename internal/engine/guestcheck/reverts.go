@@ -46,9 +46,6 @@ func Reverts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	}
 }
 
-// SlotRecipe names the steps that move a disk to another slot.
-const SlotRecipe = `"Move a disk to another slot or bus" in the guide "Settings of a VM"`
-
 // bootDiskRemedy returns the steps that remove a boot disk.
 func bootDiskRemedy(disk guestplan.Revert) string {
 	remedy := `To remove it, first change boot_order in an apply that keeps the entry, and reboot the VM if it is running. ` +
@@ -56,7 +53,7 @@ func bootDiskRemedy(disk guestplan.Revert) string {
 	if guestschema.DestroysOnRemoval(disk.Prior) {
 		remedy += "If it is the VM's only disk, also remove its on_removal in that apply: such a disk is never deleted, only detached. "
 	}
-	return remedy + "To use its data in another slot, see " + SlotRecipe + "."
+	return remedy + fmt.Sprintf("To move it to another slot, give that slot an entry with moved_from = %q.", disk.Key)
 }
 
 // warnOfKeptValues names the removed settings that keep their current values, because the template that they would

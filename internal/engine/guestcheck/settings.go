@@ -29,12 +29,13 @@ func Texts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 
 // SwappedSlots warns if new, empty volumes are added while other volumes are removed, because changing a volume's slot
 // in the Terraform configuration does not move the volume. It is an error if a new volume looks like a removed one
-// in another slot. The argument name is the map attribute, fresh has the slots of the new volumes, and the argument
-// again is an example for the warning that shows how to configure an existing volume.
-func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string, again string) {
+// in another slot. The argument name is the map attribute, and fresh has the slots of the new volumes.
+func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh []string) {
 	removed := slices.DeleteFunc(c.Removed(name), func(slot string) bool { return c.Device(slot) == "" })
 	addsAndRemoves := len(fresh) > 0 && len(removed) > 0
-	if !c.UpdatesInPlace() || c.Decided.Rebuild.Runs() || !addsAndRemoves {
+	canMove := c.Kind.Kind == guestconfig.KindVM
+	keepsDataDisks := canMove && !c.Decided.Rebuild.Restores() && !c.Decided.Rebuild.Returns()
+	if !c.UpdatesInPlace() || (c.Decided.Rebuild.Runs() && !keepsDataDisks) || !addsAndRemoves {
 		return
 	}
 	prior, configured := settings.Entries(c.State.Values[name]), settings.Entries(c.Config.Values[name])
@@ -44,9 +45,13 @@ func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh
 		volume, _, _ := strings.Cut(c.Device(slot), ",")
 		if !slices.Contains(c.Decided.DeletedSlots, slot) {
 			if other := renamedSlot(c, name, slot, fresh); other != "" {
+				remedy := fmt.Sprintf("First apply without both entries, which detaches %[2]s. To attach it, then add %[1]s with %[3]s. For an empty volume, add %[1]s as it is now.",
+					other, volume, c.AttachInstead(volume))
+				if canMove {
+					remedy = guestplan.MoveRemedy(slot, other) + " For an empty volume, first apply without both entries, which detaches " + volume + "."
+				}
 				f.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new, empty volume, and the data of %s would be left unused", other, slot),
-					fmt.Sprintf("Changing the slot does not move a volume. First apply without both entries, which detaches %[2]s. "+
-						"To attach it, then add %[1]s with %[3]s. For an empty volume, add %[1]s as it is now.", other, volume, c.AttachInstead(volume)))
+					"Changing the slot does not move a volume. "+remedy)
 				return
 			}
 			goes = append(goes, fmt.Sprintf("%s (%s) is detached and keeps its data", slot, volume))
@@ -57,22 +62,27 @@ func SwappedSlots(c *guestplan.Change, f *guestplan.Findings, name string, fresh
 			if !looksLike(configured[other], prior[slot]) {
 				continue
 			}
+			remedy := `To keep the data, set on_removal = "detach" on the old slot and apply that first.`
+			if canMove {
+				remedy = guestplan.MoveRemedy(slot, other)
+			}
 			f.AddAttributeError(settings.At(name).AtMapKey(other), fmt.Sprintf("%s would be a new, empty volume, and %s would be destroyed", other, slot),
-				`They have the same settings, but changing the slot does not move a volume. To keep the data, set on_removal = "detach" on the old slot and apply that first. `+
-					"To discard it, remove the old slot in a separate apply.")
+				"They have the same settings, but changing the slot does not move a volume. "+remedy+" To discard it, remove the old slot in a separate apply.")
 			return
 		}
 	}
+	remedy := `To reuse a detached volume, first apply without the new slot, then add that slot with volume = "…".`
+	if canMove {
+		remedy = guestplan.MoveRemedy(removed[0], fresh[0])
+	}
 	f.AddAttributeWarning(settings.At(name).AtMapKey(fresh[0]), "A volume in another slot will be new and empty",
-		strings.Join(fresh, ", ")+" will be new and empty. "+
-			fmt.Sprintf("Changing the slot does not move a volume. When this plan is applied, %s. To reuse a detached volume, first apply without the new slot, then add that slot with %s.",
-				strings.Join(goes, ", "), again))
+		fmt.Sprintf("%s will be new and empty. Changing the slot does not move a volume. When this plan is applied, %s. %s", strings.Join(fresh, ", "), strings.Join(goes, ", "), remedy))
 }
 
 // renamedSlot returns the one of the slots in fresh whose entry seems to be that of a removed slot, or "". It returns ""
 // if the removed slot's volume is not left unused.
 func renamedSlot(c *guestplan.Change, name, removed string, fresh []string) string {
-	volid, prior, configured := c.OwnVolume(removed), settings.Entries(c.State.Values[name])[removed], settings.Entries(c.Config.Values[name])
+	volid, configured := c.OwnVolume(removed), settings.Entries(c.Config.Values[name])
 	if volid == "" || codec.RequestsVolume(volid) || c.IsVolumeInOtherSlot(removed) {
 		return ""
 	}
@@ -81,19 +91,8 @@ func renamedSlot(c *guestplan.Change, name, removed string, fresh []string) stri
 			return ""
 		}
 	}
-	for _, slot := range fresh {
-		keeps := func(name string) bool {
-			return settings.IsSame(settings.Field(configured[slot], name), settings.Field(prior, name))
-		}
-		size := settings.Field(configured[slot], "size_gib")
-		keepsSize := keeps("size_gib") || (settings.IsKnown(size) && guestconfig.SizeIn(c.Device(removed)).Satisfies(settings.BytesOf(size)))
-		isSame := keepsSize && keeps("import_from")
-		if guestconfig.IsMount(slot) {
-			isSame = keeps("path")
-		}
-		if isSame {
-			return slot
-		}
+	if i := slices.IndexFunc(fresh, func(slot string) bool { return c.SeemsRenamed(removed, slot) }); i >= 0 {
+		return fresh[i]
 	}
 	return ""
 }
@@ -224,6 +223,8 @@ func Protection(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 		stays := c.Kind.ConfiguresSlot(c.Config, slot) || slot == guests.RootSlot
 		if c.Kind.Kind == guestconfig.KindContainer && stays {
 			verb = "changed"
+		} else if c.Decided.SlotMoves[slot] != "" {
+			verb = "moved"
 		}
 		f.AddAttributeError(settings.At(guests.ProtectionName), fmt.Sprintf("%s cannot be %s: the %s is protected", slot, verb, c.Kind),
 			fmt.Sprintf("Proxmox VE does not allow that for a protected %s. Set protection = false, which works in the same apply, or leave %s as it is.", c.Kind, slot))

@@ -171,6 +171,7 @@ func (c *Change) copied() *Change {
 // inherit sets the template, container or backup that a new guest is copied from, and works out what the guest
 // inherits.
 func (c *Change) inherit(source *guestconfig.Config) {
+	source = c.Kind.AsCopied(c.Config, source)
 	c.Source, c.Inherited, c.prediction = source, source, c.prediction.reset()
 	if dropped := c.Kind.Dropped(c.Config, source.Current); len(dropped) > 0 {
 		c.Inherited = new(*source)

@@ -76,7 +76,13 @@ func (d *Draft) ReplaceAsAsked(at path.Path) {
 // rejectUnaskedReplacement fails a plan in which an edit would replace a guest that has to stay, and reports whether it
 // has. A destroy is exempt, because the CLI discards the ordinary plan that precedes it.
 func (d *Draft) rejectUnaskedReplacement() bool {
-	if len(d.Replaces) == 0 || d.isReplacementAsked || d.mayBeReplaced() || d.isInDestroy() {
+	isAsked := d.isReplacementAsked || d.Config.Text(guestschema.ReplaceName) == guestschema.ReplaceAuto
+	switch {
+	case len(d.Replaces) == 0, isAsked, d.isInDestroy():
+		return false
+	case d.rejectRenamedTemplateDisk():
+		return true
+	case d.hasNoData():
 		return false
 	}
 	var names []string

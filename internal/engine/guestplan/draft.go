@@ -103,6 +103,7 @@ func newDraft(ctx context.Context, r *guests.Resource, config, state settings.Do
 	}
 	d.loadDefaulted()
 	d.keepNullEntries()
+	d.planSlotMoves(ctx)
 	d.forgetImported()
 	d.acceptUnsavedRebuild()
 	// If a configured volume already exists but is not recorded as known, an update is needed to record it.
@@ -164,7 +165,7 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	}
 	node, vmid := d.State.Node(), d.State.VMID()
 	d.read, _ = d.Client.View.CachedConfig(d.Kind.Kind, node, vmid)
-	if d.Plan.Equal(d.State) {
+	if d.Plan.Equal(d.State) && len(d.Decided.SlotMoves) == 0 {
 		return
 	}
 	configuresMore := false
@@ -179,7 +180,7 @@ func (d *Draft) LoadActual(ctx context.Context) {
 	if d.read == nil && (configuresMore || guests.RollingFields(d.Plan) != nil) {
 		d.read, _ = d.Client.View.GuestConfig(ctx, d.Kind.Kind, node, vmid) // After an error, the prediction starts from the state.
 	}
-	if d.read != nil {
+	if d.read = d.AsMoved(d.read); d.read != nil {
 		d.Actual = d.Kind.AllSettingsOn(guests.EffectiveValues(d.read), d.Client.View.IsARMNode(ctx, node))
 	}
 }

@@ -207,6 +207,7 @@ func (all *origins) lookUp(ctx context.Context, name string) *Origin {
 	}
 	source, err := all.c.Kind.ReadSource(ctx, all.c.Client, named, name, all.c.State.Node(), all.c.Kind.ValuesSharedWithSource(guest, all.c.State, all.c.Applied))
 	origin.Source, origin.Problem, origin.values, origin.err = source.Name, source.Loss, all.withoutDropped(source.Values), err
+	origin.values = all.c.Kind.MovedValues(all.c.Kind.MovesOfCopy(all.c.Config, origin.values), origin.values)
 	origin.IsRebuilt = source.IsRebuilt
 	return origin
 }

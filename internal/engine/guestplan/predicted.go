@@ -78,7 +78,7 @@ func (d *Draft) planPaths() {
 	if d.State.Provisioned() && !d.replacesSettings {
 		d.unchanged = d.Kind.Unchanged(d.Config, d.Plan, d.State, d.Decided)
 	}
-	isOrdinaryUpdate := !d.Decided.Rebuild.Runs() && !d.Unfinished() && d.AdoptedUID == ""
+	isOrdinaryUpdate := !d.Decided.Rebuild.Runs() && !d.Unfinished() && d.AdoptedUID == "" && len(d.Decided.SlotMoves) == 0
 	decided := isOrdinaryUpdate && d.Config.IsFullyKnown() && d.unsavedRebuild() == d.Rebuilt
 	keepsAppliedPaths := decided && !settings.IsNull(d.State.Values[settings.AppliedName]) && maps.Equal(applied, d.Applied)
 	if !keepsAppliedPaths || len(d.unrecordedVolumes()) > 0 || d.recordsChangeOfAppliedPath() {

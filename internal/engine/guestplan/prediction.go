@@ -113,7 +113,7 @@ func (c *Change) Read(ctx context.Context) (*Change, error) {
 		return c, err
 	}
 	other := *c
-	other.read, other.prediction = config, c.prediction.reset()
+	other.read, other.prediction = c.AsMoved(config), c.prediction.reset()
 	return &other, nil
 }
 

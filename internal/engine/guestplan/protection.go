@@ -22,6 +22,9 @@ func (d *Draft) planBlockedDrives() {
 			blocked = append(blocked, r.Slot)
 		}
 	}
+	if d.WasConfigured { // A new VM's protection is lifted for its moves.
+		blocked = append(blocked, d.Decided.SlotMoves.Sources()...)
+	}
 	addMount := func(s *settings.Setting, at path.Path, planned, prior attr.Value) {
 		isRewritten := s.Rewritable != nil && IsChanged(s, planned, prior) && s.IsRewritten(settings.TextOf(prior), planned)
 		isWritten := s.Source == settings.Configured || s.Source == settings.Required || isRewritten

@@ -175,7 +175,8 @@ func (p reverter) displaysOn(ctx context.Context, port settings.Omission) bool {
 // itself explains such changes better.
 func (all *origins) readUncached(ctx context.Context) (*guestconfig.Config, error) {
 	if config, isCached := all.c.Client.View.CachedConfig(all.c.Kind.Kind, all.c.State.Node(), all.c.State.VMID()); isCached {
-		return config, nil
+		return all.c.AsMoved(config), nil
 	}
-	return all.c.Client.Pending(ctx, all.c.Kind.Kind, all.c.State.Node(), all.c.State.VMID())
+	config, err := all.c.Client.Pending(ctx, all.c.Kind.Kind, all.c.State.Node(), all.c.State.VMID())
+	return all.c.AsMoved(config), err
 }

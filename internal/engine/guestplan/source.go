@@ -157,7 +157,7 @@ func (c *Change) bootEdits() (edits []string) {
 			edits = append(edits, r.String())
 		}
 	}
-	if boot := c.bootDisk(); boot != "" && c.movesEntryOf(boot) {
+	if boot := c.bootDisk(); boot != "" && (c.movesEntryOf(boot) || c.Decided.SlotMoves.Reversed()[boot] != "") {
 		edits = append(edits, settings.At("disks").AtMapKey(boot).String())
 	}
 	return edits

@@ -25,7 +25,7 @@ func (c applySteps) steps() predict.Steps {
 		Node: c.Plan.Node(), Migrates: predict.Known(c.Moves()).Unless(c.Moves() && c.Plan.Node() == "" && c.Targets == nil),
 		StorageMap: c.Decided.StorageMap, Swap: c.Swap, Volumes: c.volumeSteps(), MayAttachDetached: c.attachesUnknownVolume() || c.mayTakeBack(),
 		Write: func(values *predict.Values) { c.WriteSettings(values, c.start.Running()) },
-		Stale: c.PendingCloudInit.Stale, StandardBridges: c.Decided.StandardBridges, WritesNotes: c.finishes,
+		Stale: c.PendingCloudInit.Stale, StandardBridges: c.Decided.StandardBridges, WritesNotes: c.finishes || len(c.Decided.SlotMoves) > 0,
 	}
 	if c.Creates() {
 		steps.Copy = c.predictor.Copy(c.Change)

@@ -38,6 +38,8 @@ type Decision struct {
 	// TakenBack has the devices that get their former volumes back, by slot. Such a volume is unused, or its removal is
 	// still pending.
 	TakenBack map[string]string `json:",omitempty"`
+	// SlotMoves are the disks that move to other slots. All other fields have the new slots, and Touches has both.
+	SlotMoves SlotMoves `json:",omitempty"`
 	// Missing lists the volumes that the guest refers to although they do not exist, if a new volume could get one of
 	// their names. The update then fails before its first change.
 	Missing []string
@@ -127,7 +129,7 @@ func (d Decision) Clone() Decision {
 	for _, list := range []*[]string{&d.Touches, &d.Keeps, &d.NeedsUnprotected, &d.DeletedSlots, &d.Missing, &d.Ejects, &d.Unplugs, &d.Nodes, &d.RestartsFor, &d.DeletedTags, &d.StandardBridges, &d.ARMNodes} {
 		*list = slices.Clone(*list)
 	}
-	d.StorageMap, d.DiskStorages = maps.Clone(d.StorageMap), maps.Clone(d.DiskStorages)
+	d.StorageMap, d.DiskStorages, d.SlotMoves = maps.Clone(d.StorageMap), maps.Clone(d.DiskStorages), maps.Clone(d.SlotMoves)
 	d.Applied, d.Removed, d.Deletes = maps.Clone(d.Applied), maps.Clone(d.Removed), slices.Clone(d.Deletes)
 	d.Baseline, d.Steps.Operations = d.Baseline.Clone(), slices.Clone(d.Steps.Operations)
 	return d

@@ -26,7 +26,7 @@ import (
 func (f *Refresh) TakeOverUpdate(ctx context.Context) {
 	f.takeOverUnread(ctx)
 	changes := f.Inspection.Config.Update().Changes
-	if changes.IsEmpty() {
+	if f.followDisks(ctx, changes); changes.IsEmpty() {
 		return
 	}
 	prior := settings.BookkeepingIn(f.State)

@@ -31,6 +31,9 @@ type Inheritance struct {
 	// setting normally restores its earlier value, so these could never be unset. Instead, the provider looks up the
 	// inherited value, as it does for [Inheritance.Unrecorded].
 	Repeated Units `json:"repeated,omitempty"`
+	// Moved has the present slots of the disks that have moved, by each of their former slots. The other fields use the
+	// present ones.
+	Moved map[string]string `json:"moved,omitempty"`
 }
 
 // Start is the event at which the provider began to record a guest's [Inheritance].
@@ -174,7 +177,8 @@ const LegacyBootKey = "bootdisk"
 // Clone returns a copy that shares no map with the original. None of the copy's maps is nil, so all can be written
 // to.
 func (r Inheritance) Clone() Inheritance {
-	copied := Inheritance{r.Start, map[string]string{}, map[string]string{}, Units{}, Units{}}
+	copied := Inheritance{r.Start, map[string]string{}, map[string]string{}, Units{}, Units{}, map[string]string{}}
+	maps.Copy(copied.Moved, r.Moved)
 	maps.Copy(copied.Values, r.Values)
 	maps.Copy(copied.Replaced, r.Replaced)
 	maps.Copy(copied.Unrecorded, r.Unrecorded)

@@ -126,13 +126,13 @@ func TestReopenedMarkerHasTheEarlierValues(t *testing.T) {
 
 func TestReleasedUpdate(t *testing.T) {
 	t.Parallel()
-	const changes = "added=2:b,net1=pq detached.scsi1=zfs:vm-1-disk-1,size=1G names.env=DEBUG"
+	const changes = "added=2:b,net1=pq detached.scsi1=zfs:vm-1-disk-1,size=1G moved.sata0=scsi0 names.env=DEBUG"
 	const notes = "web\n\nterraform-proxmox-update=3 " + changes + " ran.args= ran.mp0=/srv/a%20100%25 removed.cpu=2:c seed=iso shutdown=7 since=5 undone.scsi1=0b unread.ciuser=0a waits was.cores=* withdrawn=2:d%20x\n" +
 		marked + " creating changing"
 	want := Update{
 		Serial: 3, Added: "2:b,net1=pq", Replaced: map[string]string{"cores": Withheld}, Removed: map[string]string{"cpu": "2:c"}, Withdrawn: "2:d x",
 		Detached: map[string]string{"scsi1": "zfs:vm-1-disk-1,size=1G"}, Undone: map[string]string{"scsi1": "0b"},
-		Names: map[string]string{"env": "DEBUG"}, Unread: map[string]string{"ciuser": "0a"}, UnreadSince: 5, SeedStorage: "iso",
+		Moved: map[string]string{"sata0": "scsi0"}, Names: map[string]string{"env": "DEBUG"}, Unread: map[string]string{"ciuser": "0a"}, UnreadSince: 5, SeedStorage: "iso",
 		OwesStart: true, ShutdownAt: 7, OwesWait: true, Earlier: map[string]string{"args": "", "mp0": "/srv/a 100%"},
 	}
 	if got := UpdateIn(notes, 20001); !reflect.DeepEqual(got, want) || SplitDescription(notes) != "web" {

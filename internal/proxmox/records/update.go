@@ -60,6 +60,8 @@ type Changes struct {
 	Detached map[string]string
 	// Undone has the fingerprints of those among them that a rollback has detached, and that a destroy may delete.
 	Undone map[string]string
+	// Moved has the slots to which the update, or its rollback, has moved disks, by the slots that they have left.
+	Moved map[string]string
 	// Rebuilt is the [RebuildRequest] of a reinstall or a restore in place. Only the write that ends it sets this.
 	Rebuilt string
 }
@@ -90,12 +92,13 @@ func (m Marker) IsBuilding() bool { return m.Creating && !m.IsReopened() }
 func NoChanges() Changes {
 	return Changes{
 		Replaced: map[string]string{}, Names: map[string]string{}, Removed: map[string]string{}, Detached: map[string]string{}, Undone: map[string]string{},
+		Moved: map[string]string{},
 	}
 }
 
 // IsEmpty reports whether nothing has changed that a state could lack.
 func (c Changes) IsEmpty() bool {
-	return c.Added+c.Withdrawn+c.Rebuilt == "" && len(c.Replaced)+len(c.Names)+len(c.Removed)+len(c.Detached) == 0
+	return c.Added+c.Withdrawn+c.Rebuilt == "" && len(c.Replaced)+len(c.Names)+len(c.Removed)+len(c.Detached)+len(c.Moved) == 0
 }
 
 // Following returns c together with the changes of an earlier update, for a state that lacks both. A key keeps the value
@@ -104,7 +107,7 @@ func (c Changes) Following(earlier Changes, joinPaths func(...string) string) Ch
 	c.Added, c.Withdrawn = joinPaths(earlier.Added, c.Added), joinPaths(earlier.Withdrawn, c.Withdrawn)
 	c.Replaced, c.Rebuilt = overlaid(c.Replaced, earlier.Replaced), cmp.Or(c.Rebuilt, earlier.Rebuilt)
 	c.Detached, c.Undone = overlaid(earlier.Detached, c.Detached), overlaid(earlier.Undone, c.Undone)
-	c.Names = overlaid(c.Names, nil)
+	c.Names, c.Moved = overlaid(c.Names, nil), overlaid(earlier.Moved, c.Moved)
 	for key, names := range earlier.Names {
 		c.Names[key] = strings.TrimSuffix(names+","+c.Names[key], ",")
 	}
@@ -164,14 +167,14 @@ const (
 	addedField, withdrawnField, shutdownField, waitField     = "added", "withdrawn", "shutdown", "waits"
 	replacedField, removedField, detachedField, earlierField = "was", "removed", "detached", "ran"
 	unreadField, sinceField, seedField, undoneField          = "unread", "since", "seed", "undone"
-	namesField, rebuiltField                                 = "names", "rebuilt"
+	namesField, rebuiltField, movedField                     = "names", "rebuilt", "moved"
 )
 
 // byKey returns the fields that have a value for each of some keys.
 func (u *Update) byKey() map[string]map[string]string {
 	return map[string]map[string]string{
 		replacedField: u.Replaced, undoneField: u.Undone, removedField: u.Removed, detachedField: u.Detached, earlierField: u.Earlier, unreadField: u.Unread,
-		namesField: u.Names,
+		namesField: u.Names, movedField: u.Moved,
 	}
 }
 

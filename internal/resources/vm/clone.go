@@ -22,7 +22,7 @@ func (a *vmApply) clone(ctx context.Context) error {
 		return err
 	}
 	if !vmmodel.IsLinked(a.Plan) {
-		way.Format = cmp.Or(way.Format, vmmodel.FormatOfClone(a.Managed, template, way.Storage, a.Decided.FileStorages))
+		way.Format = cmp.Or(way.Format, vmmodel.FormatOfClone(a.Managed, a.Kind.AsCopied(a.Managed, template), way.Storage, a.Decided.FileStorages))
 		if err := a.Creation.AwaitRoom(ctx, template, way.Storage); err != nil {
 			return err
 		}

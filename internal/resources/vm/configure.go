@@ -21,11 +21,14 @@ import (
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
 
-// configure migrates the VM to its node, places the seed, resizes and moves volumes, and writes the
+// configure migrates the VM to its node, moves disks to their slots, places the seed, resizes and moves volumes, and writes the
 // configuration. The order matters, because a disk's size is part of what is written.
 func (a *vmApply) configure(ctx context.Context) error {
 	config, err := a.moveToTarget(ctx)
 	if err != nil {
+		return err
+	}
+	if config, err = a.moveToSlots(ctx, config); err != nil {
 		return err
 	}
 	if err := a.seed.place(ctx, config); err != nil {

@@ -7,28 +7,22 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
 
-const (
-	bootDiskStays = "The boot disk stays"
-	slotRecipe    = "Move a disk to another slot or bus"
-)
+const bootDiskStays = "The boot disk stays"
 
 // onlyDisk is a VM's only disk, which moves from one slot to another.
 type onlyDisk struct {
 	template any
 	from, to string
 	entry    block
-	// renamed is what the VM boots from if only the slot's name is changed.
-	renamed string
 }
 
 var onlyDisks = map[string]onlyDisk{
-	"imported":  {from: "sata0", to: "scsi0", entry: block{"import_from": image, "storage": "local-lvm"}, renamed: "a new copy of its image"},
-	"blank":     {from: "scsi0", to: "virtio0", entry: block{"size_gib": 1, "storage": "local-lvm"}, renamed: "a new, empty disk"},
-	"inherited": {template: 9000, from: "scsi0", to: "sata0", entry: block{"size_gib": 20}, renamed: "a new, empty disk"},
+	"imported":  {from: "sata0", to: "scsi0", entry: block{"import_from": image, "storage": "local-lvm"}},
+	"blank":     {from: "scsi0", to: "virtio0", entry: block{"size_gib": 1, "storage": "local-lvm"}},
+	"inherited": {template: 9000, from: "scsi0", to: "sata0", entry: block{"size_gib": 20}},
 }
 
 // vm returns the configuration of a running VM.
@@ -60,60 +54,6 @@ func (d *device) workOn(t *testing.T, slot string) (string, pvelab.VolumeContent
 	return volid, d.contentsIn(t, slot)
 }
 
-func TestOnlyDiskMovesToAnotherBusWithItsData(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	labtest.EachVersion(t, func(t *testing.T, version string) {
-		for name, disk := range onlyDisks {
-			for way, meanwhile := range map[string]block{"stopped": {"power": "stopped"}, "running": {"reboot": "auto"}} {
-				t.Run(name+"/"+way, func(t *testing.T) {
-					t.Parallel()
-					followSlotRecipe(t, newDevice(t, version), disk, meanwhile)
-				})
-			}
-		}
-	})
-}
-
-// followSlotRecipe takes the steps of the guide, and then reinstalls and destroys the VM.
-func followSlotRecipe(t *testing.T, d *device, disk onlyDisk, meanwhile block) {
-	volumesWithoutVM := len(d.lab.Volumes())
-	step := func(config block) protocol.Diagnostics { return d.run(t, protocol.Step{Config: config}).Planning }
-	step(disk.vm(block{disk.from: disk.entry}, disk.from))
-	volid, data := d.workOn(t, disk.from)
-	volumes := d.lab.Volumes()
-
-	attached := disk.vm(block{disk.to: block{"attach": volid}}, disk.to)
-	d.wantPlanError(t, attached, "The volume is in "+disk.from, slotRecipe)
-	step(merged(disk.vm(block{disk.from: disk.entry}, "net0"), meanwhile))
-	step(merged(disk.vm(block{}, "net0"), meanwhile)).WantContains(t, "("+volid+") as an unused disk")
-	step(merged(attached, block{"reboot": meanwhile["reboot"]}))
-	d.wantPlanError(t, attached.With(t, "reinstall.trigger", "2"), "Remove attach from "+disk.to)
-	d.Save(t, protocol.Step{Config: attached, Replace: true}).Planning.Errors().WantContains(t, "A new VM cannot attach")
-	moved := disk.vm(block{disk.to: disk.entry}, disk.to)
-	if warnings := step(moved); len(warnings) != 0 {
-		t.Errorf("restoring the entry warns: %s", warnings)
-	}
-
-	d.has(t, map[string]string{disk.from: "", "unused0": "", "boot": "order=" + disk.to})
-	if got := d.contentsIn(t, disk.to); got != data || len(d.lab.Volumes()) != len(volumes) {
-		t.Errorf("%s has the data %v, want %v; the volumes were %v and are %v", disk.to, got, data, volumes, d.lab.Volumes())
-	}
-	if status, pending := d.State["status"], fmt.Sprint(d.State["reboot_required"]); status != "running" || pending != "[]" {
-		t.Errorf("the VM is %v, and %s is pending", status, pending)
-	}
-
-	step(moved.With(t, "reinstall.trigger", "2"))
-	d.has(t, map[string]string{disk.from: "", "unused0": "", "boot": "order=" + disk.to})
-	if d.contentsIn(t, disk.to) == data {
-		t.Errorf("the reinstall has kept %s", disk.to)
-	}
-	mustRun(t, d.Resource, nil)
-	if left := d.lab.Volumes(); len(left) != volumesWithoutVM {
-		t.Errorf("the destroy has left a volume: %v", left)
-	}
-}
-
 func TestDestroyDeletesADiskThatStillHasAttach(t *testing.T) {
 	t.Parallel()
 	d, disk := newDevice(t, labtest.Version()), onlyDisks["inherited"]
@@ -121,59 +61,29 @@ func TestDestroyDeletesADiskThatStillHasAttach(t *testing.T) {
 	stopped := block{"power": "stopped"}
 	mustRun(t, d.Resource, merged(disk.vm(block{disk.from: block{}}, "net0"), stopped))
 	volid, _ := d.workOn(t, disk.from)
+	attached := disk.vm(block{disk.to: block{"attach": volid}}, disk.to)
+	d.wantPlanError(t, attached, "The volume is in "+disk.from, "replace attach with moved_from")
 	mustRun(t, d.Resource, merged(disk.vm(block{}, "net0"), stopped))
-	mustRun(t, d.Resource, disk.vm(block{disk.to: block{"attach": volid}}, disk.to))
+	mustRun(t, d.Resource, attached)
+	d.wantPlanError(t, attached.With(t, "reinstall.trigger", "2"), "Remove attach from "+disk.to)
+	d.Save(t, protocol.Step{Config: attached, Replace: true}).Planning.Errors().WantContains(t, "A new VM cannot attach")
 	mustRun(t, d.Resource, nil)
 	if left := d.lab.Volumes(); len(left) != volumesWithoutVM {
 		t.Errorf("the destroy has left a volume: %v", left)
 	}
 }
 
-func TestRenamedBootSlotWarnsOfTheNewDisk(t *testing.T) {
+func TestRenamedBootSlotFailsThePlan(t *testing.T) {
 	t.Parallel()
-	labtest.EachVersion(t, func(t *testing.T, version string) {
-		for _, disk := range onlyDisks {
-			d := newDevice(t, version)
-			mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry}, disk.from))
-			_, data := d.workOn(t, disk.from)
-			for _, harmless := range []block{disk.vm(block{disk.to: disk.entry}, disk.from), disk.vm(block{disk.from: disk.entry, disk.to: disk.entry}, disk.to)} {
-				if said := d.Save(t, protocol.Step{Config: harmless}).Planning; said.Contains("will boot from") || len(said.Errors()) > 0 {
-					t.Errorf("an edit that renames no boot disk gets: %s", said)
-				}
-			}
-			renamed := disk.vm(block{disk.to: disk.entry}, disk.to).With(t, "reboot", "auto")
-			d.run(t, protocol.Step{Config: renamed}).Planning.WantContains(t, "will boot from "+disk.renamed, "none of the data of "+disk.from, slotRecipe)
-			if d.contentsIn(t, disk.from) != data || d.contentsIn(t, disk.to) == data {
-				t.Errorf("want the data in %s, and a new disk in %s: %v", disk.from, disk.to, d.real(t))
-			}
+	for _, disk := range onlyDisks {
+		d := newDevice(t, labtest.Version())
+		mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry}, disk.from))
+		renamed := disk.vm(block{disk.to: disk.entry}, disk.to).With(t, "reboot", "auto")
+		for _, config := range []block{renamed, merged(renamed, block{"boot_order": nil}), renamed.With(t, "reinstall.trigger", "2")} {
+			d.Save(t, protocol.Step{Config: config}).Planning.Errors().WantContains(t, fmt.Sprintf("add moved_from = %q to %s", disk.from, disk.to))
 		}
-	})
-}
-
-func TestRecipeAlsoWorksAfterARenamedBootSlotWasApplied(t *testing.T) {
-	t.Parallel()
-	d, disk := newDevice(t, labtest.Version()), onlyDisks["imported"]
-	mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry}, disk.from))
-	volid, data := d.workOn(t, disk.from)
-	mustRun(t, d.Resource, disk.vm(block{disk.to: disk.entry}, disk.to).With(t, "reboot", "auto"))
-	copied := volumeIn(d.real(t)[disk.to])
-
-	stopped := block{"power": "stopped"}
-	both := merged(disk.vm(block{disk.from: disk.entry, disk.to: disk.entry}, "net0"), stopped)
-	d.run(t, protocol.Step{Config: both}).Planning.WantContains(t, "The disk keeps its data", "If that is the disk you want")
-	mustRun(t, d.Resource, merged(disk.vm(block{}, "net0"), stopped))
-	mustRun(t, d.Resource, disk.vm(block{disk.to: block{"attach": volid}}, disk.to))
-	if vm := d.real(t); d.contentsIn(t, disk.to) != data || vm["unused0"]+vm["unused1"] != copied {
-		t.Errorf("want the data in %s, and only %s unused: %v", disk.to, copied, vm)
+		mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry, disk.to: disk.entry}, disk.from))
 	}
-}
-
-func TestRenamedBootSlotWarnsIfTheOrderIsRemovedToo(t *testing.T) {
-	t.Parallel()
-	d, disk := newDevice(t, labtest.Version()), onlyDisks["imported"]
-	mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry}, disk.from))
-	renamed := merged(disk.vm(block{disk.to: disk.entry}, disk.to), block{"boot_order": nil})
-	d.Save(t, protocol.Step{Config: renamed}).Planning.WantContains(t, "will boot from "+disk.renamed)
 }
 
 func TestOnlyDiskStaysUnlessAConfiguredOrderInEffectLeavesItOut(t *testing.T) {
@@ -204,7 +114,7 @@ func TestOnlyDiskStaysUnlessAConfiguredOrderInEffectLeavesItOut(t *testing.T) {
 				d.byHand(t, test.byHand)
 			}
 			_, data := d.workOn(t, "scsi0")
-			d.run(t, protocol.Step{Config: merged(base, test.after)}).Planning.WantContains(t, bootDiskStays, slotRecipe)
+			d.run(t, protocol.Step{Config: merged(base, test.after)}).Planning.WantContains(t, bootDiskStays, "moved_from")
 			if d.contentsIn(t, "scsi0") != data {
 				t.Errorf("scsi0 has other data: %v", d.real(t))
 			}

@@ -50,7 +50,7 @@ func (r *reinstallWork) stageFromElsewhere(
 	if err != nil {
 		return fmt.Errorf("clone template %d to %s: %w", template.VMID, config.Node, err)
 	}
-	if disks, _, err = r.newDisks(config, copied); err != nil {
+	if disks, _, err = r.newDisks(config, r.Kind.AsCopied(r.Managed, copied)); err != nil {
 		return err
 	}
 	return vmreinstall.StageDisks(ctx, r.Client, r.Guest, nil, fresh, disks, r.configuredSlots())

@@ -58,6 +58,8 @@ func (r *restoreWork) stageBackup(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the backup %s: %w", volid, err)
 	}
+	moves := r.Kind.MovesOfCopy(r.Managed, backup.Current)
+	backup = r.Kind.MovedConfig(moves, backup)
 	planned := r.reinstall.slotsOfNewDisks()
 	declined := slices.DeleteFunc(slices.Collect(maps.Keys(vmmodel.DrivesIn(backup))), func(slot string) bool { return slices.Contains(planned, slot) })
 	restored := vmmodel.RestorationOf(r.Managed, r.Plan, declined, config, backup, r.Client.IsRoot())
@@ -86,7 +88,7 @@ func (r *restoreWork) stageBackup(ctx context.Context) error {
 	if _, err := vmreinstall.RecordCopy(ctx, r.Client, r.Guest, nil, fresh, disks); err != nil {
 		return err
 	}
-	copied, err := r.restoreToTemporary(ctx, volid, route.Storage)
+	copied, err := r.restoreToTemporary(ctx, volid, route.Storage, moves)
 	if err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (r *restoreWork) stageBackup(ctx context.Context) error {
 }
 
 // restoreToTemporary creates the temporary VM, and returns its configuration.
-func (r *restoreWork) restoreToTemporary(ctx context.Context, volid, storage string) (*guestconfig.Config, error) {
+func (r *restoreWork) restoreToTemporary(ctx context.Context, volid, storage string, moves guests.SlotMoves) (*guestconfig.Config, error) {
 	listed, _, _ := r.Client.View.Guest(ctx, r.Guest.VMID) // Without it, the temporary VM goes into the default pool.
 	created, err := vmreinstall.RestoreCopy(ctx, r.Client, r.Guest, lifecycle.RestoreSpec{
 		Archive: volid, Storage: storage, Pool: cmp.Or(listed.Pool, r.Defaults.Pool), LimitKiB: r.Plan.Integer(guestschema.CopyLimit.Name), Progress: r.Progress(ctx),
@@ -111,6 +113,9 @@ func (r *restoreWork) restoreToTemporary(ctx context.Context, volid, storage str
 	}
 	if err != nil {
 		r.reinstall.expectLeftCopy()
+		return nil, err
+	}
+	if err := r.moveRestoredDisks(ctx, moves); err != nil {
 		return nil, err
 	}
 	return r.Client.VMs.Pending(ctx, r.temporary.Node, r.temporary.VMID)

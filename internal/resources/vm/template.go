@@ -189,6 +189,9 @@ func (a *vmApply) finishTemplate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if config, err = a.MoveDisks(ctx, config); err != nil {
+		return err
+	}
 	if err := a.Volumes.Grow(ctx, config, a.sizes()); err != nil {
 		return err
 	}

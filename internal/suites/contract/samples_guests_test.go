@@ -145,6 +145,7 @@ var vmSamples = map[string]sample{
 	"efi_disk.ms_cert":                    of("2023k").and(o{"type": "4m", "pre_enrolled_keys": true}),
 	"disks.lun":                           of("san:0.0.1.one", "san:0.0.2.two").and(o{"size_gib": nil}).after(luns),
 	"disks.host_device":                   of("/dev/sdb").and(o{"size_gib": nil}),
+	"disks.moved_from":                    of("sata1", "sata2"),
 	"disks.attach":                        of("local-zfs:vm-20000-disk-1").and(o{"size_gib": nil}),
 	"disks.volume":                        of("local-zfs:vm-20000-disk-0", "local-zfs:vm-20001-disk-0").and(o{"size_gib": nil}).after(all(volume("one"), volume("two"))),
 	"iops_max":                            limit("iops"),

@@ -32,7 +32,7 @@ var remedies = []struct {
 		name := map[string]string{"grow": "size_gib", "resize": "size_gib", "move": "storage", "convert": "format"}[r.match[1]]
 		r.edit(r.attributeOf(r.match[2])+"."+name, nil)
 	}},
-	{regexp.MustCompile(`^(\w+) would be a new, empty volume.* (remove the old slot in a separate apply|First apply without both entries)`), func(r refusal) {
+	{regexp.MustCompile(`^(\w+) would be a new, empty volume.* (remove the old slot in a separate apply|[Ff]irst apply without both entries)`), func(r refusal) {
 		path := r.attributeOf(r.match[1])
 		r.postponed = append(r.postponed, set(r.address, path, get(r.block, path)))
 		r.edit(path, nil)

@@ -86,6 +86,9 @@ func (w *world) wantOwnVolumes(after string, now truth, config o) {
 	w.t.Helper()
 	for slot, v := range now.disks {
 		had, existed := w.start.disks[slot]
+		if !existed {
+			had, existed = w.start.disks[w.otherSlotOf(slot)]
+		}
 		isKept := slices.ContainsFunc(now.volumes, func(other pvelab.Volume) bool { return other.Contents == had.Contents })
 		if existed && isKept && v.Contents != had.Contents {
 			w.fail("after "+after+", a slot does not have its volume", "%s has %s instead of %s", slot, v.ID, had.ID)
@@ -97,9 +100,25 @@ func (w *world) wantOwnVolumes(after string, now truth, config o) {
 		maps.Copy(removed, disks)
 	}
 	maps.DeleteFunc(removed, func(slot string, _ any) bool {
-		return w.givesUp(slot) || config.Get(w.t, w.disk(slot)) != nil
+		return w.givesUp(slot) || w.otherSlotOf(slot) != "" || config.Get(w.t, w.disk(slot)) != nil
 	})
 	if len(now.unused) > len(removed) {
 		w.fail("after "+after+", the plan is empty, but a volume is left unused", "%v", now.unused)
 	}
+}
+
+// otherSlotOf returns the slot that a disk moves from or to in one of the configurations, or "".
+func (w *world) otherSlotOf(slot string) string {
+	for _, config := range []o{w.before, w.edited} {
+		disks, _ := config[w.disks].(o)
+		for to := range disks {
+			switch from, _ := config.Get(w.t, w.disk(to)+".moved_from").(string); {
+			case from == slot:
+				return to
+			case from != "" && to == slot:
+				return from
+			}
+		}
+	}
+	return ""
 }

@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -61,6 +62,11 @@ func (w *world) prepareRebuild() {
 		made := w.list("/nodes/"+home+"/storage/backups/content", nil)[0]["volid"]
 		protocol.Must(w.t, w.RenameBackup(home, made, path.Base(w.backup)))
 		w.rebuild.backedUp = now.disks
+		for slot, v := range maps.Clone(now.disks) {
+			if to := w.otherSlotOf(slot); to != "" {
+				w.rebuild.backedUp[to] = v
+			}
+		}
 	}
 	if w.hasFirewall {
 		w.do("POST", now.path+"/firewall/rules", params{"type": "in", "action": "ACCEPT", "macro": "SSH", "enable": "1"})

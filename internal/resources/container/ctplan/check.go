@@ -43,7 +43,7 @@ func checkMounts(_ context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			fresh = append(fresh, slot)
 		}
 	}
-	guestcheck.SwappedSlots(c, f, "mount_points", fresh, `volume = "…"`)
+	guestcheck.SwappedSlots(c, f, "mount_points", fresh)
 }
 
 // checkAddresses checks the addresses of the interfaces.

@@ -37,7 +37,7 @@ var TemplateTable = configuredOnly(vmsettings.Table.Without(func(s *settings.Set
 	if slices.Contains([]string{"host_device", vmsettings.HeldName, vmsettings.LUNName, vmsettings.CertificatesName}, s.Name) {
 		return true
 	}
-	kept := []string{"import_from", "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}
+	kept := []string{"import_from", guests.MovedFromName, "unknown_disks", "password_wo_version", vmsettings.DriveSlotName, vmsettings.DriveStorageName}
 	return s.Source == settings.Local && !slices.Contains(kept, s.Name)
 }, "on_boot", vmsettings.StartupGroup.Name, vmsettings.MigrationGroup.Name))
 

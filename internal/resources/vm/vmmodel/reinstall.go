@@ -59,8 +59,8 @@ func templateDisk(vm, template *guestconfig.Config, boot, slot string) string {
 	return template.Volumes()[slot]
 }
 
-// ReinstallTemplate reads the template that the VM is reinstalled from. It returns nil if the VM
-// has none, or now configures an image instead of a template.
+// ReinstallTemplate reads the template that the VM is reinstalled from, with its disks in the slots that they move to.
+// It returns nil if the VM has none, or now configures an image instead of a template.
 func ReinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan settings.Document) (*guestconfig.Config, error) {
 	usesImage := settings.IsNull(config.Values["template"]) && len(ConfiguredImages(config)) > 0
 	if plan.Integer("template") == 0 || usesImage {
@@ -69,7 +69,8 @@ func ReinstallTemplate(ctx context.Context, client *proxmox.Client, config, plan
 	if HasUnknownSource(config) {
 		return nil, errTemplateNotFound // The old VMID may belong to another template by now.
 	}
-	return ReadTemplate(ctx, client, plan.Integer("template"))
+	template, err := ReadTemplate(ctx, client, plan.Integer("template"))
+	return Kind.AsCopied(config, template), err
 }
 
 // ConfiguredImages returns the values of import_from, by slot.

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -56,7 +55,7 @@ func checkAttach(c *guestplan.Change, f *guestplan.Findings, at path.Path, slot 
 	case c.Creates():
 		remedy = "A new VM cannot attach a volume, also if it replaces another. Replace attach with size_gib or import_from, or remove the disk from the configuration."
 	case present != "":
-		remedy = "The volume is in " + present + ". Detach it first, in a separate apply: see " + guestcheck.SlotRecipe + "."
+		remedy = fmt.Sprintf("The volume is in %s. To move it, replace attach with moved_from = %[1]q.", present)
 	case codec.IsForeign(volume, c.State.VMID()):
 		remedy = reassignRemedy(c, codec.VolumeOwner(volume))
 	}

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
@@ -70,28 +68,4 @@ func (v *vmFacts) warnBootDisk(c *guestplan.Change, f *guestplan.Findings) {
 		f.AddAttributeWarning(settings.At("boot_order"), "The VM does not boot from its imported disk",
 			fmt.Sprintf("VM %d boots from %s, but its image is on %s. To boot the image, set boot_order = [%[3]q].", v.reinstalled.VMID, boot, system))
 	}
-}
-
-// warnOfNewBootDisk warns if an update deletes a disk's entry and makes the VM boot from a new disk, as renaming the boot
-// disk's slot does. fresh lists the slots that get a new volume.
-func warnOfNewBootDisk(c *guestplan.Change, f *guestplan.Findings, fresh []string) {
-	deleted := slices.DeleteFunc(c.Applied.Slots(settings.At("disks")), func(slot string) bool {
-		return c.Device(slot) == "" || c.Config.Disks()[slot] != nil
-	})
-	exchangesDisks := len(fresh) > 0 && len(deleted) > 0
-	if !c.UpdatesInPlace() || c.Decided.Rebuild.Runs() || !exchangesDisks {
-		return
-	}
-	disks, order := disksAfter(c, nil), settings.ItemsOf(c.Predicted("boot_order"))
-	first := slices.IndexFunc(order, func(slot string) bool { return slices.Contains(disks, slot) })
-	if first < 0 || !slices.Contains(fresh, order[first]) {
-		return
-	}
-	boot, summary := order[first], "A VM will boot from a new, empty disk"
-	if !settings.IsNull(vmmodel.ImageOf(c.Config, boot)) {
-		summary = "A VM will boot from a new copy of its image"
-	}
-	f.AddAttributeWarning(settings.At("disks").AtMapKey(boot), summary,
-		fmt.Sprintf("%s will boot from %s, which has none of the data of %s. To move a disk with its data, undo this edit and follow %s. Changing the slot does not move a volume.",
-			c.Kind.Describe(c.State), boot, strings.Join(deleted, " and "), guestcheck.SlotRecipe))
 }

@@ -124,12 +124,12 @@ func (v *vmFacts) checkDisks(_ context.Context, c *guestplan.Change, f *guestpla
 	var fresh []string
 	for slot, disk := range c.Elements("disks") {
 		v.checkDisk(c, f, settings.At("disks").AtMapKey(slot), slot, disk)
-		if c.DeviceOrTakenBack(slot) == "" && settings.IsNull(disk["attach"]) && !isExternal(disk) {
+		if c.DeviceOrTakenBack(slot) == "" && settings.IsNull(disk["attach"]) && !isExternal(disk) && !c.ReplacesDisk(slot) {
 			fresh = append(fresh, slot)
 		}
 	}
-	guestcheck.SwappedSlots(c, f, "disks", fresh, `attach = "…"`)
-	warnOfNewBootDisk(c, f, fresh)
+	guestcheck.SwappedSlots(c, f, "disks", fresh)
+	rejectRenamedBootDisk(c, f, fresh)
 }
 
 // checkAddresses checks the addresses of cloud-init's interfaces.

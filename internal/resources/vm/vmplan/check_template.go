@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 
@@ -162,16 +163,17 @@ func checkBootDisk(c *guestplan.Change, f *guestplan.Findings, template *guestco
 		return
 	}
 	disks := c.Config.Disks()
-	if _, named := disks[boot]; named {
+	mayMove := func(disk attr.Value) bool { return settings.IsUnknown(settings.Field(disk, guests.MovedFromName)) }
+	if _, named := disks[boot]; named || slices.ContainsFunc(slices.Collect(maps.Values(disks)), mayMove) {
 		return
 	}
 	for slot := range c.Elements("disks") {
-		if _, actual := template.Disks()[slot]; actual || !strings.HasSuffix(slot, "0") || strings.Trim(slot, "0123456789")+"0" != slot {
+		if _, actual := template.Disks()[slot]; actual || !isFirstOfBus(slot) {
 			continue
 		}
 		f.Forecast(forecast.Settings.Finds(settings.At("disks").AtMapKey(slot), fmt.Sprintf("The boot disk of %s is %s, not %s", origin(template), boot, slot),
-			fmt.Sprintf("%s would be a new, empty disk. Configure %s to grow the boot disk. To add an empty disk at %s anyway, "+
-				"configure %s too, for example as %s = {}.", slot, boot, slot, boot, boot)))
+			fmt.Sprintf("%s would be a new, empty disk. Configure %s to grow the boot disk. %s To add an empty disk at %[1]s anyway, "+
+				"configure %[2]s too, for example as %[2]s = {}.", slot, boot, guestplan.MoveRemedy(boot, slot))))
 	}
 }
 

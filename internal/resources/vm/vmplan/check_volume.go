@@ -68,7 +68,7 @@ func checkVolumes(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 func devicesAsConfig(c *guestplan.Change) *guestconfig.Config {
 	if c.Client != nil {
 		if config, seen := c.Client.View.CachedConfig(guestconfig.KindVM, c.State.Node(), c.State.VMID()); seen {
-			return config
+			return c.AsMoved(config)
 		}
 	}
 	config := &guestconfig.Config{Kind: guestconfig.KindVM, VMID: c.State.VMID(), Current: map[string]string{}}
@@ -110,7 +110,8 @@ func keepsRunning(c *guestplan.Change) bool {
 	return c.KeepsRunning() && !swapsDisksFirst && !c.Decided.StopsToMove
 }
 
-// movesStoppedOnly tells whether the update moves the cloud-init drive or the TPM state, which a running VM cannot give up.
+// movesStoppedOnly tells whether the update moves what a running VM cannot give up: the cloud-init drive, the TPM state,
+// or a disk to another slot.
 func movesStoppedOnly(c *guestplan.Change) predict.Fact {
 	tpm := c.Config.Values[vmsettings.TPMGroup.Name]
 	_, hasTPM := diskInState(c, vmsettings.TPMGroup.Device)
@@ -124,9 +125,12 @@ func movesStoppedOnly(c *guestplan.Change) predict.Fact {
 	return predict.No.Unless(mayMoveDrive || mayMoveTPM)
 }
 
-// describeStoppedOnly names those of the two that the update is known to move, or returns "".
+// describeStoppedOnly names those of them that the update is known to move, or returns "".
 func describeStoppedOnly(c *guestplan.Change) string {
 	var moved []string
+	for _, slot := range c.Decided.SlotMoves.Sources() {
+		moved = append(moved, "disk "+slot)
+	}
 	if recreatesCloudInitDrive(c) {
 		moved = append(moved, "cloud-init drive")
 	}

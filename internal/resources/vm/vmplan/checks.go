@@ -38,6 +38,8 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.Texts,
 			guestcheck.BlockedImages,
 			guestcheck.Dropped,
+			checkMovedFrom,
+			v.checkSlotMoves,
 			v.checkDisks,
 			checkStayingBootDisk,
 			checkKeptAndErased,
@@ -63,6 +65,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 		},
 		Cluster: []guestplan.Check{
 			guestcheck.NewGuest,
+			v.checkSlotsOfSource,
 			v.checkSource,
 			v.checkArchitecture,
 			guestcheck.DroppedBootDisk,
@@ -146,6 +149,8 @@ func (p templatePlanner) Checks() guestplan.Checks {
 		Settings: []guestplan.Check{
 			guestcheck.Texts,
 			guestcheck.BlockedImages,
+			checkMovedFrom,
+			v.checkSlotMoves,
 			checkMedia,
 			warnOfEjectedVolumes,
 			checkFixedSettings,

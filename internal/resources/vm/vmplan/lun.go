@@ -91,7 +91,7 @@ func checkLUNs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 			Capability: "vm.lun", Action: "use the LUN " + volid, Scope: privileges.Scope{vmmodel.Kind.Content: {codec.Disk{Volume: volid}.Storage()}},
 			Skip: func(need privileges.Need) bool { return need.Object() != vmmodel.Kind.Content },
 		}
-		isWritten := volid != "" && (isNew || changed[slot])
+		isWritten := volid != "" && (isNew || changed[slot] || c.Decided.SlotMoves.Reversed()[slot] != "")
 		if isWritten && use.Check(ctx, c.Client, &f.Diagnostics) && isNew {
 			clustercheck.CheckLUN(ctx, c.Client, c.Node, volid, lunAt(slot), &f.Diagnostics)
 			checkNoStorageOn(ctx, c, f, lunAt(slot), volid)

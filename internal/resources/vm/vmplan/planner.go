@@ -44,6 +44,8 @@ type vmFacts struct {
 	leavesSeed bool
 	// replacesSystem is set if a new VM replaces one that was cloned, restored or imported.
 	replacesSystem bool
+	// earlierMoves is the result of [guestplan.Draft.EarlierMoves], in a plan with changes.
+	earlierMoves guests.SlotMoves
 
 	reinstalls vmmodel.ReinstallDecision
 	// reinstalled is the VM being reinstalled and reinstallFrom its template, or nil. sourcesKnown is set if its
@@ -90,6 +92,7 @@ func (p vmPlanner) Resolve(ctx context.Context) {
 		p.Data.Run().RecordChanging(p.Plan.VMID(), p.Decided.Rebuild.Runs())
 	}
 	p.LoadARMNodes(ctx)
+	p.earlierMoves = p.EarlierMoves()
 	p.planImportedPassword()
 	if p.Client != nil && len(p.Replaces) == 0 {
 		p.resolveTemplate(ctx)

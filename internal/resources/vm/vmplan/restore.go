@@ -96,6 +96,7 @@ func (d *vmDraft) readBackup(ctx context.Context) bool {
 		explain.AddAttributeError(d.Diags, restoreFrom, fmt.Sprintf("read the backup %s on node %s", volid, node), err)
 		return false
 	}
+	backup = d.Kind.AsCopied(d.Config, backup)
 	d.restore.backup = backup
 	d.restore.Restoration = vmmodel.RestorationOf(d.Config, d.Plan, d.restore.removed, d.reinstalled, backup, d.Client.IsRoot())
 	rule := vmmodel.StorageRule{Plan: d.Plan, Config: d.Config, Defaults: d.Defaults}

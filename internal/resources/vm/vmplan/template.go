@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestcheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
+	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
@@ -136,7 +137,7 @@ func recreatesVolumes(c *guestplan.Change, g *settings.Group) bool {
 
 // isFixed reports whether a change of a volume's setting forces replacement of the template.
 func isFixed(c *guestplan.Change, s *settings.Setting) bool {
-	isOption := s.Source == settings.Configured && !s.Fixed
+	isOption := (s.Source == settings.Configured && !s.Fixed) || s.Name == guests.MovedFromName
 	isUnknownImage := s.Name == "import_from" && c.Imported
 	canStillGrow := s.Name == "size_gib" && c.Unfinished()
 	return !isOption && !isUnknownImage && !canStillGrow

@@ -43,8 +43,12 @@ var DisksGroup = &settings.Group{
 			Name: "attach", Source: settings.Local,
 			Form: settings.Text{Validators: []validator.String{validators.RegexMatches(lazyregexp.New(`^[A-Za-z][A-Za-z0-9._-]*:[^,]+$`), "must be the volume id of a disk, such as local-lvm:vm-20007-disk-1")}},
 			Doc: "An unused volume of this VM to attach in a new slot instead of an empty disk, such as `local-lvm:vm-20007-disk-1`. " +
-				"`devices` lists them as `unused0` and so on. Once attached, the disk can be grown and moved, and this attribute can be removed. While it is set, a reinstall keeps the disk, and a replacement fails. " +
-				"See [Move a disk to another slot or bus](../guides/vm-settings.md#move-a-disk-to-another-slot-or-bus).",
+				"`devices` lists them as `unused0` and so on. Once attached, the disk can be grown and moved, and this attribute can be removed. While it is set, a reinstall keeps the disk, and a replacement fails.",
+		},
+		{
+			Name: "moved_from", Source: settings.Local, Form: settings.Text{Validators: []validator.String{validators.Slot(guestconfig.DiskSlots)}},
+			Doc: "The slot from which the disk [moves to this one](../guides/vm-settings.md#move-a-disk-to-another-slot-or-bus), with its data, its options and its place in the boot order. " +
+				"A VM has to be stopped for that, or `reboot` has to allow a restart. Keep it while a template or backup has the disk in the former slot.",
 		},
 		{
 			Name: "host_device", Source: settings.Structural, Place: hostDevice{settings.Prop{Name: "file", Bare: true}},
