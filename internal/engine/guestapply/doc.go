@@ -76,7 +76,7 @@
 // after a shutdown that has timed out, and after a failed wait (undo_owed.go). HA starts a broken guest again by itself,
 // also on other nodes, which undo_ha.go allows for.
 //
-// An undo changes no data: a grown or moved volume stays, a new one is detached, and the deletion of a removed one waits
+// An undo changes no data: a volume keeps its size and storage, a new one is detached, and the deletion of a removed one waits
 // for the guest. The pool, the node, HA and replication stay as they are written. The abort of a reinstall or restore uses
 // it to start the guest, and to put settings back (rebuild.go).
 //

@@ -48,6 +48,8 @@ func generate(seed uint64, version string) (history, func(*world) (step, bool)) 
 		g.inherit(&h)
 	case hasSetupTheme(seed, version):
 		g.follow(setupTheme, &h)
+	case hasSlotMoveTheme(seed):
+		g.follow(slotMoveTheme, &h)
 	case isRare:
 		g.follow(rare, &h)
 	case seed%2 == 0:

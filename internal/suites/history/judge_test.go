@@ -90,6 +90,7 @@ func (r *run) judgeUpdate(s said, before *guest) {
 	r.checkWayBack(s, before)
 	if after := r.now.guestOf(s.Before); after != nil && after.config["lock"] == "" {
 		r.checkStartable(s, before, after)
+		r.checkSlotMoves(s, before, after)
 		r.checkDevices(s, before, after)
 		r.checkShownRemovals(s, after)
 		r.checkSettings(s, before, after)

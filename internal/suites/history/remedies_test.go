@@ -37,6 +37,8 @@ var remedies = []struct {
 		r.postponed = append(r.postponed, set(r.address, path, get(r.block, path)))
 		r.edit(path, nil)
 	}},
+	{regexp.MustCompile(`^Cannot move a disk to (\w+): .* remove (moved_from|it)`), func(r refusal) { r.edit("disks."+r.match[1]+".moved_from", nil) }},
+	{regexp.MustCompile(`without the data of the boot disk.* keep the entry of (\w+)`), func(r refusal) { r.edit("disks."+r.match[1], object{}) }},
 	{regexp.MustCompile(`(?s)has the unused volume (\S+), but nothing proves.* first delete or reassign`), refusal.deleteUnused},
 	{regexp.MustCompile(`has ([^"]*) unused, and nothing shows from which slot.* first delete or reassign`), refusal.deleteUnused},
 	{regexp.MustCompile(`would stay unused in (\S+)\. .* first delete or reassign`), refusal.deleteUnused},

@@ -220,7 +220,7 @@ func TestRenamedSlotFails(t *testing.T) {
 		slot := g.slot[:len(g.slot)-1] + "7"
 		entry := strings.Replace(g.disk, g.slot, slot, 1)
 		renamed := do(set("reboot", "auto"), applied(g.disk, g.data), writesTo(g.slot), omit(g.disk), set(entry, g.data), set(entry+".replicate", false), func(u *user) {
-			u.plan().Planning.Errors().Single(u.t, "would be left unused", "attach", u.volumeIn(g.slot).ID)
+			u.plan().Planning.Errors().Single(u.t, "would be left unused", map[string]string{vm.resource: "moved_from", container.resource: "attach"}[g.resource], u.volumeIn(g.slot).ID)
 		})
 		detached := do(renamed, omit(entry), apply, set(entry, g.data))
 		story(t, g.subject, detached, g.attached(entry), apply, wasWritten(slot, true, 0))

@@ -117,8 +117,14 @@ func TestChangedVM(t *testing.T) {
 		{
 			"changing the slot does not move a volume",
 			do(applied("disks.scsi1", scratch), set("disks", object{"scsi2": scratch})),
-			either(do(omit("disks"), apply, set("disks.scsi2", scratch))),
+			either(set("disks.scsi2.moved_from", "scsi1", "reboot", "auto"), do(omit("disks"), apply, set("disks.scsi2", scratch))),
 		},
+		{
+			"To add a new disk, keep the entry of scsi0",
+			do(applied("disks.scsi0.size_gib", 10), set("disks", object{"virtio0": object{"size_gib": 10}})),
+			either(set("disks.virtio0.moved_from", "scsi0", "reboot", "auto"), set("disks.scsi0.size_gib", 10)),
+		},
+		{"which stops the VM for the move", do(apply, set("disks.virtio0.moved_from", "scsi0")), either(set("reboot", "auto"), stopped)},
 		{"or keep the volume's size until the guest has been rebooted", do(pendingDisk, set("disks.sata1.size_gib", 2)), either(set("reboot", "auto"), stopped)},
 		{`Reboot the guest first, or set power = "stopped"`, do(pendingDisk, set("disks.sata1.format", "qcow2")), either(rebooted, stopped)},
 		{`Reboot the VM first, or set power = "stopped"`, do(pendingDisk, set("disks.sata1.storage", "local-lvm")), either(rebooted, stopped)},
