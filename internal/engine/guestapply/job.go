@@ -74,8 +74,9 @@ func (j *Job) loadState(stored settings.Document) {
 }
 
 // followDisks puts the prior state's disks into the slots that they have in the values of a VM whose update has failed.
-func (j *Job) followDisks(values map[string]string) {
-	moves := j.Kind.UnsavedMoves(j.Decided.SlotMoves, j.stored, values)
+// sent are the last moves that the update has sent, which may be those of its rollback.
+func (j *Job) followDisks(sent guests.SlotMoves, values map[string]string) {
+	moves := j.Kind.UnsavedMoves(j.Decided.SlotMoves.With(sent), j.stored, values)
 	if len(moves)+len(j.moved) > 0 {
 		j.moved, j.State = moves, j.Kind.FollowedState(moves, j.stored)
 		j.Applied = settings.BookkeepingIn(j.State).Applied

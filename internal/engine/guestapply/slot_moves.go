@@ -109,8 +109,8 @@ func lastMoves(writes proxmox.Writes) guests.SlotMoves {
 	return nil
 }
 
-// findMovedDisks makes the state of a failed update show each disk where it is. A move that was sent counts as done if
-// the VM cannot be read, because a refresh corrects that.
+// findMovedDisks makes the state of a failed update show each disk where it is. If the VM cannot be read, a disk
+// counts as being in the slot whose entry has moved_from, because a refresh follows it back from there.
 func (a *Apply) findMovedDisks(ctx context.Context) {
 	if len(a.Decided.SlotMoves) == 0 {
 		return
@@ -118,10 +118,12 @@ func (a *Apply) findMovedDisks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readBackTimeout)
 	defer cancel()
 	sent, values := lastMoves(a.writes()), a.Kind.DrivesIn(a.stored)
-	if len(sent) > 0 && a.Permission.readLatest(ctx) == nil {
+	switch {
+	case len(sent) == 0:
+	case a.Permission.readLatest(ctx) == nil:
 		values = a.Latest.WantedValues()
-	} else {
-		values = a.Kind.MovedValues(sent.PossibleIn(values), values)
+	default:
+		values = a.Kind.MovedValues(guests.SlotMovesIn(a.Plan).PossibleIn(values), values)
 	}
-	a.followDisks(values)
+	a.followDisks(sent, values)
 }

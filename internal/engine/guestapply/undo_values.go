@@ -56,7 +56,7 @@ func (u *Undo) putBack(ctx context.Context) (result putBackResult, _ error) {
 		return result, errors.Join(err, unread)
 	}
 	u.RecordLatest(after)
-	u.followDisks(after.WantedValues())
+	u.followDisks(lastMoves(u.writes()), after.WantedValues())
 	return u.describePutBack(before, after, earlier), err
 }
 

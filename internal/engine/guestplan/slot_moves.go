@@ -53,19 +53,18 @@ func (d *Draft) revertsMove(slot, former string) bool {
 	return !d.Kind.ConfiguresSlot(d.Config, former) && (isInheritedBootDisk || slices.Contains(d.Borrowed, slot))
 }
 
-// warnOfLostOptions names the options that a disk loses on its new bus, and whose removal the plan does not show. One
-// that the provider has chosen by itself does not count.
+// warnOfLostOptions names the options that a disk loses on its new bus, and whose removal the plan does not show.
 func (d *Draft) warnOfLostOptions(from, to, disk string) {
 	var names []string
 	_, lost := d.Kind.OnBusOf(to, disk)
 	for _, row := range lost {
-		if row.Initial == nil && settings.IsNull(settings.Field(d.State.Disks()[from], row.Name)) {
+		if settings.IsNull(settings.Field(d.State.Disks()[from], row.Name)) {
 			names = append(names, row.Name)
 		}
 	}
 	if len(names) > 0 {
 		d.Diags.AddAttributeWarning(settings.At("disks").AtMapKey(to), "A disk loses options that its new bus lacks",
-			fmt.Sprintf("Proxmox VE does not support %s in %s, so %s of %s moves without that.", strings.Join(names, ", "), to, from, d.Kind.Describe(d.State)))
+			fmt.Sprintf("Proxmox VE does not support %s in %s, so %s of %s moves without that. A revert does not restore it.", strings.Join(names, ", "), to, from, d.Kind.Describe(d.State)))
 	}
 }
 

@@ -84,21 +84,28 @@ func renamedKeys[M ~map[string]V, V any](values M, rename func(string) string) M
 	return renamed
 }
 
-// FollowedState is [Kind.MovedState] for moves that no successful apply has saved. Each entry names the slot that its
-// disk comes from, so that a revert takes it back there. A disk without an entry gets a borrowed one.
+// FollowedState is [Kind.MovedState] for moves that no successful apply has saved. An entry names the slot that its
+// disk comes from, so that a revert takes it back there, unless the disk has just returned. A disk without an entry
+// gets a borrowed one.
 func (k *Kind) FollowedState(m SlotMoves, prior settings.Document) settings.Document {
 	state := k.MovedState(m, prior)
 	for from, to := range m {
 		g, b := k.VolumeGroupOf(to), settings.BookkeepingIn(state)
 		disks, fields := maps.Collect(maps.All(state.Disks())), settings.Document{Types: g.ObjectType().AttrTypes}.Nulls()
 		maps.Copy(fields, settings.Fields(disks[to]))
-		fields[MovedFromName] = types.StringValue(from)
+		line := diskAt(to).AtName(MovedFromName)
+		if hasReturned := MovedFrom(prior, from) == to; hasReturned {
+			fields[MovedFromName] = types.StringNull()
+			b.Applied.Forget(line)
+		} else {
+			fields[MovedFromName], b.Applied[line.String()] = types.StringValue(from), true
+		}
 		disks[to] = g.Object(fields)
 		if !b.Applied.Has(diskAt(to)) {
 			b.Borrowed = append(b.Borrowed, to)
 		}
 		b.Applied.Take(settings.Applied{diskAt(to).String(): true}, diskAt(to).String())
-		b.Applied[diskAt(to).AtName(MovedFromName).String()] = true
+		b.Applied.MarkEmptySlots(nil)
 		state.Values[disksName], state.Values[settings.AppliedName] = g.Mapping(disks), b.Value()
 	}
 	return state

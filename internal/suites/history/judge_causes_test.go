@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -54,7 +55,11 @@ var causes = []cause{
 		return c.guest == nil || c.guest.config["protection"] == "1" || c.block["protection"] == true
 	}),
 	because(`^(\w+) .*is larger than configured: The \w+ is`, func(c complaint) bool {
-		return c.guest == nil || c.before.in(c.guest, c.match[1]).Size > int64(number(c.block, c.attributeOf(c.match[1])+".size_gib"))<<30
+		slot := c.match[1]
+		if c.guest != nil && c.guest.config[slot] == "" {
+			slot = cmp.Or(c.formerSlot(slot), slot)
+		}
+		return c.guest == nil || c.before.in(c.guest, slot).Size > int64(number(c.block, c.attributeOf(c.match[1])+".size_gib"))<<30
 	}),
 	because(`^(\w+) is larger than configured: The disk (\S+), which the slot gets back`, func(c complaint) bool {
 		return c.guest != nil && find(c.before.volumes, c.guest.node, c.match[2]).Size > int64(number(c.block, "disks."+c.match[1]+".size_gib"))<<30

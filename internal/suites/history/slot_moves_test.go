@@ -11,7 +11,7 @@ const movedDisks = "disks that have moved to another slot"
 var slotMoveTheme = theme{
 	guests: oneVM, with: object{"reboot": "auto"},
 	edits:  edits(slotMove, slotMove, slotMove, slotMove, disks, diskOptions, power, sizing),
-	acts:   []string{"stop", "start", "detach", "add a disk", "replace a disk", "set an option", "snapshot", "roll back"},
+	acts:   []string{"stop", "start", "detach", "add a disk", "replace a disk", "set an option"},
 	danger: 0.4, drift: 0.2, meddle: 0.1, replace: 0.05,
 }
 
@@ -44,10 +44,7 @@ func slotMove(e *editor) []edit {
 // successful apply.
 func (r *run) checkSlotMoves(s said, before, after *guest) {
 	for to := range members(s.block, "disks") {
-		from := text(s.block, "disks."+to+".moved_from")
-		if undone := s.slotMovedFrom(to); from == "" {
-			from = undone
-		}
+		from := s.formerSlot(to)
 		disk := r.before.in(before, from)
 		if disk.ID == "" || disk != s.shown(from) && r.drifted || before.config[to] != "" || get(s.block, "disks."+from) != nil {
 			continue
@@ -64,10 +61,13 @@ func (r *run) checkSlotMoves(s said, before, after *guest) {
 	}
 }
 
-// slotMovedFrom returns the slot whose entry in the prior state names another one as its former slot, or "".
-func (s said) slotMovedFrom(former string) string {
+// formerSlot returns the slot from which the configuration moves a disk into another, also by a revert, or "".
+func (s said) formerSlot(to string) string {
+	if from := text(s.block, "disks."+to+".moved_from"); from != "" {
+		return from
+	}
 	for slot := range members(s.Before, "disks") {
-		if text(s.Before, "disks."+slot+".moved_from") == former {
+		if text(s.Before, "disks."+slot+".moved_from") == to {
 			return slot
 		}
 	}

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 
@@ -55,8 +56,11 @@ var advices = []advice{
 		},
 	},
 	{ // The update has ended without the proof that the guest works without the volume, or that its copy is intact.
-		text:  regexp.MustCompile(`If nothing needs its data, remove (unused\d+)`),
-		isDue: func(w *world) bool { return len(w.deletes) > 0 || w.to[w.disk(w.dataSlot)+".storage"] != nil },
+		text: regexp.MustCompile(`If nothing needs its data, remove (unused\d+)`),
+		isDue: func(w *world) bool {
+			slot := cmp.Or(w.otherSlotOf(w.dataSlot), w.dataSlot)
+			return len(w.deletes) > 0 || w.to[w.disk(slot)+".storage"] != nil
+		},
 		follow: func(w *world, config o, match []string) o {
 			w.do("PUT", w.look().path+"/config", params{"delete": match[1]})
 			return config

@@ -50,8 +50,9 @@ func operations(t *testing.T, k *kind) []operation {
 		removes       = edits{disk: omitted}
 		disposable    = edits{disk + ".on_removal": "destroy"}
 		grows         = edits{disk + ".size_gib": 5}
+		forced        = edits{"stop.force": true} // HA forces each shutdown in the end.
 		movesSystem   = edits{"disks.virtio0": o{"moved_from": k.systemSlot}}
-		movesData     = edits{disk: omitted, "disks.sata1": k.volume(k.dataSlot).With(t, "moved_from", k.dataSlot)}
+		movesData     = edits{disk: omitted, "disks.virtio1": k.volume(k.dataSlot).With(t, "moved_from", k.dataSlot)}
 		local         = edits{k.storage: "local-zfs", disk + ".storage": "local-zfs"}
 		replicated    = and(local, edits{"replication.pve3": o{}})
 		options       = edits{"on_boot": true, "description": "notes", "network.net0.mtu": 1400, "network.net1.bridge": "vmbr1", "cpu.units": 50}
@@ -96,12 +97,12 @@ func operations(t *testing.T, k *kind) []operation {
 		{name: "deleted disk", from: disposable, to: and(k.restarts, removes), deletes: []string{k.dataSlot}},
 		{name: "grown disk", to: and(k.restarts, grows), lasting: grows},
 		{name: "disk move", to: edits{disk + ".storage": "other"}},
-		{name: "slot move", only: vm, from: disposable, to: and(k.restarts, movesData)},
-		{name: "slot move of an inherited disk", only: vm, from: waits, to: movesSystem},
+		{name: "slot move", only: vm, from: and(disposable, forced), to: and(k.restarts, movesData)},
+		{name: "slot move of an inherited disk", only: vm, from: and(waits, forced), to: movesSystem},
 		{name: "slot move back", only: vm, withoutHA: true, from: movesSystem, to: edits{"disks.virtio0": omitted, "disks.scsi0": o{}}},
-		{name: "slot move of a stopped VM", only: vm, withoutHA: true, from: edits{"power": "stopped"}, to: and(movesData, edits{"disks.sata1.storage": "other"})},
+		{name: "slot move of a stopped VM", only: vm, withoutHA: true, from: edits{"power": "stopped"}, to: and(movesData, edits{"disks.virtio1.storage": "other"})},
 		{name: "creation with a slot move", only: vm, withoutHA: true, creates: true, from: movesSystem},
-		{name: "rollback of a slot move", only: vm, breaks: true, to: and(k.failsToStart, movesSystem, movesData)},
+		{name: "rollback of a slot move", only: vm, breaks: true, from: forced, to: and(k.failsToStart, movesSystem, movesData)},
 		{name: "migration", to: and(k.restarts, edits{"node": "pve3"})},
 		{name: "migration of local disks", from: local, to: edits{"node": "pve3"}},
 
@@ -122,7 +123,7 @@ func operations(t *testing.T, k *kind) []operation {
 		{name: "reinstall of a broken system", only: vm, breaks: true, from: rollsBack, to: edits{"template": brokenTemplate}, replaces: system},
 		{name: "reinstall with a bad setting", only: vm, breaks: true, from: rollsBack, to: and(reinstalls, k.failsToStart), replaces: system},
 		{name: "restore", hasFirewall: true, from: hasExcluded, to: restores, replaces: backedUp},
-		{name: "restore after a slot move", only: vm, withoutHA: true, earlier: movesData, to: restores, replaces: []string{k.systemSlot, "sata1"}},
+		{name: "restore after a slot move", only: vm, withoutHA: true, earlier: movesData, to: restores, replaces: []string{k.systemSlot, "virtio1"}},
 		{name: "restore with a setting", withoutHA: true, from: waits, to: and(restores, setting), replaces: backedUp},
 	}
 }
