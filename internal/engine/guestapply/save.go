@@ -134,6 +134,7 @@ func (a *Apply) SavePrivate(ctx context.Context, state settings.Document) {
 	a.Creation.savePrivate(ctx, state)
 	a.Volumes.savePrivate(ctx, state)
 	a.Inheritance.save(ctx)
+	a.moved.SavePrivate(ctx, a.Private, a.Diags)
 	a.Notes.savePrivate(ctx)
 	a.NextBoot.cloudInit.Save(ctx, a.Private, a.Diags)
 	guests.SaveFallbackIdentity(ctx, a.Private, a.Guest, a.Diags)

@@ -46,10 +46,7 @@ func (c *Change) WithPriorDrives(config *guestconfig.Config) *guestconfig.Config
 // fillKeepingOutgrown sets the planned values. If a volume has grown beyond its configured size, it plans as if
 // ignore_changes listed that size. A replacement and a reinstall create new volumes, which get the configured sizes.
 func (d *Draft) fillKeepingOutgrown(ctx context.Context, planner Planner, private tfbase.PrivateReader) {
-	outgrown := tfbase.Outgrown{}
-	for at, sizes := range tfbase.PrivateOutgrown.Get(ctx, private, d.Diags) {
-		outgrown[d.Decided.SlotMoves.Path(at)] = sizes
-	}
+	outgrown := d.Decided.SlotMoves.Outgrown(ctx, private, d.Diags)
 	if len(outgrown) == 0 {
 		planner.Fill(ctx)
 		return

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -109,12 +110,12 @@ func (m SlotMoves) only(keeps func(from, to string) bool) SlotMoves {
 func (m SlotMoves) Renamed(slots []string) []string {
 	slots = slices.Clone(slots)
 	for i, slot := range slots {
-		if to, moves := m[slot]; moves {
-			slots[i] = to
-		}
+		slots[i] = m.slot(slot)
 	}
 	return slots
 }
+
+func (m SlotMoves) slot(former string) string { return cmp.Or(m[former], former) }
 
 // MovedValues returns a copy of some of a VM's values after the moves, with the disks' places in the boot order.
 func (k *Kind) MovedValues(m SlotMoves, values map[string]string) map[string]string {

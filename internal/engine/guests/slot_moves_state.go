@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // This file renames the slots of moved disks in what the provider stores.
@@ -39,7 +41,7 @@ func (k *Kind) MovedState(m SlotMoves, prior settings.Document) settings.Documen
 	}
 	state := prior.Clone()
 	if disks := prior.Disks(); disks != nil {
-		state.Values[disksName] = k.VolumeGroupOf(m.Sources()[0]).Mapping(renamedKeys(disks, func(slot string) string { return m.Renamed([]string{slot})[0] }))
+		state.Values[disksName] = k.VolumeGroupOf(m.Sources()[0]).Mapping(renamedKeys(disks, m.slot))
 	}
 	if devices := DevicesIn(prior); devices != nil {
 		moved := map[string]attr.Value{}
@@ -55,13 +57,13 @@ func (k *Kind) MovedState(m SlotMoves, prior settings.Document) settings.Documen
 		state.Values["reboot_required"] = settings.TextSetOf(m.Renamed(pending)...)
 	}
 	b := settings.BookkeepingIn(prior)
-	b.Applied, b.Known.Slots, b.Borrowed = renamedKeys(b.Applied, m.Path), m.Renamed(b.Known.Slots), m.Renamed(b.Borrowed)
+	b.Applied, b.Known.Slots, b.Borrowed = renamedKeys(b.Applied, m.path), m.Renamed(b.Known.Slots), m.Renamed(b.Borrowed)
 	state.Values[settings.AppliedName] = b.Value()
 	return state
 }
 
-// Path returns an attribute path with the new slot of its disk.
-func (m SlotMoves) Path(at string) string {
+// path returns an attribute path with the new slot of its disk.
+func (m SlotMoves) path(at string) string {
 	for from, to := range m {
 		if rest, isOfDisk := strings.CutPrefix(at, diskAt(from).String()); isOfDisk {
 			return diskAt(to).String() + rest
@@ -127,8 +129,8 @@ func (k *Kind) MovedInheritance(m SlotMoves, record *settings.Inheritance) *sett
 		return record
 	}
 	moved := record.Clone()
-	moved.Values, moved.Replaced = k.MovedValues(m, moved.Values), renamedKeys(moved.Replaced, m.Path)
-	moved.Unrecorded, moved.Repeated = renamedKeys(moved.Unrecorded, m.Path), renamedKeys(moved.Repeated, m.Path)
+	moved.Values, moved.Replaced = k.MovedValues(m, moved.Values), renamedKeys(moved.Replaced, m.path)
+	moved.Unrecorded, moved.Repeated = renamedKeys(moved.Unrecorded, m.path), renamedKeys(moved.Repeated, m.path)
 	if boot, isReplaced := moved.Replaced["boot_order"]; isReplaced {
 		moved.Replaced["boot_order"] = m.bootOrder(boot)
 	}
@@ -142,6 +144,24 @@ func (k *Kind) MovedInheritance(m SlotMoves, record *settings.Inheritance) *sett
 		delete(moved.Moved, to)
 	}
 	return &moved
+}
+
+// SavePrivate gives the disks their new slots where the private state has more about their volumes.
+func (m SlotMoves) SavePrivate(ctx context.Context, private PrivateState, diags *diag.Diagnostics) {
+	if len(m) == 0 {
+		return
+	}
+	m.Outgrown(ctx, private, diags).Save(ctx, private, diags)
+	undeleted := map[string]string{}
+	for volid, slot := range privateUndeleted.Get(ctx, private, diags) {
+		undeleted[volid] = m.slot(slot)
+	}
+	privateUndeleted.SetOrDrop(ctx, private, undeleted, diags)
+}
+
+// Outgrown returns [tfbase.PrivateOutgrown], with the disks in their new slots.
+func (m SlotMoves) Outgrown(ctx context.Context, private tfbase.PrivateReader, diags *diag.Diagnostics) tfbase.Outgrown {
+	return renamedKeys(tfbase.PrivateOutgrown.Get(ctx, private, diags), m.path)
 }
 
 // followDisks moves the entries of the prior state to the slots in which the VM has their disks.
@@ -158,6 +178,7 @@ func (f *Refresh) followDisks(ctx context.Context, changes records.Changes) {
 		return
 	}
 	f.State = f.kind.FollowedState(moves, f.State)
+	moves.SavePrivate(ctx, f.Private, f.Diags)
 	if record := PrivateInheritance.Get(ctx, f.Private, f.Diags); record != nil {
 		PrivateInheritance.Set(ctx, f.Private, f.kind.MovedInheritance(moves, record), f.Diags)
 	}
