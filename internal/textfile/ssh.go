@@ -69,8 +69,8 @@ func problemOf(line string) (text string, isInvalid bool) {
 
 func isUnknownOption(option string) bool { return !sshOption.MatchString(option) }
 
-// containsKey reports whether any two adjacent words are a key. Proxmox VE may have stored such a line,
-// so it must not fail a plan.
+// containsKey reports whether a line has a key type followed by its key, whatever surrounds them. Proxmox VE accepts
+// such a line, so an existing guest may have one. Its other faults therefore only warn.
 func containsKey(line string) bool {
 	words := strings.Fields(line)
 	for i := range len(words) - 1 {

@@ -176,7 +176,8 @@ func Dropped(_ context.Context, c *guestplan.Change, f *guestplan.Findings) {
 	})
 	if len(unlisted) > 0 && !c.HasUnknown(guestschema.DropName) && !slices.Contains(listed, "") {
 		f.AddAttributeWarning(here, "drop_inherited does not change an existing guest",
-			fmt.Sprintf("%s does not get back what was dropped: %s. To add a device, configure it.", c.Kind.Describe(c.State), strings.Join(unlisted, ", ")))
+			fmt.Sprintf("drop_inherited no longer lists %s, but it counts only when a guest is created. So %s does not get that back from its template. "+
+				"To add a device, configure it.", strings.Join(unlisted, ", "), c.Kind.Describe(c.State)))
 	}
 	if stay := c.Kind.Dropped(c.Config, devices); len(stay) > 0 {
 		f.AddAttributeWarning(here, "drop_inherited does not change an existing guest", fmt.Sprintf("%s keeps %s. To remove a device, add it to the "+

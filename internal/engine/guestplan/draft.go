@@ -191,9 +191,9 @@ func (c *Change) writesMarker() bool {
 	return lost && (c.Adopting != "" || settings.IsTrue(c.Config.Values["restore_marker"]))
 }
 
-// OnlyImported reports whether an imported guest matches its Terraform configuration, apart from the settings that
-// exist only in the provider. PVE cannot report those settings, so they cause no diff, and the next real change records
-// them. The exceptions are in [Change.needsRecording] and [Change.LacksSource].
+// OnlyImported reports whether the plan for a guest that was just imported can be empty. PVE does not know settings such
+// as reboot, so the imported state lacks them. That alone plans no update: the next one puts them into the state.
+// [Change.needsRecording] and [Change.LacksSource] name the settings that cannot wait.
 func (c *Change) OnlyImported() bool {
 	isImportedGuest := c.Imported && c.State.Exists() && c.State.Provisioned()
 	if !isImportedGuest || c.Changes() {

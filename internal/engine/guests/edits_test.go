@@ -105,7 +105,7 @@ func TestEditThatCountsOnlyAtCreationIsNamedOnce(t *testing.T) {
 	t.Parallel()
 	vm, config := cloneLab(t).Manage(t, "proxmox_vm"), vmWithDataDisk(protocol.Object{"size_gib": 8})
 	settleWith(t, vm, config.With(t, "drop_inherited", []any{"cloud_init"}), protocol.Create)
-	settleWith(t, vm, config, protocol.Update).Single(t, "does not get back what was dropped: cloud_init")
+	settleWith(t, vm, config, protocol.Update).Single(t, "no longer lists cloud_init")
 	config = config.With(t, `disks["scsi1"].import_from`, "local:import/debian-13-genericcloud-amd64.qcow2")
 	settleWith(t, vm, config, protocol.Update).Single(t, "keeps its contents")
 	wantSilent(t, vm, config, protocol.NoOp)

@@ -23,8 +23,8 @@ type Baseline struct {
 	// Staying lists the slots whose devices stay in the guest, although they were removed from the Terraform
 	// configuration.
 	Staying []string `json:",omitempty"`
-	// Returning lists the removed settings that are reverted in this apply, although their [Policy] allows leaving the
-	// value as it is.
+	// Returning lists the settings with the policy [RevertIfKnown] whose lines were deleted, and whose earlier values are
+	// known. The apply writes those values.
 	Returning Applied `json:",omitempty"`
 	// Unlisted has the names of the NAME=value items that were removed from the Terraform configuration, by the PVE key
 	// of their setting. See [ForGuest.ByName].

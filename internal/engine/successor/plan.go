@@ -33,7 +33,7 @@ func RecordPlan(facts *runfacts.Store, kind *guests.Kind, plan, state settings.D
 	run.Of(facts).RecordNamed(guest, run.Named{VMID: state.VMID(), UID: state.UID(), WaitFor: plan.WaitFor(), IsCreated: !state.Exists() || isReplaced})
 	if kept, isLate := deletedSuccessors.Get(facts, guest); isLate && !state.Exists() {
 		diags.AddError("Cannot destroy "+kept+": its successor has to be created first",
-			fmt.Sprintf("The old guest is kept until the new %s %q is ready. The new guest was deleted, and Terraform planned the old guest's destroy before it planned to create the new guest again, so the destroy would not wait for it. "+
+			fmt.Sprintf("The %s %q, which is to replace this guest, was deleted. This plan could destroy the old guest before the new one exists again. "+
 				"Create the new guest with `terraform apply -target=<address of the new guest>`, and then apply again.", kind, guest.Name))
 	}
 }

@@ -324,7 +324,7 @@ func TestPlanOfAReinstallFromAnUnknownImage(t *testing.T) {
 // The temporary clone of a template on another node lands on the storage of the VM's system disk.
 func TestPlanOfAReinstallThroughASmallStorage(t *testing.T) {
 	t.Parallel()
-	const noRoom = "Cannot reinstall VM 20000: a storage on the way of template 9500 has no room"
+	const noRoom = "Cannot reinstall VM 20000: a storage has no room for a copy of template 9500"
 	d := newDevice(t, "9.2")
 	small, free := d.thickStorage(t, "lvm")
 	d.template(t, 9500, byhand.Params{"scsi0": "local-lvm:3", "scsi1": "local-lvm:50"})

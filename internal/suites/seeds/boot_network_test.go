@@ -92,7 +92,7 @@ func upgradedSeed(t *testing.T, g *guest) {
 	g.boot(t, facts{"addresses": "10.0.0.12/24", "gateways": "10.0.0.1", "lookup": mirror, "runs": "user"})
 }
 
-// repairedSeed follows CHANGELOG.md with a guest whose own network a seed in the second format undoes.
+// repairedSeed follows the guide on upgrading with a guest whose own network a seed in the second format undoes.
 func repairedSeed(t *testing.T, g *guest) {
 	g.inheritLeased(t)
 	g.write(t, "test/typed", g.ownAddress())

@@ -140,7 +140,7 @@ func automaticIPv6(t *testing.T, g *guest) {
 	}
 }
 
-// releasedSeed follows CHANGELOG.md with a guest that was first booted with a seed in the oldest format.
+// releasedSeed follows the guide on upgrading with a guest that was first booted with a seed in the oldest format.
 func releasedSeed(t *testing.T, g *guest) {
 	g.adoptReleased(t, g.one)
 	g.boot(t, facts{"addresses": "10.0.0.11/24", "servers": "", "fqdn": "", "logins": "", "runs": "user"})

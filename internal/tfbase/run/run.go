@@ -148,9 +148,9 @@ func (r *Run) RecordReading(ctx context.Context) {
 	context.AfterFunc(ctx, func() { r.reading.Add(-1) })
 }
 
-// AwaitPlan waits until another guest is planned, or the run has refreshed and planned no guest for a second. So it
-// outlasts a slow refresh, also of the guests that the CLI has queued first. Only the plan of a destroy may call it,
-// because any other plan would wait for itself.
+// AwaitPlan waits until isPlanned reports true. It gives up once no guest has been refreshed or planned for a second,
+// so a slow refresh does not end the wait. Only the plan of a destroy may call it: any other plan counts as such work,
+// and would keep its own wait going.
 func (r *Run) AwaitPlan(ctx context.Context, isPlanned func() bool) {
 	awaitWhileBusy(ctx, &r.reading, isPlanned)
 }

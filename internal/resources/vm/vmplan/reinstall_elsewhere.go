@@ -53,9 +53,9 @@ func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *
 		return c.NewDisks[slot] != "" && cmp.Or(current, storage) == storage && c.MayStayOn(slot, storage)
 	}}
 	if shortage := way.Shortage(ctx, c, f); shortage != "" {
-		f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall VM %d: a storage on the way of template %d has no room", v.reinstalled.VMID, template.VMID),
-			"Free space, put the template on a shared storage, or first move the VM's system disk to a storage with room. "+
-				"A temporary clone of the template is migrated to the storage of that disk, but "+shortage+".")
+		f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall VM %d: a storage has no room for a copy of template %d", v.reinstalled.VMID, template.VMID),
+			"The template is on another node, so it is cloned there, and migrated to the storage of the VM's system disk. But "+shortage+". "+
+				"Free space, put the template on a shared storage, or first move that disk to a storage with room.")
 	}
 }
 
