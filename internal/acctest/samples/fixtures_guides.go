@@ -28,12 +28,9 @@ func guideFixtures(t *testing.T) map[string]Fixture {
 		"guides/containers.md":            {provider: map[string]string{"template_range": "{ first = 9100, last = 9199 }"}},
 		"guides/fencing.md":               {Requests: erp},
 		// The provider runs in the office, or else the firewall would lock it out.
-		"guides/firewall.md":    {names: []string{"192.0.2.0/24", "127.0.0.0/24"}},
-		"guides/first-fleet.md": {Requests: bootstrapped, variables: unnamedImage},
-		"guides/first-vm.md": {variables: `{"proxmox": {
-			"endpoint": "", "token_id": "", "token_secret": "", "ca_file": "", "vmid_range": {"first": 20000, "last": 20999}, "template": 9000,
-			"defaults": {"node": "pve1", "storage": "local-lvm", "bridge": "vmbr0", "pool": "terraform"}, "seed_storage": "seeds"
-		}}`},
+		"guides/firewall.md":          {names: []string{"192.0.2.0/24", "127.0.0.0/24"}},
+		"guides/first-fleet.md":       {Requests: bootstrapped, variables: unnamedImage},
+		"guides/first-vm.md":          {Requests: bootstrapped},
 		"guides/high-availability.md": {Nodes: []string{"pve1", "pve2", "pve3", "pve4"}},
 		"guides/images.md":            {Requests: bootstrapped, prepare: writeAppliance, lateNames: serveCompressedImage},
 		"guides/importing.md":         {Requests: runningVM("pve1", "105", "name=erp&boot=order%3Dscsi0")},

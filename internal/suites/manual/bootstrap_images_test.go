@@ -6,6 +6,7 @@ import (
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/checkout"
+	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
 // TestAccBootstrapImages applies examples/from-nothing with nothing but the variables that the script
@@ -26,12 +27,7 @@ func TestAccBootstrapImages(t *testing.T) {
 	if role["VM.Migrate"] != 1 {
 		t.Errorf("the role lacks the extra privilege: %v", role)
 	}
-	for line := range strings.SplitSeq(n.file(t, "proxmox.env"), "\n") {
-		if match := exported.FindStringSubmatch(line); match != nil {
-			workspace.Setenv(match[1], match[2])
-		}
-	}
-	write(t, workspace.Dir(), "proxmox-ca.pem", n.lab.CAPEM())
+	n.configure(t, workspace)
 	write(t, workspace.Dir(), "terraform.tfvars", []byte(`
 storage  = { images = "terraform-images", seeds = "terraform-seeds", disks = "local-lvm" }
 servers  = { a = 20 }
@@ -48,4 +44,16 @@ image    = { url = "https://images.example.com/a.qcow2", checksum = "sha256:`+st
 			t.Errorf("uninstall did not run %q: %v", want, changes)
 		}
 	}
+}
+
+// configure gives a workspace the settings that the script has written with --env.
+func (n *node) configure(t *testing.T, workspace *cli.Workspace) {
+	t.Helper()
+
+	for line := range strings.SplitSeq(n.file(t, "proxmox.env"), "\n") {
+		if match := exported.FindStringSubmatch(line); match != nil {
+			workspace.Setenv(match[1], match[2])
+		}
+	}
+	write(t, workspace.Dir(), "proxmox-ca.pem", n.lab.CAPEM()) // The lab does not serve the script's certificate.
 }

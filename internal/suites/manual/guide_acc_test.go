@@ -2,7 +2,6 @@ package manual_test
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -31,15 +30,9 @@ func TestAccFirstVM(t *testing.T) {
 	cloudInit := regexp.MustCompile(`(?s)  cloud_init = \{.*?\n  \}\n`)
 
 	n := newNode(t, labtest.Version())
-	n.run(t, []string{"STORAGES=local-lvm", "BRIDGE=vmbr0", "READ_STORAGES=local"}, "all")
+	n.run(t, []string{"STORAGES=local-lvm", "BRIDGE=vmbr0", "READ_STORAGES=local"}, "--env", "all")
 	workspace := target.Workspace(t)
-	for name, file := range map[string][]byte{
-		"proxmox.auto.tfvars": []byte(n.file(t, "proxmox.auto.tfvars")),
-		// The lab does not serve the certificate that the script created.
-		"proxmox-ca.pem": n.lab.CAPEM(),
-	} {
-		acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), name), file, 0o600))
-	}
+	n.configure(t, workspace)
 	home := t.TempDir()
 	write(t, filepath.Join(home, ".ssh"), "id_ed25519.pub",
 		[]byte("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@here\n"))
