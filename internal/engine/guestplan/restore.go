@@ -9,7 +9,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
-	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -50,10 +49,10 @@ func (d *Draft) recordRestore() {
 	d.Plan.Values[guestschema.RestoreHistoryName] = guests.RestoreHistoryWith(guests.RestoreHistoryOf(d.State), d.Plan)
 }
 
-// RememberRestore adds the trigger of an unfinished restore to the history, if the guest keeps that restore's data. The
-// trigger then overwrites nothing if it returns after a revert. The argument source is from the restore's record.
-func (d *Draft) RememberRestore(source string) {
-	if request := records.RequestIn(source); request != "" && !settings.IsUnknown(d.Plan.Values[guestschema.RestoreHistoryName]) {
+// RememberRestore adds the request of an unfinished restore to the history, for a guest that keeps that
+// restore's data or is restored anew. Its trigger then overwrites nothing if it returns after a revert.
+func (d *Draft) RememberRestore(request string) {
+	if request != "" && !settings.IsUnknown(d.Plan.Values[guestschema.RestoreHistoryName]) {
 		d.Plan.Values[guestschema.RestoreHistoryName] = guests.RestoreHistoryValue(guests.RestoreHistoryOf(d.Plan).With(request))
 	}
 }

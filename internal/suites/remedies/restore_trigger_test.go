@@ -170,6 +170,26 @@ func TestANewTriggerDoesNotOnlyFinishAnEarlierRestore(t *testing.T) {
 	})
 }
 
+func TestASupersededTriggerIsRemembered(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		isInterrupted := map[string]action{vm.resource: interruptedAt(http.MethodPost, ".*/status/shutdown"), container.resource: interruptedAt(http.MethodDelete, ".*/lxc/20000")}
+		story(t, g.subject, g.withTwoBackups(), applied("power", "running"), later, names(0), trigger("1"), isInterrupted[g.resource],
+			trigger("2"), apply, isSettled, writesTo(g.slot), trigger("1"), g.dataIsKept(announces(returnsTrigger), apply, isSettled))
+	})
+}
+
+func TestAnUnfinishedRestoreTakesNoOtherBackup(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, g guest) {
+		isRefused := do(g.withUnfinishedRestore(), writesTo(g.slot), names(1), planFails("Cannot restore", "unfinished"))
+		story(t, g.subject, isRefused, names(0), g.dataIsKept(apply), isSettled)
+		if g.resource == container.resource {
+			story(t, g.subject, isRefused, trigger("2"), g.isRestoredInPlace)
+		}
+	})
+}
+
 func losesAnOldDisk(u *user) {
 	var config params
 	protocol.Must(u.t, u.lab.Hand.Call(u.t.Context(), http.MethodGet, u.path+"/config", nil, &config))

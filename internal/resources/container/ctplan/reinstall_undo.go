@@ -73,7 +73,6 @@ func (d *containerDraft) planUndo(ctx context.Context) {
 			fmt.Sprintf("The restore of container %d cannot be undone, because the old container or one of its volumes is gone. "+
 				"The container gets the data in %s, and its kept volumes.", guest.VMID, holders[0].Backup.VolID))
 		d.planRestore(ctx, holders[0].Backup.VolID, holders[0].Backup.Request)
-		d.RememberRestore(d.Decided.Rebuild.Digest)
 	default:
 		d.Diags.AddAttributeWarning(here, "An unfinished reinstall is finished by this apply",
 			fmt.Sprintf("The reinstall of container %d cannot be undone, because the old container or one of its volumes is gone. "+

@@ -58,18 +58,20 @@ func guestOf(c *guestplan.Change) proxmox.Guest {
 	return proxmox.Guest{Kind: guestconfig.KindContainer, VMID: c.State.VMID(), Node: c.State.Node(), UID: c.State.UID()}
 }
 
-// rememberEarlierRestore keeps the trigger of an unfinished restore that has created the container, whatever the plan asks
-// for now.
+// rememberEarlierRestore keeps the triggers of unfinished restores, except that of one which the apply undoes.
 func (d *containerDraft) rememberEarlierRestore(ctx context.Context) {
 	if !d.continuesUnfinished() {
 		return
 	}
 	for _, holder := range d.holders {
-		d.RememberRestore(holder.Backup.OldProgress)
+		d.RememberRestore(records.RequestIn(holder.Backup.OldProgress))
+		if !d.Decided.Rebuild.Returns() {
+			d.RememberRestore(holder.Backup.Request)
+		}
 	}
 	if config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID()); err == nil && !d.IsLost() {
 		marker, _ := config.Marker()
-		d.RememberRestore(marker.Progress)
+		d.RememberRestore(records.RequestIn(marker.Progress))
 	}
 }
 
@@ -83,6 +85,7 @@ func (d *containerDraft) planRestore(ctx context.Context, volid, request string)
 			return
 		}
 		if err == nil { // Otherwise the apply reports the error.
+			d.checkTriggerIsUnused(config)
 			d.checkVolumesInState(config)
 		}
 	}
@@ -111,6 +114,18 @@ func (d *containerDraft) finishesRestore(config *guestconfig.Config) bool {
 			fmt.Sprintf("Container %d has the data from the backup already, and keeps what it has written since.", d.State.VMID()))
 	}
 	return true
+}
+
+// checkTriggerIsUnused rejects another backup for the trigger that has already given the container its data. The container
+// may have run since, and restore_from can change without an edit.
+func (d *containerDraft) checkTriggerIsUnused(config *guestconfig.Config) {
+	marker, _ := config.Marker()
+	if !(records.RestoreHistory{records.RequestIn(marker.Progress)}).HasTrigger(d.Plan.Text(guestschema.RestoreTriggerName)) {
+		return
+	}
+	d.Diags.AddAttributeError(settings.At(guestschema.RestoreFromName), fmt.Sprintf("Cannot restore %s without a new restore_trigger", ctmodel.Kind.Describe(d.State)),
+		"An unfinished apply has already restored it for this trigger, from another backup. To finish that restore and keep the container's data, give restore_from its former value. "+
+			"To restore the container from this backup, give restore_trigger a value that it has never had.")
 }
 
 // showRestore plans the values that come from the backup, and what happens to each volume.

@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/resources/vm/vmmodel"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -47,6 +48,7 @@ func (d *vmDraft) planRestore(ctx context.Context) {
 		return
 	}
 	d.Decided.Rebuild.Step, d.Decided.Rebuild.Digest = r.Step(), r.SourceOf(d.Plan)
+	d.RememberRestore(records.RequestIn(r.Saved.Source))
 	d.planReplacedSettings()
 	d.Plan.SetUnknown(vmmodel.ReinstallationName)
 	if r.BlocksRestore(d.Plan) {
@@ -195,7 +197,7 @@ func (d *vmDraft) planAbandonedRestore() bool {
 		d.planReplacedSettings()
 	case r.Saved.Swapped:
 		if !r.Saved.Returned {
-			d.RememberRestore(r.Saved.Source)
+			d.RememberRestore(records.RequestIn(r.Saved.Source))
 		}
 		d.Diags.AddAttributeWarning(restoreFrom, "An unfinished restore cannot be undone",
 			fmt.Sprintf("VM %d keeps the disks and settings from the backup, because one of its old disks is gone, has changed, or has lost its slot.", vmid))
