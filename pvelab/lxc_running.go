@@ -18,6 +18,8 @@ type ctLink struct {
 	addresses6 string
 	// mtu is 0 for the bridge's, which a hotplugged interface gets whatever is configured.
 	mtu int64
+	// wasReaddressed is set once a change has made PVE configure the interface of the running container.
+	wasReaddressed bool
 }
 
 // ctAddressing is what looks after the address of one family.
@@ -85,7 +87,7 @@ func (link ctLink) changed(old, next guestconf.Props) ctLink {
 	}
 	for i, name := range addressProperties {
 		if isCreated || old[name] != next[name] {
-			link.families[i] = link.families[i].readdressed(started.families[i])
+			link.families[i], link.wasReaddressed = link.families[i].readdressed(started.families[i]), true
 		}
 	}
 	return link
@@ -118,6 +120,7 @@ func (l *Lab) AwaitingStart(vmid int) (keys []string) {
 			nic := guestconf.ParseProps(g.conf[slot], "")
 			now, started, ofBridge := g.link(slot), linkAtStart(nic), l.nodes[g.node].network.mtuOf(nic["bridge"], 0)
 			now.mtu, started.mtu = cmp.Or(now.mtu, ofBridge), cmp.Or(started.mtu, ofBridge)
+			started.wasReaddressed = now.wasReaddressed
 			if g.conf[slot] != "" && now != started {
 				keys = append(keys, slot)
 			}

@@ -100,9 +100,16 @@ func ctInterfaces(c *call) (any, error) {
 	}
 	list := []map[string]any{ctInterface("lo", "00:00:00:00:00:00", c.lab.loopbackAddresses(g)...)}
 	for _, key := range sortedKeys(g.conf) {
-		if guestconf.IsNet(key) {
-			list = append(list, g.link(key).leasedInterface(guestconf.ParseProps(g.conf[key], ""), c.lab.leases(g)))
+		if !guestconf.IsNet(key) {
+			continue
 		}
+		link, nic := g.link(key), guestconf.ParseProps(g.conf[key], "")
+		isLeftToSystem := g.runsApplication() && nic["host-managed"] != "1"
+		if isLeftToSystem && !link.wasReaddressed {
+			list = append(list, ctInterface(nic["name"], strings.ToLower(nic["hwaddr"])))
+			continue
+		}
+		list = append(list, link.leasedInterface(nic, c.lab.leases(g) && !isLeftToSystem))
 	}
 	return list, nil
 }

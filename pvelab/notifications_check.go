@@ -1,9 +1,7 @@
 package pvelab
 
 import (
-	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"maps"
 	"net/http"
 	"regexp"
@@ -11,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"terraform-provider-proxmox/pvelab/internal/formats"
 )
 
 // The limits of PVE's notification library.
@@ -19,10 +19,15 @@ const (
 	minRecipient, maxRecipient      = 2, 64
 )
 
+// The parts of a webhook's URL.
+const (
+	hostLabel  = `[A-Za-z0-9]+(-+[A-Za-z0-9]+)*`
+	portNumber = `([1-5]?\d{1,4}|6[0-4]\d{3}|65[0-4]\d\d|655[0-2]\d|6553[0-5])`
+)
+
 var (
-	webhookURL = regexp.MustCompile(`^https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?(/[^\x00-\x1F\x7F]*)?$`)
+	webhookURL = regexp.MustCompile(`^https?://((` + hostLabel + `\.)*` + hostLabel + `|\[[0-9A-Fa-f:.]+\])(:` + portNumber + `)?(/[^\x00-\x1F\x7F]*)?$`)
 	fieldMatch = regexp.MustCompile(`^(exact|regex):[A-Za-z0-9_][A-Za-z0-9._-]*=.*$`)
-	dailyHours = regexp.MustCompile(`^[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)? *$`)
 	severities = words("info notice warning error unknown")
 )
 
@@ -82,30 +87,14 @@ func normalizeDirectives(conf params) error {
 			refusal = fail("invalid match-field statement: %s", text)
 		case name == "match-field" && strings.HasPrefix(text, "exact:"):
 			return prefix + "=" + strings.Join(trimmedItems(list), ",")
-		case name == "match-calendar" && !dailyHours.MatchString(text):
+		case name == "match-field" && checkRustRegex(list) != nil:
+			refusal = checkRustRegex(list)
+		case name == "match-calendar" && !formats.IsDailyDuration(text):
 			refusal = fail("could not parse schedule: %s", text)
 		}
 		return text
 	}))
 	return refusal
-}
-
-// normalizeExpression puts a matcher's expression on one line, and rejects one beside the older conditions.
-// Unlike PVE, it accepts any JSON.
-func normalizeExpression(conf params) error {
-	if !conf.has("expression") {
-		return nil
-	}
-	conflicts := slices.DeleteFunc(words("invert-match mode match-field match-severity match-calendar"), func(name string) bool { return !conf.has(name) })
-	if len(conflicts) > 0 {
-		return httpError(http.StatusBadRequest, "'expression' property is mutually exclusive with: "+strings.Join(conflicts, ", "))
-	}
-	var line bytes.Buffer
-	if err := json.Compact(&line, []byte(conf.str("expression"))); err != nil {
-		return httpError(http.StatusBadRequest, "'expression' is not valid: "+err.Error())
-	}
-	conf["expression"] = line.String()
-	return nil
 }
 
 func trimmedItems(list string) []string {

@@ -54,10 +54,18 @@ func (cr *ctCreation) applyOCI(reference string, log logger) {
 	maps.Copy(cr.set, guestConfig{
 		"entrypoint": "/usr/bin/" + program, "cmode": "console", "env": "PATH=/usr/local/bin:/usr/bin:/bin\x00VERSION=" + version,
 	})
+	if program == "elasticsearch" { // The API's pattern for env does not allow this name.
+		cr.set["env"] += "\x00discovery.type=single-node"
+	}
 	for _, key := range sortedKeys(cr.set) {
 		if guestconf.IsNet(key) && guestconf.ParseProps(cr.set[key], "")["host-managed"] == "" {
 			log("Auto-Enabling host-managed network for network device %s.", key)
 			cr.set[key] += ",host-managed=1"
 		}
 	}
+}
+
+// runsApplication reports whether a container starts the program of an OCI image, which configures no interface.
+func (g *guest) runsApplication() bool {
+	return g.conf["entrypoint"] != "" && strings.Contains(g.conf[rawLines], "lxc.signal.halt")
 }

@@ -90,20 +90,6 @@ func checkWeekday(value string) error {
 	return valueError("unable to parse day of week '%s'", value)
 }
 
-// calendarRE matches one part of a calendar event: weekdays, a date, a time, or a keyword such as
-// "daily".
-var calendarRE = regexp.MustCompile(`^(?i)(((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+|[\d*/:,.~-]+|utc|` +
-	`minutely|hourly|daily|weekly|monthly|quarterly|semi-?annually|yearly|annually)$`)
-
-func checkCalendarEvent(value string) error {
-	for part := range strings.FieldsSeq(value) {
-		if !calendarRE.MatchString(part) {
-			return valueError("invalid calendar event '%s' - unable to parse calendar event\n", value)
-		}
-	}
-	return nil
-}
-
 func checkPrune(kept map[string]string) error {
 	if kept["keep-all"] != "1" {
 		return nil
