@@ -354,7 +354,7 @@ func (r *Reinstallation) createHolder(ctx context.Context, root string) error {
 		return fmt.Errorf("the container was not stopped, because a temporary container cannot be created from the new template: %w", err)
 	}
 	r.holder = created.Guest
-	return r.requireSystem(ctx)
+	return r.requireUsableTemplate(ctx)
 }
 
 // adoptHolder takes over a holder container that an earlier run started to create. If that is of no use, it is destroyed,

@@ -57,6 +57,8 @@ type ReinstallSpec struct {
 	// template proves that PVE can unpack it. A reinstall that needs no holder otherwise shares that proof with the
 	// run's other reinstalls, and goes on with a warning if no VMID or room can be spared for it.
 	ChangesTemplate bool
+	// Variables are the NAME=value items that the caller adds to those of an OCI image once the container exists.
+	Variables []string
 	// WasRunning is set if the container is known to have been running, regardless of its current state.
 	WasRunning bool
 	// OldConfig is the container's PVE configuration at the start of the reinstall, by key. It is saved in the holder

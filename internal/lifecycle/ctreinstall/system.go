@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
@@ -19,32 +20,43 @@ const (
 
 var errNoSystem = errors.New("no operating system")
 
-// lacksSystem reports whether the holder container is empty, and was unpacked from a new template in which PVE has
-// looked for an operating system and found none.
-func (r *Reinstallation) lacksSystem(ctx context.Context) (bool, error) {
-	if r.holder.VMID == 0 || !r.spec.ChangesTemplate || r.spec.New.Settings["ostype"] == unmanagedSystem {
-		return false, nil
+// templateFault returns why the new template cannot serve, as far as an empty holder container from it shows that: PVE
+// has looked for an operating system and found none, or would reject the write of the variables.
+func (r *Reinstallation) templateFault(ctx context.Context) (fault, _ error) {
+	needsSystem := r.spec.New.Settings["ostype"] != unmanagedSystem
+	if r.holder.VMID == 0 || !r.spec.ChangesTemplate || (!needsSystem && len(r.spec.Variables) == 0) {
+		return nil, nil
 	}
 	config, err := r.c.Containers.Pending(ctx, r.holder.Node, r.holder.VMID)
-	if err != nil || config.Get("ostype") != unmanagedSystem || len(heldSlots(config)) > 0 {
-		return false, err
+	if err != nil || len(heldSlots(config)) > 0 {
+		return nil, err
+	}
+	if fault := guestconfig.CheckAddedVariables(config.Get(guestconfig.EnvironmentKey), r.spec.Variables); fault != nil {
+		return fault, nil
+	}
+	if !needsSystem || config.Get("ostype") != unmanagedSystem {
+		return nil, nil
 	}
 	keys, err := r.c.Containers.RawKeys(ctx, r.holder.Node, r.holder.VMID)
-	return err == nil && !slices.Contains(keys, ociKey), err
+	if err != nil || slices.Contains(keys, ociKey) {
+		return nil, err
+	}
+	return fmt.Errorf("Proxmox VE has found %w in %s. "+
+		"The archive needs /etc/os-release at its top level, not below a directory such as rootfs. "+
+		"If it boots without that file, set os_type = %q", errNoSystem, r.spec.New.Template, unmanagedSystem), nil
 }
 
-// requireSystem returns an error, and destroys the new holder container, if the new template has no operating system.
-func (r *Reinstallation) requireSystem(ctx context.Context) error {
-	if lacks, err := r.lacksSystem(ctx); !lacks {
+// requireUsableTemplate returns an error, and destroys the new holder container, if the new template has a fault.
+func (r *Reinstallation) requireUsableTemplate(ctx context.Context) error {
+	fault, err := r.templateFault(ctx)
+	if fault == nil {
 		return err
 	}
-	return errors.Join(fmt.Errorf("the container was not stopped, because Proxmox VE has found %w in %s. "+
-		"The archive needs /etc/os-release at its top level, not below a directory such as rootfs. "+
-		"If it boots without that file, set os_type = %q", errNoSystem, r.spec.New.Template, unmanagedSystem), r.destroyHolder(ctx))
+	return errors.Join(fmt.Errorf("the container was not stopped, because %w", fault), r.destroyHolder(ctx))
 }
 
 // discardUselessHolder destroys an earlier run's empty holder container that proves nothing about the configured
-// source: the trial of another backup, or one that has not passed [Reinstallation.requireSystem].
+// source: the trial of another backup, or one that has not passed [Reinstallation.requireUsableTemplate].
 func (r *Reinstallation) discardUselessHolder(ctx context.Context) error {
 	if r.holder.VMID == 0 {
 		return nil
@@ -55,7 +67,7 @@ func (r *Reinstallation) discardUselessHolder(ctx context.Context) error {
 	}
 	isUseless := isTrialOfBackup(config) && records.TriedBackupIn(config.Description()).VolID != r.spec.Backup.VolID
 	if !isUseless {
-		if isUseless, err = r.lacksSystem(ctx); !isUseless {
+		if fault, err := r.templateFault(ctx); fault == nil {
 			return err
 		}
 	}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 )
 
@@ -17,6 +19,8 @@ var trials runfacts.Map[trialKey, *trial]
 
 type trialKey struct {
 	node, template, root, system string
+	// variables are the configured ones, which not every OCI image allows.
+	variables string
 	// An unprivileged container cannot unpack a template that has device files.
 	isPrivileged bool
 }
@@ -31,7 +35,8 @@ type trial struct {
 // isConclusive reports whether the trial's result holds for other containers. A timeout or a missing privilege is that
 // of the one container.
 func (t *trial) isConclusive() bool {
-	return t.failure == nil || errors.As(t.failure, new(*apierrors.TaskError)) || errors.Is(t.failure, errNoSystem)
+	isOfTemplate := errors.Is(t.failure, errNoSystem) || errors.As(t.failure, new(*guestconfig.LockedEnvironmentError))
+	return t.failure == nil || errors.As(t.failure, new(*apierrors.TaskError)) || isOfTemplate
 }
 
 // tryTemplate proves that PVE can unpack the new template, by creating a holder container unless another reinstall of
@@ -43,6 +48,9 @@ func (r *Reinstallation) tryTemplate(ctx context.Context) error {
 	}
 	spec := r.spec.New
 	key := trialKey{node: r.guest.Node, template: spec.Template, root: root, system: spec.Settings["ostype"], isPrivileged: spec.Privileged}
+	if strings.HasSuffix(spec.Template, ".tar") {
+		key.variables = strings.Join(r.spec.Variables, "\x00")
+	}
 	shared, isFirst := trials.Claim(r.c.Facts, key, &trial{done: make(chan struct{})})
 	if isFirst {
 		shared.skipped, shared.failure = r.runTrial(ctx, root)

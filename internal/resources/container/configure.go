@@ -164,6 +164,9 @@ func (a *containerApply) compare(config *guestconfig.Config) (proxmox.ConfigUpda
 	if err == nil {
 		err = errors.Join(a.correctSizes(config, w.Desired), a.restoreGateways(w.Desired))
 	}
+	if err == nil {
+		err = guestconfig.CheckEnvironment(w.Update().Set[guestconfig.EnvironmentKey])
+	}
 	if err != nil {
 		return proxmox.ConfigUpdate{}, err
 	}

@@ -39,6 +39,7 @@ func (a *containerApply) describeReinstall(ctx context.Context) (spec ctreinstal
 		WasRunning:      a.Power.RunsAfterReinstall(),
 		ForceHolder:     ctmodel.ForcesHolder(a.Plan),
 		ChangesTemplate: ctmodel.ChangesTemplate(a.Plan, a.State),
+		Variables:       settings.ItemsOf(a.Managed.Values["environment"]),
 		Tag:             a.Turn.TagHolderOrNewContainer,
 		Renew: func(config *guestconfig.Config, made *lifecycle.ContainerSpec) error {
 			return a.renew(ctx, had, config, made)
@@ -68,6 +69,10 @@ func (a *containerApply) newContainer(ctx context.Context, had map[string]string
 	}
 	if err := a.keepLateChanges(&made, had); err != nil {
 		return made, err
+	}
+	// The API would reject a variable of the old image. The write after the creation adds the configured ones.
+	if guestconfig.CheckEnvironment(made.Settings[guestconfig.EnvironmentKey]) != nil {
+		delete(made.Settings, guestconfig.EnvironmentKey)
 	}
 	for _, slot := range a.Decided.Keeps {
 		delete(made.Settings, slot)

@@ -1,8 +1,11 @@
 package ctmodel
 
 import (
+	"strings"
+
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
 // NewValues returns the keys that a container gets from the provider if it is created from an OS template, as it does
@@ -20,4 +23,18 @@ func initialBackup(_ string, mount settings.Surroundings) string {
 		return ""
 	}
 	return "1"
+}
+
+// initialHostManaged lets the node configure a new interface of a container that runs the program of an OCI image, as
+// PVE does only for the interfaces of its creation. Such a container has an entrypoint, and from its image the console
+// mode "console" or a PATH, unless both are overridden.
+func initialHostManaged(_ string, container settings.Surroundings) string {
+	program, _, _ := strings.Cut(container.Get("entrypoint"), " ")
+	if program == "" || program == "/sbin/init" {
+		return ""
+	}
+	if container.Get("cmode") == "console" || strings.Contains("\x00"+container.Get(guestconfig.EnvironmentKey), "\x00PATH=") {
+		return "1"
+	}
+	return ""
 }

@@ -60,6 +60,7 @@ var Table = &settings.Group{
 			ByName: true, Secrecy: settings.Masked,
 			Doc: "Environment variables of the init process, each as `NAME=value`. Requires PVE 9.1. They are added to those of an OCI image or a cloned container, and replace one of the same name. " +
 				"An image's value that was replaced when the container was created or reinstalled does not return. " +
+				"If the image has a variable whose name the API rejects, such as `discovery.type`, none can be added or changed. " +
 				"A token without `VM.Config.Options` cannot read them, and sees no drift. Do not put secrets here: they are stored in the container's configuration.",
 		},
 		{

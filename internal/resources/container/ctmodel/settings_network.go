@@ -78,9 +78,9 @@ var NetworkGroup = &settings.Group{
 			Doc:  "Whether the link is disconnected.",
 		},
 		{
-			Name: "host_managed", Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1",
+			Name: "host_managed", Place: settings.Prop{Name: "host-managed"}, Form: settings.Boolean{}, Since: "9.1", Initial: initialHostManaged,
 			Doc: "Whether the node configures the addresses, including DHCP, for a container without its own network management. Requires PVE 9.1. " +
-				"Proxmox VE enables it on the initial interfaces of a container created from an OCI image. SLAAC is not supported.",
+				"Defaults to `true` for each new interface of a container that runs the entrypoint of an OCI image. SLAAC is not supported.",
 		},
 	},
 	Groups: guestschema.AddressGroups(settings.Immediate,

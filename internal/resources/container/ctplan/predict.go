@@ -2,6 +2,7 @@ package ctplan
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/engine/guestplan"
@@ -9,6 +10,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/predict"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/container/ctmodel"
 )
 
@@ -66,7 +68,23 @@ func (p predictor) WriteBaseline(c *guestplan.Change, origin *guestplan.Origin, 
 			values.Set(slot, p.NewDevice(c, ctmodel.MountGroup, slot)) // It would otherwise count as a new volume.
 		}
 	}
+	recorded := values.Keys(guestconfig.NetworkSlots)
 	write()
+	if origin.IsNone && ctmodel.MayBeOCIImage(c.Plan.Text("template")) {
+		writeHostManaged(values, recorded)
+	}
+}
+
+// writeHostManaged gives the new interfaces of a baseline what they get with an OCI image's entrypoint, which no
+// baseline has. It leaves the slots whose earlier values are recorded.
+func writeHostManaged(values *predict.Values, recorded []string) {
+	for _, slot := range values.Keys(guestconfig.NetworkSlots) {
+		device := values.Get(slot)
+		if managed, isKnown := device.Property("host-managed"); isKnown && managed == "" && !slices.Contains(recorded, slot) {
+			device.Text, _ = settings.Prop{Name: "host-managed"}.Put(device.Text, "1") // It was just parsed.
+			values.Set(slot, device)
+		}
+	}
 }
 
 // writeNewValues fills the keys of [ctmodel.NewValues] that have no value.

@@ -28,6 +28,7 @@ func checkSystem(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	checkTimeZone(ctx, c, f)
 	checkHookScript(ctx, c, f)
 	checkOCIImage(ctx, c, f)
+	checkEnvironment(ctx, c, f)
 	checkRootSize(ctx, c, f)
 	warnOfLittleMemory(ctx, c, f)
 }
@@ -127,7 +128,11 @@ func checkOCIImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	}
 	after := c.After().Wanted
 	for _, slot := range after.Keys(guestconfig.NetworkSlots) {
-		if c.After().Up == predict.No || !leavesSLAACToPVE(after.Get(slot)) {
+		device := after.Get(slot)
+		if settings.IsNull(settings.Field(c.Config.Network()[slot], "host_managed")) {
+			device = device.With("host-managed") // That of a new interface depends on the image.
+		}
+		if c.After().Up == predict.No || !leavesSLAACToPVE(device) {
 			continue
 		}
 		report(old != nil && leavesSLAACToPVE(predict.Value{Text: old.Get(slot)}), settings.At("network").AtMapKey(slot), "A container from an OCI image cannot start with SLAAC",
