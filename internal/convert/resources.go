@@ -190,6 +190,9 @@ func (s scope) convertResource(res *resource) string {
 	if res.role() == mapping.FirewallPart {
 		dependencies = append(dependencies, s.finishFirewall(res, tree)...)
 	}
+	if res.appliesSDN() {
+		s.addSDNTriggers(res, tree)
+	}
 	content := s.file.readBody(res.block)
 	above := func(name string) []string { return content.arguments[name].takeComments() }
 	head := commented(append(above("count"), above("for_each")...), s.repetition(res)) + commented(above("provider"), res.providerLine())

@@ -205,6 +205,8 @@ func summary(typ Type) string {
 		return "Becomes part of the guest that `" + typ.Owner + "` refers to, with a `removed` block."
 	case typ.Role == FirewallPart:
 		return "Becomes part of its scope's `proxmox_firewall`, with a `removed` block."
+	case typ.To == "proxmox_sdn_apply":
+		return "Becomes `" + typ.To + "`, with a `removed` block. Its `triggers` are the SDN resources of its module that it depends on."
 	case typ.Role == Recreated:
 		return "Becomes `" + typ.To + "`, with a `removed` block."
 	case typ.Principal != "":
