@@ -1,7 +1,9 @@
 package objecttest
 
 import (
+	"errors"
 	"net/http"
+	"testing"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/protocol"
@@ -61,7 +63,7 @@ var FabricCourse = Course{
 // FabricNodeCourse is the course of a node of an SDN fabric.
 var FabricNodeCourse = Course{
 	Kind: "proxmox_sdn_fabric_node", ID: "mesh/pve1", Versions: []string{"9.2", "9.3"}, scope: privileges.Scope{"node": {"pve1"}},
-	Before: []Call{Creating(FabricsPath, byhand.Params{"id": "mesh", "protocol": "openfabric", "ip_prefix": "10.255.0.0/24"})},
+	Before: []Call{Creating(FabricsPath, byhand.Params{"id": "mesh", "protocol": "openfabric", "ip_prefix": "10.255.0.0/24"})}, Prepare: PlugFabricCards,
 	Config: protocol.Object{"fabric": "mesh", "node": "pve1", "ipv4_address": "10.255.0.1", "interfaces": []any{protocol.Object{"name": "eth1"}}},
 	changes: []protocol.Object{
 		{"ipv4_address": "10.255.0.2"},
@@ -69,4 +71,12 @@ var FabricNodeCourse = Course{
 		{"interfaces": nil},
 	},
 	drift: Call{http.MethodPut, "/cluster/sdn/fabrics/node/mesh/pve1", byhand.Params{"protocol": "openfabric", "ip": "10.255.0.9"}}, driftAttribute: "ipv4_address",
+}
+
+// PlugFabricCards gives each node the network cards eth1 and eth2.
+func PlugFabricCards(t *testing.T, lab *protocol.Lab) {
+	t.Helper()
+	for _, node := range lab.Nodes() {
+		protocol.Must(t, errors.Join(lab.Faults().PlugNIC(node, "eth1"), lab.Faults().PlugNIC(node, "eth2")))
+	}
 }

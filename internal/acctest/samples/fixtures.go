@@ -164,6 +164,7 @@ func exampleFixtures(t *testing.T) map[string]Fixture {
 			post("/nodes/pve2/qemu", "vmid=20001"), post("/cluster/ha/resources", "sid=vm:20001&state=stopped"),
 		}},
 		"resources/proxmox_network_interface": {Requests: spareCards},
+		"resources/proxmox_sdn_fabric_node":   {prepare: addFabricCards},
 		"resources/proxmox_node_network":      {Requests: spareCards},
 		"resources/proxmox_pci_mapping":       {prepare: addGPUs},
 		"resources/proxmox_replication_job":   {Requests: runningVM("pve1", "110", "name=legacy")},

@@ -69,6 +69,16 @@ func addDisks(t *testing.T, target *acctest.Target, _ string) {
 	}
 }
 
+func addFabricCards(t *testing.T, target *acctest.Target, _ string) {
+	t.Helper()
+
+	for _, node := range []string{"pve1", "pve2"} {
+		for _, card := range []string{"ens19", "ens20", "ens21"} {
+			acctest.Must(t, target.Lab.Faults().PlugNIC(node, card))
+		}
+	}
+}
+
 func addGPUs(t *testing.T, target *acctest.Target, _ string) {
 	t.Helper()
 

@@ -28,17 +28,19 @@ type Blocked struct {
 	HowToReplace string
 
 	way way
+	// isRemoved is set if the object's own resource is destroyed without a replacement.
+	isRemoved bool
 	// loss is empty for a deletion.
 	loss Loss
 }
 
 func (d deletionCheck) blocked() Blocked {
 	remedy := createFirst
-	if d.kind.id(d.Plan) == d.kind.id(d.State) {
+	if d.kind.id(d.Plan) == d.kind.id(d.State) || (d.users != nil && d.users.Recreated) {
 		remedy = "The replacement has the same name, so create_before_destroy cannot help. Either give the replacement another name and " +
 			"set create_before_destroy, or replace the dependent resources in the same run (add replace_triggered_by to them)."
 	}
-	blocked := Blocked{Object: d.kind.describe(d.State), HowToReplace: cmp.Or(d.kind.Deletion.Remedy, remedy)}
+	blocked := Blocked{Object: d.kind.describe(d.State), HowToReplace: cmp.Or(d.kind.Deletion.Remedy, remedy), isRemoved: !d.Plan.Exists()}
 	if blocked.way = d.way(); blocked.way != byDeletion {
 		blocked.loss = d.Loss()
 	}
@@ -109,7 +111,7 @@ func (b *Blocked) refuseUnmanaged(isUnmanaged func(User) bool, diags *diag.Diagn
 	if jobs := slices.DeleteFunc(slices.Clone(b.Users), func(user User) bool { return user.Blocker.isGuest() }); len(jobs) > 0 {
 		detail += "\n\nIt is also used by " + JoinNames(namesOf(jobs)) + "."
 	}
-	diags.AddError(b.summary(), detail)
+	diags.AddError(b.summary(), detail+b.howToForget())
 }
 
 func (b *Blocked) refuseStaying(users []User, diags *diag.Diagnostics) {
@@ -117,7 +119,18 @@ func (b *Blocked) refuseStaying(users []User, diags *diag.Diagnostics) {
 	if !b.loss.IsEmpty() || slices.ContainsFunc(users, func(user User) bool { return !user.Blocker.isGuest() }) {
 		situation = "This plan leaves these users on it: %s. Take the edit back, or change or destroy them too."
 	}
-	diags.AddError(b.summary(), b.detail(users, situation))
+	diags.AddError(b.summary(), b.detail(users, situation)+b.howToForget())
+}
+
+// HowToForget is the way out for somebody who only wants an object out of the configuration, such as an imported one.
+const HowToForget = "To leave it in Proxmox VE and only stop managing it, replace its resource with a removed block that has destroy = false, " +
+	"and apply that, also before a destroy."
+
+func (b *Blocked) howToForget() string {
+	if !b.isRemoved {
+		return ""
+	}
+	return "\n\n" + HowToForget
 }
 
 func (b *Blocked) warnOfUndecided(users []User, diags *diag.Diagnostics) {

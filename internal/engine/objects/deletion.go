@@ -118,9 +118,10 @@ func (d deletionCheck) mayDelete(ctx context.Context, private tfbase.PrivateRead
 
 // addDeleteError reports the error of a failed deletion, if any. If PVE rejected the deletion because the object is in
 // use, the message names the guests and objects that use it.
-func (a applier) addDeleteError(ctx context.Context, state settings.Document, refusal error, diags *diag.Diagnostics) {
+func (a applier) addDeleteError(ctx context.Context, deletion *Change, refusal error, diags *diag.Diagnostics) {
+	state := deletion.State
 	if refusal != nil && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
-		check := deletionCheck{&Change{Client: a.client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: a.Kind}}
+		check := deletionCheck{&Change{Client: a.client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: a.Kind, users: deletion.users}}
 		if blocked := check.blockedByPVE(ctx); len(blocked.Users) > 0 {
 			blocked.Refuse(diags, refusal)
 			return

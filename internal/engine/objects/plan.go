@@ -58,6 +58,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	var mayKeep path.Paths
 	planner := settings.Planner{Applied: r.Kind.managedPaths(ctx, change.State, req.Private, change.Diags), MayKeep: &mayKeep}
 	change.Plan.Put(planner.Object(&r.Kind.Settings, path.Empty(), config.Object(), change.State.Object()))
+	r.planDeletions(ctx, &change, req.Private)
 	if r.Kind.Adjust != nil && r.Ready() {
 		change.Client = r.Client(change.Diags)
 		r.Kind.Adjust(ctx, &change)

@@ -269,7 +269,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	// deleted.
 	r.RecordDestroyed(r.Kind.Name, r.Kind.id(state))
 	if r.Kind.appliesItself() {
-		a.addDeleteError(ctx, state, r.Kind.Calls.Apply(ctx, check.Change), &resp.Diagnostics)
+		a.addDeleteError(ctx, check.Change, r.Kind.Calls.Apply(ctx, check.Change), &resp.Diagnostics)
 		return
 	}
 	err = a.remove(ctx, state, found)
@@ -294,7 +294,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	default:
 		err = r.Kind.confirmGone(ctx, client, state, err)
 	}
-	a.addDeleteError(ctx, state, err, &resp.Diagnostics)
+	a.addDeleteError(ctx, check.Change, err, &resp.Diagnostics)
 	if err == nil {
 		resp.Diagnostics.Append(check.afterwards...)
 	}

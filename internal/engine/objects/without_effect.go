@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/textfile"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // This file has the warnings about configuration edits that change nothing in PVE.
@@ -23,6 +24,21 @@ import (
 // configuration. PVE keeps the value of such a setting when it is removed, and the plan warns of that. The plan needs
 // this list, because the state alone does not show whether a value was configured or imported.
 const privateConfiguredKept tfbase.PrivateKey[settings.Applied] = "configured"
+
+// planDeletions plans the deletion of the removed settings that only an older cluster would keep.
+func (r *Resource) planDeletions(ctx context.Context, c *Change, private tfbase.PrivateReader) {
+	applied := privateConfiguredKept.Get(ctx, private, c.Diags)
+	if len(applied) == 0 || !c.State.Exists() || !r.Ready() {
+		return
+	}
+	for _, removal := range r.Kind.Settings.KeptRemovals(applied, c.Config, c.Plan, c.State) {
+		removal.PlanDeleted(c.Plan, func() proxmox.Version {
+			version, err := r.Client(c.Diags).Cluster.Version(ctx)
+			explain.AddError(c.Diags, "read the version of Proxmox VE", err)
+			return version
+		})
+	}
+}
 
 // withKeptRemovals warns about each setting that was removed from the Terraform configuration but keeps its value in
 // PVE ([settings.KeptRemoval]). It returns the plan to send to the CLI, in which those settings are unknown. It leaves

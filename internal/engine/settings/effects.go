@@ -81,6 +81,8 @@ func (s *Setting) effects() []effect {
 	effects := []effect{restartEffect("A change", s.Live)}
 	if s.Policy == RevertIfKnown {
 		effects = append(effects, effect{"If you remove it and no earlier or default value is known, the guest keeps the current value.", "remov"})
+	} else if s.RemovableSince != "" {
+		effects = append(effects, effect{"Before Proxmox VE " + s.RemovableSince + ", removing the attribute keeps the current value.", "remov"})
 	} else if s.Policy.MayKeep() && s.Source == Configured {
 		effects = append(effects, effect{"Removing the attribute keeps the current value.", "remov"})
 	}

@@ -2,7 +2,6 @@ package settings
 
 import (
 	"fmt"
-	"strings"
 	"unicode/utf8"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
@@ -43,20 +42,6 @@ func AtMost(characters int) Format {
 
 // NoControl rejects control characters, including tabs.
 var NoControl = Matching(`\P{Cc}*`, "free of tabs and other control characters")
-
-// calendarPart matches one part of a job's schedule: days of the week, a date, a time, or a keyword such as "daily".
-var calendarPart = lazyregexp.New(`^(?i:((mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|,|-)?)+[\d*/:,.~-]*|[\d*/:,.~-]+|utc|` +
-	`minutely|hourly|daily|weekly|monthly|yearly|annually|quarterly|semi-?annually)$`)
-
-// CalendarEvent accepts texts that look like a job schedule.
-var CalendarEvent = Accepting(func(text string) bool {
-	for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ' ' }) {
-		if !calendarPart.MatchString(part) {
-			return false
-		}
-	}
-	return true
-}, `a calendar event such as "02:30", "*/15" or "mon..fri 22:00"`)
 
 // TimeZone accepts texts that look like a time zone. Only the node knows which time zones exist.
 var TimeZone = Matching(`[A-Z][\w+/-]+`, `a time zone such as "Europe/Berlin" or "UTC"`)

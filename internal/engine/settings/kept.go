@@ -6,6 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
+
+	"terraform-provider-proxmox/internal/proxmox"
 )
 
 // KeptRemoval is a setting with the policy [Keep] that was removed from the configuration. The removal changes
@@ -80,9 +82,19 @@ func (r KeptRemoval) PlanUnknown(plan Document) {
 	put(plan.Values, r.At.Steps(), r.setting.Form.Unknown())
 }
 
+// PlanDeleted plans the deletion of the value instead, if the cluster can do that: see [ForObject.RemovableSince].
+func (r KeptRemoval) PlanDeleted(plan Document, version func() proxmox.Version) {
+	if since := r.setting.RemovableSince; since != "" && isAtLeast(version(), since) {
+		put(plan.Values, r.At.Steps(), r.setting.Form.Null())
+	}
+}
+
 // Warn adds a warning that the removed setting keeps its value in PVE. owner names the guest or object.
 func (r KeptRemoval) Warn(diags *diag.Diagnostics, owner string) {
 	detail := fmt.Sprintf("%s of %s stays %s. The apply records that the attribute is no longer configured, and does not reset it.", r.At, owner, r.value)
+	if since := r.setting.RemovableSince; since != "" {
+		detail += " Deleting the value needs Proxmox VE " + since + ", or a replacement."
+	}
 	diags.AddAttributeWarning(r.At, "A removed attribute keeps its value in Proxmox VE", detail)
 }
 

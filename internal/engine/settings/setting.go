@@ -87,6 +87,9 @@ type ForObject struct {
 	// Shrinks marks a set from which PVE removes deleted members, such as the groups of a user or the guests of an
 	// HA rule. Such a removal, possibly in the same run, does not block the object's deletion.
 	Shrinks bool
+	// RemovableSince is the first PVE version that can delete a setting with the policy [Keep]. From that version on,
+	// removing the attribute deletes the value. One that the last apply did not configure, such as an imported one, stays.
+	RemovableSince string
 }
 
 // Secrecy is how the provider protects a guest's setting whose text may contain a secret.
@@ -110,10 +113,11 @@ func (s *Setting) IsMasked() bool { return s.Secrecy == Masked }
 
 // SupportedIn reports whether a PVE version supports the setting.
 func (s *Setting) SupportedIn(version proxmox.Version) bool {
-	if s.Since == "" {
-		return true
-	}
-	since, err := proxmox.ParseVersion(s.Since)
+	return s.Since == "" || isAtLeast(version, s.Since)
+}
+
+func isAtLeast(version proxmox.Version, least string) bool {
+	since, err := proxmox.ParseVersion(least)
 	return err == nil && version.AtLeast(since.Major, since.Minor)
 }
 

@@ -165,7 +165,8 @@ func (w *Writer) Object(g *Group, at path.Path, slotKey string, config, planned 
 }
 
 func (w *Writer) setting(s *Setting, at path.Path, slotKey string, config, planned attr.Value) {
-	isIrreversible := IsNull(config) && s.Policy.MayKeep() && !w.Baseline.Returning.Has(at)
+	isPlannedAway := s.RemovableSince != "" && IsNull(planned)
+	isIrreversible := IsNull(config) && s.Policy.MayKeep() && !w.Baseline.Returning.Has(at) && !isPlannedAway
 	isRewritten := s.Rewritable != nil && !IsNull(config) && s.IsRewritten(s.textIn(w.Desired[slotKey]), planned)
 	isWritten := s.Source == Configured || s.Source == Required || isRewritten
 	if !isWritten || isIrreversible {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/mapvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -24,37 +23,38 @@ var notificationTarget = objects.Kind{
 	Name: "notification_target", Noun: "notification target", ID: "{name}", IsReplacedIfUnknown: true,
 	Doc: "Manages a notification target, to which Proxmox VE sends notifications.\n\nConfigure exactly one of `gotify`, `sendmail`, " +
 		"`smtp` and `webhook`. A `proxmox_notification_matcher` selects which notifications the target receives. A target " +
-		"cannot have the same name as a matcher.",
+		"cannot have the same name as a matcher.\n\nProxmox VE deletes no target that a matcher uses. To change the type of such a target, " +
+		"give it another `name` too, and set `create_before_destroy`.",
 	List: "/cluster/notifications/targets", Item: "/cluster/notifications/endpoints/{type}/{name}", CreatePath: "/cluster/notifications/endpoints/{type}",
 	// PVE's lists of gotify and webhook need Mapping.Audit, which managing a target does not.
 	TypeLists: map[string]proxmox.ObjectPath{"sendmail": "/cluster/notifications/endpoints/sendmail", "smtp": "/cluster/notifications/endpoints/smtp"},
 	Lookup:    objects.ItemAlways, Updates: objects.WithDigest,
 	Types:  []string{"gotify", "sendmail", "smtp", "webhook"},
-	Decode: decodeTarget, Encode: encodeTarget, Check: checkTarget, Deletion: objects.Deletion{Users: []objects.Use{objects.GuardedByPVE(matchersOfTarget)}, Options: objects.Keys("header")},
+	Decode: decodeTarget, Encode: encodeTarget, Check: checkTarget, Deletion: objects.Deletion{Users: []objects.Use{targetUse}, Options: objects.Keys("header")},
 	Settings: settings.Group{
 		Settings: notificationSettings(),
 		Groups: []*settings.Group{
 			{Name: "gotify", Doc: "A Gotify server.", Settings: slices.Concat(
-				[]settings.Setting{notificationRequired("server", "server", "The server's URL, such as `https://gotify.example.com`.")},
+				[]settings.Setting{notificationRequired("server", "server", "The server's URL, such as `https://gotify.example.com`.", gotifyServer)},
 				notificationSecret("token", "The Gotify application token, required for a new target"),
 			)},
 			{Name: "sendmail", Doc: "Sends email through the node's own mail server.", Settings: append(recipients(),
 				notificationText("from", "from-address", "The sender's address. Defaults to `email_from` of the cluster's options."),
 			)},
-			{Name: "smtp", Doc: "Sends email through an SMTP server.", Settings: slices.Concat(recipients(), []settings.Setting{
-				notificationRequired("server", "server", "Name or address of the server."), notificationRequired("from", "from-address", "The sender's address."),
+			{Name: "smtp", Doc: "Sends email through an SMTP server.", Settings: slices.Concat(recipients(smtpRecipient), []settings.Setting{
+				notificationRequired("server", "server", "The server's name or address, without a port.", smtpServer),
+				notificationRequired("from", "from-address", "The sender's address, without a name.", smtpSender),
 				{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("insecure", "starttls", "tls"), Absent: types.StringValue("tls"), Doc: "Encryption: `tls`, `starttls` or `insecure`. Defaults to `tls`."},
 				{Name: "port", Key: "port", Place: settings.Whole{}, Form: settings.Integer{Least: 1, Most: 65535}, Doc: "The server's port. Defaults to the standard port for the encryption set in `mode`."},
 				notificationText("username", "username", "The user to log in as. Defaults to no login."),
-			}, notificationSecret("password", "The user's password"))},
+			}, notificationSecret("password", "The user's password, required for a new target with a `username`"))},
 			{Name: "webhook", Doc: "Sends an HTTP request. `url`, `body` and the values of `headers` are templates.", Settings: webhookSettings},
 		},
 	},
 }
 
 var webhookSettings = []settings.Setting{
-	notificationRequired("url", "url", "The URL. Placeholders such as `{{ url-encode title }}` and `{{ secrets.NAME }}` are expanded.",
-		settings.Matching(`https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?(/.*)?`, "an http or https URL whose host is followed by a slash or by nothing; templates can be used after that slash")),
+	notificationRequired("url", "url", "The URL. Placeholders such as `{{ url-encode title }}` and `{{ secrets.NAME }}` are expanded.", webhookURL),
 	{Name: "method", Key: "method", Place: settings.Whole{}, Source: settings.Required, Form: settings.Choice("post", "put", "get"), Doc: "The HTTP method: `post`, `put` or `get`."},
 	{
 		Name: "body", Key: "body", Place: settings.Whole{}, Form: settings.Text{Stored: settings.Base64, Fold: func(body string) string { return body }},
@@ -68,7 +68,7 @@ var webhookSettings = []settings.Setting{
 			mapvalidator.ValueStringsAre(validators.RegexMatches(lazyregexp.New(`^[^\x00-\x08\x0a-\x1f\x7f]+$`), "must be one line that is not empty")),
 		}},
 		Repeated: true,
-		Doc: "HTTP headers, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into " +
+		Doc: "HTTP headers in ASCII, such as `{ Content-Type = \"application/json\" }`, which most services need. Put credentials into " +
 			"`secrets_wo`, and refer to them: `Bearer {{ secrets.token }}`. If omitted, headers that were set outside Terraform are left alone, unless they were imported.",
 	},
 	{
@@ -77,7 +77,7 @@ var webhookSettings = []settings.Setting{
 			mapvalidator.KeysAre(validators.RegexMatches(lazyregexp.New(`^[\w.-]+$`), "must consist of ASCII letters, digits, dots, hyphens and underscores")),
 		}},
 		Repeated: true,
-		Doc: "Secrets by name, for `{{ secrets.NAME }}`. Write-only: they are not stored in the state or the plan. " +
+		Doc: "Secrets by name, for `{{ secrets.NAME }}`, or `{{ secrets.[NAME] }}` if the name has a dot. Write-only: they are not stored in the state or the plan. " +
 			"Sending `{}` deletes all secrets of the target.",
 	},
 	{Name: "secrets_wo_version", Source: settings.Local, Form: settings.Integer{}, Doc: "Change it to send `secrets_wo` again."},
@@ -116,12 +116,12 @@ func notificationSecret(key, doc string) []settings.Setting {
 	return both
 }
 
-// recipients returns the settings that sendmail and SMTP share.
-func recipients() []settings.Setting {
+// recipients returns the settings that sendmail and SMTP share, with further formats for an address.
+func recipients(formats ...settings.Format) []settings.Setting {
 	recipient := settings.Matching(`.{2,64}`, "from 2 to 64 characters long in each element")
 	return []settings.Setting{
-		stringSet("to", "mailto", "The recipients' addresses. Set `to`, `to_users` or both.", recipient,
-			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names")),
+		stringSet("to", "mailto", "The recipients' addresses. Set `to`, `to_users` or both.", append(formats, recipient,
+			settings.Matching(`[\pL\w+~.-]+(@[A-Za-z0-9.-]+)?`, "a set of email addresses or local user names"))...),
 		stringSet("to_users", "mailto-user", "Proxmox VE users to notify, at the email addresses of their accounts.", recipient,
 			settings.Matching(`[^\s:/]+@[A-Za-z][\w.-]+`, `a set of users with their realm, such as "root@pam"`)),
 		notificationText("author", "author", "The sender's name. Defaults to `Proxmox VE`."),
@@ -175,35 +175,4 @@ func repeatDelete(params url.Values) {
 	if params.Has("delete") {
 		params["delete"] = strings.Split(params.Get("delete"), ",")
 	}
-}
-
-// checkTarget rejects a target that lacks a setting which PVE requires.
-func checkTarget(_ context.Context, c *objects.Change) {
-	for _, kind := range []string{"sendmail", "smtp"} {
-		if mail := settings.Fields(c.Plan.Values[kind]); mail != nil && rows.IsEmptySet(mail["to"]) && rows.IsEmptySet(mail["to_users"]) {
-			c.Diags.AddAttributeError(path.Root(kind), "Missing recipient of the notification target", "Set `to`, `to_users` or both: Proxmox VE needs at least one recipient.")
-		}
-	}
-	gotify := settings.Fields(c.Config.Values["gotify"])
-	creates := !c.State.Exists() || c.Deletes
-	if gotify != nil && settings.IsNull(gotify["token_wo"]) && creates {
-		c.Diags.AddAttributeError(path.Root("gotify").AtName("token_wo"), "Missing token of the Gotify target", "Set token_wo: Proxmox VE creates no Gotify target without it.")
-	}
-}
-
-// matchersOfTarget returns the matchers that send to a target. Deleting a built-in target only
-// resets it, so it has none.
-func matchersOfTarget(ctx context.Context, c *objects.Change) ([]objects.User, error) {
-	target, err := c.Current(ctx)
-	if err != nil || strings.HasSuffix(target["origin"], "builtin") {
-		return nil, err
-	}
-	matchers, err := c.Client.View.List(ctx, matchersPath, nil, nil)
-	var users []string
-	for _, matcher := range matchers {
-		if slices.Contains(strings.Fields(matcher["target"]), c.State.Text("name")) {
-			users = append(users, matcher["name"])
-		}
-	}
-	return objects.Users("notification_matcher", "notification matcher", users), err
 }

@@ -23,6 +23,8 @@ const expression = "expression"
 var matcherExpression = since93(settings.Setting{
 	Name: expression, Key: expression, Place: settings.Whole{}, Form: rows.Normalized{Normalize: canonicalJSON}, Policy: settings.ResetOnceWritten,
 	Doc: "Nested conditions as JSON, such as `jsonencode({ any-of = [{ match = { type = \"severity\", severities = [\"error\"] } }] })`. " +
+		"A rule has one of the keys `all-of`, `any-of`, `one-of`, `not`, `constant` and `match`. A `match` has the `type` `severity` with `severities`, " +
+		"`calendar` with `schedule`, or `field` with `field` and either `values` or `regex`. " +
 		"It cannot be combined with `mode`, `invert` or the `match_` attributes. An expression that was set in Proxmox VE stays until you configure this attribute or one of those; `\"\"` removes it.",
 })
 
@@ -46,14 +48,18 @@ func conditionsIn(values map[string]attr.Value) (names []string) {
 	return names
 }
 
-// validateExpression rejects an expression that is not JSON, or that is configured beside conditions.
+// validateExpression rejects an expression that PVE would not store as it is, or that is configured beside conditions.
 func validateExpression(config settings.Document, diags *diag.Diagnostics) {
 	text := strings.TrimSpace(config.Text(expression))
 	if text == "" {
 		return
 	}
-	if !json.Valid([]byte(canonicalJSON(text))) {
-		diags.AddAttributeError(path.Root(expression), "Invalid expression of a notification matcher", "It must be JSON. Write it with jsonencode.")
+	problem := "It must be JSON. Write it with jsonencode."
+	if document := []byte(canonicalJSON(text)); json.Valid(document) {
+		problem = rulePart{expression, document}.ruleProblem()
+	}
+	if problem != "" {
+		diags.AddAttributeError(path.Root(expression), "Invalid expression of a notification matcher", problem)
 	}
 	if names := conditionsIn(config.Values); len(names) > 0 {
 		diags.AddAttributeError(path.Root(expression), "Conflicting conditions of a notification matcher",

@@ -17,6 +17,8 @@ import (
 
 const matchersPath = "/cluster/notifications/matchers"
 
+const severityPattern = `info|notice|warning|error|unknown`
+
 var notificationMatcher = objects.Kind{
 	Name: "notification_matcher", Noun: "notification matcher", ID: "{name}",
 	Doc:  "Manages a notification matcher, which routes matching notifications to targets.\n\nWithout a condition all notifications match.",
@@ -36,15 +38,15 @@ var conditions = []settings.Setting{
 		// Always sent, because several directives change their meaning with the mode.
 		Name: "match_severities", Key: "match-severity", Place: settings.Whole{},
 		Form: settings.TextSet{Spelling: severityList.As(settings.OneLine,
-			settings.Matching(`info|notice|warning|error|unknown`, "a set of info, notice, warning, error and unknown"))},
+			settings.Matching(severityPattern, "a set of info, notice, warning, error and unknown"))},
 		AlwaysSent: true,
 		Doc:        "The severities to match: `info`, `notice`, `warning`, `error` or `unknown`. The set is one condition, which matches any of them.",
 	},
-	stringSet("match_calendars", "match-calendar", "The time windows in which notifications match, such as `mon..fri 8-17`. Each window is a separate condition.",
-		settings.Matching(`[A-Za-z,. ]*\d+(:\d+)? *- *\d+(:\d+)?`, `a set of times such as "8:00-17:00" or "mon..fri 8-17"`)),
+	stringSet("match_calendars", "match-calendar", "The time windows in which notifications match, such as `mon..fri 8-17`. Each window is a separate condition, and ends at 23:59 at the latest.",
+		settings.TimeWindow),
 	{Name: "mode", Key: "mode", Place: settings.Whole{}, Form: settings.Choice("all", "any"), Absent: types.StringValue("all"), Doc: "Whether `all` or `any` of the conditions have to match. Defaults to `all`."},
 	{Name: "invert", Key: "invert-match", Place: settings.Whole{}, Form: settings.Boolean{}, Absent: types.BoolValue(false), Doc: "Whether to invert the match, so that only notifications " +
-		"that do not match are sent. Defaults to `false`."},
+		"that do not match are sent. It has no effect without a condition. Defaults to `false`."},
 }
 
 var (
@@ -55,7 +57,13 @@ var (
 
 func matchFields() settings.Setting {
 	s := stringSet("match_fields", "match-field", "Conditions on a notification's metadata fields, such as `exact:type=vzdump,replication` (any of these values) or `regex:hostname=^web`.",
-		settings.Matching(`(exact|regex):\w[\w.-]*=.*`, `a set of conditions such as "exact:type=vzdump" or "regex:hostname=^web"`))
+		settings.Matching(`(exact|regex):`+fieldPattern+`=.*`, `a set of conditions such as "exact:type=vzdump" or "regex:hostname=^web"`),
+		func(condition string) string {
+			if field, pattern, _ := strings.Cut(condition, "="); strings.HasPrefix(field, "regex:") {
+				return regexProblem(pattern)
+			}
+			return ""
+		})
 	form := s.Form.(settings.TextSet)
 	form.Spelling.Fold = func(condition string) string {
 		if field, values, _ := strings.Cut(condition, "="); strings.HasPrefix(field, "exact:") {
@@ -89,9 +97,21 @@ func encodeMatcher(_ context.Context, req objects.Request) error {
 	return deleteExcluded(req)
 }
 
-// checkMatcher warns of a removed expression, and of conditions that look like alternatives but must all match.
+// warnOfNothingToInvert warns of a matcher that seems to match nothing.
+func warnOfNothingToInvert(c *objects.Change) {
+	isSet := func(name string) bool {
+		return !settings.IsFullyKnown(c.Plan.Values[name]) || len(c.Plan.List(name)) > 0
+	}
+	if settings.IsTrue(c.Plan.Values["invert"]) && !slices.ContainsFunc([]string{"match_fields", "match_severities", "match_calendars"}, isSet) {
+		c.Diags.AddAttributeWarning(path.Root("invert"), "An inverted matcher without a condition matches every notification",
+			"Add a condition, or remove invert. To match nothing, set enabled = false.")
+	}
+}
+
+// checkMatcher warns of a removed expression, of a needless invert, and of conditions that look like alternatives but must all match.
 func checkMatcher(_ context.Context, c *objects.Change) {
 	warnOfRemovedExpression(c)
+	warnOfNothingToInvert(c)
 	if mode := c.Plan.Values["mode"]; !c.Plan.Exists() || mode.IsUnknown() || settings.TextOf(mode) == "any" {
 		return
 	}

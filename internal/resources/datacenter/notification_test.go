@@ -16,7 +16,7 @@ const webhooks = "/cluster/notifications/endpoints/webhook"
 func inBase64(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 
 func webhook(attributes o) o {
-	return o{"name": "chat", "webhook": objecttest.With(o{"url": "https://h.example.com/{{ secrets.path }}", "method": "post"}, attributes)}
+	return o{"name": "chat", "webhook": objecttest.With(o{"url": "https://h.example.com/{{ url-encode title }}", "method": "post"}, attributes)}
 }
 
 func TestWebhookSendsBodyHeadersAndSecretsInBase64(t *testing.T) {

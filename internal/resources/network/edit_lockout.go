@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"terraform-provider-proxmox/internal/engine/netmodel"
+	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
 )
@@ -107,6 +108,8 @@ func (e *networkEdit) warnOfLostAddresses(ctx context.Context, network proxmox.N
 		switch was, holder := current.holderOf(address), final.holderOf(address); {
 		case !slices.ContainsFunc(active, func(each proxmox.Object) bool { return hasAddress(each, address) }):
 			continue
+		case holder == "" && e.isSingle && e.isRemoved(e.names()[0]):
+			cause = "The interface is deleted. " + objects.HowToForget + " To move the address, " + changeInOneReload
 		case holder == "" && e.isSingle:
 			cause = "Each interface is reloaded by itself, so the address is gone before another can get it. To move the address, " + changeInOneReload
 		case holder == "":

@@ -181,3 +181,15 @@ func TestPendingRemovalOfTheNodesAddressDoesNotLiftTheGuard(t *testing.T) {
 	config := named("eth0", card(o{"mtu": 9000, "apply_waiting": true}))
 	planOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), config).Errors().Single(t, cutsOff, "depends on eth0")
 }
+
+func TestDestroyOfAnImportedManagementBridgeNamesRemoved(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	protocol.Must(t, lab.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"net0": "virtio,bridge=vmbr0"}))
+	bridge := objecttest.Imported(t, lab, objecttest.NetworkCourse.Kind, "pve1/vmbr0")
+	planOf(t, lab, bridge, nil).Errors().Single(t, cutsOff, "destroy = false")
+	wantRun(t, bridge, named("vmbr0", o{"bridge": o{"ports": []any{"eth0"}}, "ipv4": o{"address": "10.99.0.1/24"}, "allow_lockout": true}))
+	said := planOf(t, lab, bridge, nil)
+	said.Errors().Single(t, "it is in use", "removed block")
+	said.Warnings().Single(t, "removes a management address", "removed block")
+}

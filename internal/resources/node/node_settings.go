@@ -29,10 +29,10 @@ var nodeSettings = objects.Kind{
 	Sections: []objects.Section{
 		{Path: "/nodes/{node}/dns", Keys: []string{"search", "dns"}},
 		{Path: "/nodes/{node}/time", Keys: []string{"timezone"}},
-		{Path: "/nodes/{node}/hosts", Method: http.MethodPost, Keys: []string{"data"}},
+		{Path: hostsPath, Method: http.MethodPost, Keys: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
-	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Check: checkDNS,
+	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Adjust: warnOfShadowedHosts, Check: checkDNS,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{
@@ -46,7 +46,7 @@ var nodeSettings = objects.Kind{
 			{
 				Name: "hosts", Key: "data", Place: hostsBlock{}, Form: settings.TextSet{Spelling: hostLines, Validators: []validator.Set{setvalidator.ValueStringsAre(hostLine)}},
 				AlwaysSent: true,
-				Doc:        "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between the comments `# BEGIN terraform` and `# END terraform`, and other lines are left alone.",
+				Doc:        "Lines for `/etc/hosts`, each an address and its names: `192.0.2.10 nas.example.com nas`. They are written between the comments `# BEGIN terraform` and `# END terraform`, and other lines are left alone. An earlier line with the same name takes precedence, and every plan warns of that.",
 			},
 		},
 		Groups: []*settings.Group{

@@ -30,7 +30,6 @@ const (
 
 	fabricNoun    = "SDN fabric"
 	fabricPattern = `[a-zA-Z0-9][a-zA-Z0-9-]{0,6}[a-zA-Z0-9]`
-	keptPrefixDoc = " Proxmox VE cannot remove a prefix, so removing the attribute keeps it until the fabric is replaced."
 )
 
 var (
@@ -46,19 +45,19 @@ var sdnFabric = objects.Kind{
 	List: fabricsPath, Item: fabricPath, Updates: objects.WithDigest, Lookup: objects.ItemOnChange, Staged: true, // The list has no digest.
 	Decode: func(fabric proxmox.Object) { fabric["type"] = fabric["protocol"] }, Encode: encodeFabric,
 	HideInQuery: func(fabric proxmox.Object) bool { return !slices.Contains(fabricTypes, fabric["protocol"]) },
-	Validate:    validateFabric, Deletion: fabricDeletion, UpdateRemedies: fabricRemedies,
+	Validate:    validateFabric, Check: checkFabric, Deletion: fabricDeletion, UpdateRemedies: fabricRemedies,
 	Types: fabricTypes,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			sdnName("id", fabricName, "The fabric's name: two to eight letters, digits and `-`."),
 			{
-				Name: "ipv4_prefix", Key: "ip_prefix", Place: settings.Whole{}, Policy: settings.Keep, Form: normalized(validators.IPv4CIDR(), networkOf),
+				Name: "ipv4_prefix", Key: "ip_prefix", Place: settings.Whole{}, Policy: settings.Keep, RemovableSince: "9.3", Form: normalized(validators.IPv4CIDR(), networkOf),
 				Doc: "The network of the nodes' IPv4 addresses, such as `10.255.0.0/24`. It must not overlap that of another fabric. " +
-					"Required for `ospf`, and for a fabric that a zone or controller uses." + keptPrefixDoc,
+					"Required for `ospf`, and for a fabric that a zone or controller uses.",
 			},
 			{
-				Name: "ipv6_prefix", Key: "ip6_prefix", Place: settings.Whole{}, Policy: settings.Keep, Form: normalized(validators.IPv6CIDR(), networkOf),
-				Doc: "The network of the nodes' IPv6 addresses, such as `fd00:255::/64`. Only for `openfabric`, which needs at least one of the two prefixes." + keptPrefixDoc,
+				Name: "ipv6_prefix", Key: "ip6_prefix", Place: settings.Whole{}, Policy: settings.Keep, RemovableSince: "9.3", Form: normalized(validators.IPv6CIDR(), networkOf),
+				Doc: "The network of the nodes' IPv6 addresses, such as `fd00:255::/64`. Only for `openfabric`, which needs at least one of the two prefixes.",
 			},
 		},
 		Groups: []*settings.Group{
@@ -162,10 +161,13 @@ func isWithin(address, prefix string) bool {
 	return network.Contains(host)
 }
 
-// fabricRemedies are for a new prefix that the fabric's nodes block. Only the apply can tell, because the CLI plans their replacement later.
-var fabricRemedies = map[string]string{"is outside the IP prefix": replaceFabricNodes, "does not have an IP configured for this fabric prefix": replaceFabricNodes}
+// fabricRemedies are for a new or removed prefix that the fabric's nodes block. Only the apply can tell, because the CLI plans their replacement later.
+var fabricRemedies = map[string]string{
+	"is outside the IP prefix": replaceFabricNodes, "does not have an IP configured for this fabric prefix": replaceFabricNodes,
+	"does not have an IP prefix configured for the node IP": replaceFabricNodes,
+}
 
-const replaceFabricNodes = "Destroy the fabric's nodes first, or give each proxmox_sdn_fabric_node an address in the new prefix, and list the fabric's " +
+const replaceFabricNodes = "Destroy the fabric's nodes first, or give each proxmox_sdn_fabric_node one address in each of the new prefixes, and list the fabric's " +
 	"ipv4_prefix or ipv6_prefix in its lifecycle { replace_triggered_by }."
 
 // nodesOf returns the nodes of the fabric in the state, as far as the token can see them.

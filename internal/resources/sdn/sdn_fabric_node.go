@@ -125,18 +125,17 @@ func validateFabricNode(config settings.Document, diags *diag.Diagnostics) {
 	if settings.IsNull(config.Values["ipv4_address"]) && settings.IsNull(config.Values["ipv6_address"]) {
 		diags.AddAttributeError(path.Root("ipv4_address"), "Invalid SDN fabric node: it needs an address", "Set ipv4_address, ipv6_address or both: one for each prefix of the fabric.")
 	}
-	var names []string
-	for _, each := range interfacesOf(config) {
-		name := settings.TextOf(settings.Field(each, "name"))
-		if name != "" && slices.Contains(names, name) {
+	names := interfaceNames(config)
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
 			diags.AddAttributeError(path.Root("interfaces"), "Invalid SDN fabric node: an interface is listed twice", "Merge the entries of "+name+" into one.")
 		}
-		names = append(names, name)
 	}
 }
 
-// checkFabricNode checks a node against what this run leaves unchanged in its fabric.
+// checkFabricNode checks a node against the cluster, and against what this run leaves unchanged in its fabric.
 func checkFabricNode(ctx context.Context, c *objects.Change) {
+	warnOfFabricTypos(ctx, c)
 	name := c.Plan.Text("fabric")
 	if name == "" {
 		return

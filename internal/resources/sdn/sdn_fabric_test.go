@@ -81,6 +81,7 @@ func TestFabricInUse(t *testing.T) {
 func TestNodeMovesToAnotherFabric(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
+	objecttest.PlugFabricCards(t, lab)
 	objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
 	objecttest.Created(t, lab, fabricKind, o{"name": "spine", "ipv4_prefix": "10.2.0.0/24", "ospf": o{"area": "0"}})
 	member := objecttest.Created(t, lab, memberKind, objecttest.FabricNodeCourse.Config)
@@ -100,11 +101,59 @@ func TestNodeMovesToAnotherFabric(t *testing.T) {
 func TestHiddenFabricNodeIsNotGone(t *testing.T) {
 	t.Parallel()
 	lab := objecttest.NewLab(t)
+	objecttest.PlugFabricCards(t, lab)
 	objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
 	member := objecttest.Created(t, lab, memberKind, objecttest.FabricNodeCourse.Config)
 	lab.Restrict(t, map[string]string{"/sdn/fabrics": "SDN.Audit"})
 	if member.Refresh(t); member.State == nil {
 		t.Error("a node that the token cannot see counts as removed")
+	}
+}
+
+var dualStack = o{"name": "mesh", "openfabric": o{}, "ipv4_prefix": "10.255.0.0/24", "ipv6_prefix": "fd00::/64"}
+
+func TestFabricPrefixIsRemoved(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.3")
+	fabric, ipv4Only := objecttest.Created(t, lab, fabricKind, dualStack), objecttest.With(dualStack, o{"ipv6_prefix": nil})
+	member := objecttest.Created(t, lab, memberKind, o{"fabric": "mesh", "node": "pve1", "ipv4_address": "10.255.0.1", "ipv6_address": "fd00::1"})
+	fabric.Apply(t, ipv4Only).Errors().Single(t, "replace_triggered_by")
+	objecttest.Settle(t, lab, member, nil)
+	objecttest.Settle(t, lab, fabric, ipv4Only)
+	if stored := objecttest.StoredObject(t, lab, objecttest.FabricsPath+"/mesh"); stored["ip6_prefix"] != nil {
+		t.Errorf("the fabric is %v", stored)
+	}
+
+	objecttest.Settle(t, lab, fabric, dualStack)
+	objecttest.WantSettled(t, lab, objecttest.ImportInNextRun(t, lab, fabricKind, "mesh"), ipv4Only)
+	objecttest.Created(t, lab, objecttest.ZoneCourse.Kind, o{"name": "over", "vxlan": o{"fabric": "mesh"}})
+	objecttest.PlanOf(t, lab, fabric, objecttest.With(dualStack, o{"ipv4_prefix": nil})).Single(t, "lose their peers", "over")
+}
+
+func TestFabricPrefixStaysBefore93(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.LabOf(t, "9.2")
+	fabric, ipv4Only := objecttest.Created(t, lab, fabricKind, dualStack), objecttest.With(dualStack, o{"ipv6_prefix": nil})
+	fabric.Apply(t, ipv4Only).Warnings().WantContains(t, "keeps its value", "Proxmox VE 9.3")
+	objecttest.WantSettled(t, lab, fabric, ipv4Only)
+}
+
+func TestTyposOfAFabricNodeWarn(t *testing.T) {
+	t.Parallel()
+	lab := objecttest.NewLab(t)
+	objecttest.PlugFabricCards(t, lab)
+	objecttest.Created(t, lab, fabricKind, objecttest.FabricCourse.Config)
+	member, config := lab.Manage(t, memberKind), objecttest.FabricNodeCourse.Config
+	linked := func(name string) o { return objecttest.With(config, o{"interfaces": []any{o{"name": name}}}) }
+	objecttest.PlanOf(t, lab, member, objecttest.With(config, o{"node": "pve7"})).Single(t, "not in the cluster", "pve7", "pve1, pve2, pve3")
+	objecttest.PlanOf(t, lab, member, linked("ens99")).Single(t, "pve1 has no interface ens99", "eth1")
+	lab.NextRun(t)
+	objecttest.Settle(t, lab, member, linked("eth1.20"))
+
+	bond := o{"node": "pve1", "name": "bond0", "bond": o{"slaves": []any{"eth2"}}}
+	objecttest.PlanOf(t, lab, lab.Manage(t, objecttest.NetworkCourse.Kind), bond)
+	if _, said := member.Plan(t, linked("bond0")); len(said) != 0 {
+		t.Errorf("the run creates the interface, but the plan says %s", said)
 	}
 }
 

@@ -27,7 +27,7 @@ var backupJob = objects.Kind{
 	// The id is required: PVE would generate one without returning it, and the job would be
 	// orphaned.
 	List: "/cluster/backup", Item: "/cluster/backup/{id}", Lookup: objects.ItemOnChange,
-	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
+	Scopes: map[string]string{"storage": "storage", "pool": "pool"}, Adjust: warnOfHourlyJob, Check: checkBackupJob, Guests: objects.GuestsIn("guests", "exclude"),
 	Decode: decodeBackupJob, Encode: encodeBackupJob, Initial: initialJob, Outlook: outlookOfJob,
 	Deletion: objects.Deletion{Options: objects.Keys("bwlimit dumpdir exclude-path ionice lockwait mailnotification mailto maxfiles notification-mode notification-policy " +
 		"notification-target pbs-change-detection-mode performance pigz quiet remove script stdexcludes stopwait tmpdir zstd")},
@@ -295,5 +295,12 @@ func decodeBackupJob(job proxmox.Object) {
 	job.FlattenProperties()
 	if job["compress"] == "1" { // The spelling of old jobs.
 		job["compress"] = "lzo"
+	}
+}
+
+// warnOfHourlyJob warns of a schedule such as "24:00" that a job has already. A new one fails the plan.
+func warnOfHourlyJob(_ context.Context, c *objects.Change) {
+	if schedule := c.Plan.Text("schedule"); schedule == c.State.Text("schedule") && settings.CalendarEvent(schedule) == settings.MisreadHour {
+		c.Diags.AddAttributeWarning(path.Root("schedule"), "A backup job runs every hour", "schedule "+settings.MisreadHour+".")
 	}
 }
