@@ -32,7 +32,7 @@ var nodeSettings = objects.Kind{
 		{Path: hostsPath, Method: http.MethodPost, Keys: []string{"data"}},
 		{Path: "/nodes/{node}/config", Keys: []string{"description", "wakeonlan", "startall-onboot-delay", "ballooning-target"}},
 	},
-	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Adjust: warnOfShadowedHosts, Check: checkDNS,
+	Scopes: map[string]string{"node": "node"}, Decode: decodeNode, Encode: encodeNode, Inspect: recordHosts, Adjust: warnOfShadowedHosts, Check: checkDNS,
 	Settings: settings.Group{
 		Settings: []settings.Setting{
 			{

@@ -37,7 +37,10 @@ func TestShadowedHostsLineWarns(t *testing.T) {
 
 	file := "192.0.2.9 nas\n# BEGIN terraform\n192.0.2.2 nas\n# END terraform\n"
 	objecttest.Post(t, lab, "/nodes/pve1/hosts", byhand.Params{"data": file})
-	objecttest.PlanOf(t, lab, node, hosts("192.0.2.2 nas")).Single(t, "is shadowed", "192.0.2.9 nas")
+	lab.NextRun(t)
+	node.Refresh(t)
+	_, said := node.Plan(t, hosts("192.0.2.2 nas"))
+	said.Single(t, "is shadowed", "192.0.2.9 nas")
 	objecttest.Post(t, lab, "/nodes/pve1/hosts", byhand.Params{"data": "#" + file})
 	objecttest.WantSettled(t, lab, node, hosts("192.0.2.2 nas"))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/engine/objects"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 const hostsPath = "/nodes/{node}/hosts"
@@ -44,19 +45,36 @@ func (e hostsEntry) shadows(later hostsEntry) bool {
 	return e.address != later.address || (isFullName && e.names[0] != later.names[0])
 }
 
+// refreshedHosts has /etc/hosts as the refresh has found it, by node.
+var refreshedHosts runfacts.Map[string, string]
+
+func recordHosts(_ context.Context, c *objects.Change) {
+	if file := c.Found()["data"]; file != "" {
+		refreshedHosts.Put(c.Client.Facts, c.State.Text("node"), file)
+	}
+}
+
+// hostsFile returns the node's /etc/hosts, or "". It makes a call only for edited lines.
+func hostsFile(ctx context.Context, c *objects.Change, node string) string {
+	if slices.Equal(c.Plan.List("hosts"), c.State.List("hosts")) {
+		file, _ := refreshedHosts.Get(c.Client.Facts, node)
+		return file
+	}
+	read, _ := c.Client.View.List(ctx, hostsPath, map[string]string{"node": node}, nil) // The apply reports an error.
+	if len(read) == 0 {
+		return ""
+	}
+	return read[0]["data"]
+}
+
 // warnOfShadowedHosts warns of the configured lines that lose to one above the provider's block. The provider does not
-// move its block, because the first line with the node's name decides where the cluster looks for the node. It shares
-// the read of the refresh.
+// move its block, because the first line with the node's name decides where the cluster looks for the node.
 func warnOfShadowedHosts(ctx context.Context, c *objects.Change) {
 	node, lines := c.Plan.Text("node"), c.Plan.List("hosts")
 	if node == "" || len(lines) == 0 || c.Client == nil {
 		return
 	}
-	file, _ := c.Client.View.List(ctx, hostsPath, map[string]string{"node": node}, nil) // The refresh or the apply reports an error.
-	if len(file) == 0 {
-		return
-	}
-	above, _, _ := hostsBlock{}.cut(file[0]["data"])
+	above, _, _ := hostsBlock{}.cut(hostsFile(ctx, c, node))
 	var conflicts []string
 	for _, line := range lines {
 		for earlier := range strings.Lines(above) {

@@ -133,7 +133,7 @@ func deleteAsArray(params url.Values) {
 }
 
 func protocolOf(ctx context.Context, client *proxmox.Client, fabric string) (string, error) {
-	found, err := client.Objects.Read(ctx, fabricPath, map[string]string{"id": fabric}, nil)
+	found, err := client.Objects.ReadShared(ctx, fabricPath, map[string]string{"id": fabric}, nil)
 	if len(found) == 0 {
 		return "", err
 	}

@@ -10,12 +10,18 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // warnOfFabricTypos warns of a node or a new interface that does not exist. PVE accepts both, and they may come later.
 func warnOfFabricTypos(ctx context.Context, c *objects.Change) {
-	name := c.Plan.Text("node")
-	if name == "" {
+	name, added := c.Plan.Text("node"), interfaceNames(c.Plan)
+	isUpdate := c.State.Exists() && !c.Deletes
+	if isUpdate {
+		added = slices.DeleteFunc(added, func(each string) bool { return slices.Contains(interfaceNames(c.State), each) })
+	}
+	addsNothing := isUpdate && len(added) == 0
+	if name == "" || addsNothing || handover.IsRepeated(ctx) {
 		return
 	}
 	nodes, err := c.Client.View.Nodes(ctx)
@@ -30,8 +36,8 @@ func warnOfFabricTypos(ctx context.Context, c *objects.Change) {
 		slices.Sort(names)
 		c.Diags.AddAttributeWarning(path.Root("node"), "A node of an SDN fabric is not in the cluster",
 			"Correct the name, unless "+name+" joins later: until then, the fabric does not reach it. The cluster's nodes are "+strings.Join(names, ", ")+".")
-	case nodes[at].Online():
-		warnOfMissingInterfaces(ctx, c, name)
+	case nodes[at].Online() && len(added) > 0:
+		warnOfMissingInterfaces(ctx, c, name, added)
 	}
 }
 
@@ -44,14 +50,7 @@ func interfaceNames(node settings.Document) (names []string) {
 	return names
 }
 
-func warnOfMissingInterfaces(ctx context.Context, c *objects.Change, node string) {
-	missing := interfaceNames(c.Plan)
-	if !c.Deletes {
-		missing = slices.DeleteFunc(missing, func(name string) bool { return slices.Contains(interfaceNames(c.State), name) })
-	}
-	if len(missing) == 0 {
-		return
-	}
+func warnOfMissingInterfaces(ctx context.Context, c *objects.Change, node string, missing []string) {
 	network, err := c.Client.View.NetworkConfig(ctx, node)
 	if err != nil {
 		return

@@ -84,11 +84,22 @@ func readFabricNodes(ctx context.Context, client *proxmox.Client, names map[stri
 	fabrics := objects.Parents{List: fabricsPath, Key: "id", ChildKey: "fabric_id"}
 	return fabrics.Children(ctx, client, names, refresh, func(fabric string) ([]proxmox.Object, error) {
 		nodes, err := objects.Read(ctx, client, fabricNodesPath, map[string]string{"fabric_id": fabric}, nil, refresh)
-		if name := names["node_id"]; err == nil && name != "" && !slices.ContainsFunc(nodes, func(node proxmox.Object) bool { return node["node_id"] == name }) {
-			return client.Objects.Read(ctx, fabricNodePath, names, nil) // The list omits the nodes that the token may not see.
+		name := names["node_id"]
+		isListed := slices.ContainsFunc(nodes, func(node proxmox.Object) bool { return node["node_id"] == name })
+		if err != nil || name == "" || isListed {
+			return nodes, err
 		}
-		return nodes, err
+		if listsFabricNode(ctx, client, fabric, name) {
+			return nodes, nil
+		}
+		return client.Objects.Read(ctx, fabricNodePath, names, nil)
 	})
+}
+
+// listsFabricNode reports whether the token is known to see a node in the list of a fabric, which omits the others.
+func listsFabricNode(ctx context.Context, client *proxmox.Client, fabric, node string) bool {
+	granted, err := client.View.Permissions(ctx)
+	return err == nil && granted.Holds("/sdn/fabrics/"+fabric, "SDN.Audit") && granted.Holds("/nodes/"+node, "Sys.Audit")
 }
 
 func writeFabricNode(ctx context.Context, client *proxmox.Client, plan settings.Document, found proxmox.Object, params url.Values) (err error) {
