@@ -34,7 +34,7 @@ func (f *Refresh) warnOfUndeleted(ctx context.Context) {
 	config, undeleted := f.Inspection.Config, map[string]string{}
 	maps.Copy(undeleted, privateUndeleted.Get(ctx, f.Private, f.Diags))
 	for slot, device := range DevicesIn(f.State) {
-		if f.wasToBeDeleted(slot) {
+		if f.wasToBeDeleted(ctx, slot) {
 			undeleted[codec.VolumeIn(device)] = slot
 		}
 	}
@@ -57,7 +57,7 @@ func (f *Refresh) warnOfUndeleted(ctx context.Context) {
 }
 
 // wasToBeDeleted reports whether the volume in a slot of the prior state is unwanted, if it has left that slot.
-func (f *Refresh) wasToBeDeleted(slot string) bool {
+func (f *Refresh) wasToBeDeleted(ctx context.Context, slot string) bool {
 	config := f.Inspection.Config
 	if len(config.Unused())+len(config.PendingKeys()) == 0 || f.kind.VolumeGroupOf(slot) == nil {
 		return false
@@ -65,7 +65,7 @@ func (f *Refresh) wasToBeDeleted(slot string) bool {
 	update := config.Update()
 	if now := codec.VolumeIn(config.Wanted(slot)); now != "" {
 		hasMoved := codec.Disk{Volume: now}.Storage() != codec.Disk{Volume: codec.VolumeIn(DevicesIn(f.State)[slot])}.Storage()
-		return hasMoved && update.OwesStart
+		return hasMoved && (update.OwesStart || lifecycle.HasMovedVolumeLast(ctx, f.Client, config))
 	}
 	takesTwoCalls := config.Kind == guestconfig.KindContainer || slices.Contains(f.State.RebootRequired(), slot) || update.Detached[slot] != ""
 	return takesTwoCalls && guestschema.DestroysOnRemoval(f.kind.DeviceIn(f.State, slot))
