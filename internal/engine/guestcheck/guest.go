@@ -228,7 +228,7 @@ func RootOnlySettings(_ context.Context, c *guestplan.Change, f *guestplan.Findi
 			return
 		}
 		detail := "PVE accepts this only from root@pam logged in with its password, not even from a token of root. " +
-			"Log in that way, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged."
+			"Log in that way, with the provider's username and PROXMOX_PASSWORD, or set it on the node and omit it from the Terraform configuration; the provider then leaves the setting unchanged."
 		if isHostDevice := s.Name == "host"; isHostDevice && verb == "set" {
 			detail += " To keep the token, set mapping in place of host, to a proxmox_pci_mapping or proxmox_usb_mapping."
 		}

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -62,10 +63,25 @@ func expectedAtCreation(config *guestconfig.Config, plan, managed settings.Docum
 		return guestnet.Expected{}
 	}
 	values := guests.EffectiveValues(config)
-	if slots := guestnet.Devices(values); HasSeedImage(plan) && !seedHasNetwork(managed) && len(slots) > 0 {
-		return guestnet.Expect(map[string]guestnet.Addressing{slots[0]: guestnet.ParseAddressing("dhcp", "")}, values) // See [FallbackDevice].
+	if slots := guestnet.Devices(values); choosesDHCP(values, plan, managed) && len(slots) > 0 {
+		return guestnet.Expect(map[string]guestnet.Addressing{slots[0]: guestnet.ParseAddressing("dhcp", "")}, values)
 	}
 	return Expected(values, plan)
+}
+
+// choosesDHCP reports whether a new VM has a system that nothing tells its addresses, which then asks DHCP on its first
+// device. So does cloud-init with a seed that has no network (see [FallbackDevice]), and an appliance without cloud-init.
+// A VM with only empty disks has yet to be installed.
+func choosesDHCP(values map[string]string, plan, managed settings.Document) bool {
+	if HasSeedImage(plan) {
+		return !seedHasNetwork(managed)
+	}
+	for slot, drive := range values {
+		if guestconfig.DiskSlots.Has(slot) && (codec.Disk{Volume: codec.VolumeIn(drive)}).IsCloudInit() {
+			return false
+		}
+	}
+	return IsClone(managed) || guests.IsRestored(managed) || len(ConfiguredImages(managed)) > 0
 }
 
 // Expected returns how each network device is configured to get its addresses: by the VM's seed

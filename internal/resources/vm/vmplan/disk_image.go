@@ -193,7 +193,8 @@ func rejectMissingImage(f *guestplan.Findings, at path.Path, volid, node string,
 	storage, _, _ := strings.Cut(volid, ":")
 	detail := "Upload the image, or choose another image."
 	if !shared {
-		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage.", storage, node)
+		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage. "+
+			"For VMs on several nodes, give proxmox_image a for_each over those nodes.", storage, node)
 	}
 	detail += " If a proxmox_image creates the image, refer to its volume_id."
 	f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail))
