@@ -1,10 +1,11 @@
-package privileges
+package privileges_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
+	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
@@ -19,7 +20,7 @@ func TestCapabilityTable(t *testing.T) {
 	t.Parallel()
 
 	seen := map[string]bool{}
-	for _, c := range Capabilities() {
+	for _, c := range privileges.Capabilities() {
 		if seen[c.Name] || c.Doc == "" || len(c.Needs) == 0 {
 			t.Errorf("%q: named twice, not described, or needs nothing", c.Name)
 		}
@@ -41,9 +42,9 @@ func TestCapabilityTable(t *testing.T) {
 func TestNeedIn(t *testing.T) {
 	t.Parallel()
 
-	for need, want := range map[Need][2]string{
-		needAgent: {"VM.Monitor", "VM.GuestAgent.Audit"},
-		NeedAudit: {"VM.Audit", "VM.Audit"},
+	for need, want := range map[privileges.Need][2]string{
+		{Privilege: "VM.GuestAgent.Audit", Privilege8: "VM.Monitor"}: {"VM.Monitor", "VM.GuestAgent.Audit"},
+		privileges.NeedAudit: {"VM.Audit", "VM.Audit"},
 	} {
 		if got := [2]string{need.In(pve8), need.In(pve9)}; got != want {
 			t.Errorf("got %v, want %v", got, want)
@@ -66,7 +67,7 @@ func TestPurposes(t *testing.T) {
 		{"/vms/100", "Mapping.Use", ""},
 		{"/nodes/pve1", "VM.Clone", ""},
 	} {
-		got := Purposes(test.path, test.privilege)
+		got := privileges.Purposes(test.path, test.privilege)
 		if test.want == "" && len(got) != 0 || test.want != "" && !slices.ContainsFunc(got, func(each string) bool { return strings.HasPrefix(each, test.want) }) {
 			t.Errorf("%s on %s is for %q, want %q", test.privilege, test.path, got, test.want)
 		}
@@ -77,7 +78,7 @@ func TestPurposes(t *testing.T) {
 func TestPurposesListFewCapabilities(t *testing.T) {
 	t.Parallel()
 
-	all := strings.Join(Purposes("/vms/100", "VM.Audit"), "\n")
+	all := strings.Join(privileges.Purposes("/vms/100", "VM.Audit"), "\n")
 	if strings.Count(all, "read the guest and its ownership marker") != 1 || !strings.Contains(all, " more)") || strings.Contains(all, "vm.nics") {
 		t.Errorf("VM.Audit is for:\n%s", all)
 	}
@@ -87,37 +88,39 @@ func TestPurposesListFewCapabilities(t *testing.T) {
 func TestPermissionsCheck(t *testing.T) {
 	t.Parallel()
 
-	vmCreate := func(path, privilege string) []Need { return []Need{{Path: path, Privilege: privilege}} }
+	vmCreate := func(path, privilege string) []privileges.Need {
+		return []privileges.Need{{Path: path, Privilege: privilege}}
+	}
 	tests := map[string]struct {
 		held  proxmox.Permissions
-		needs []Need
-		scope Scope
-		want  Proof
+		needs []privileges.Need
+		scope privileges.Scope
+		want  privileges.Proof
 		lacks string
 	}{
-		"on everything":                {proxmox.Permissions{"/": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), nil, Proven, ""},
-		"on everything, for an object": {proxmox.Permissions{"/": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), Scope{"vmid": {"100"}}, Proven, ""},
-		"on the root, not propagated":  {proxmox.Permissions{"/": {"VM.Audit": false}}, vmCreate(guestPath, "VM.Audit"), nil, Missing, "VM.Audit on /vms/{vmid}"},
-		"required on the root itself":  {proxmox.Permissions{"/": {"Sys.Audit": false}}, vmCreate(rootPath, "Sys.Audit"), nil, Proven, ""},
-		"on all guests":                {proxmox.Permissions{"/vms": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), nil, Proven, ""},
-		"on one guest":                 {proxmox.Permissions{"/vms/100": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), nil, Inferred, "VM.Audit on /vms/{vmid}"},
-		"on that guest":                {proxmox.Permissions{"/vms/100": {"VM.Audit": false}}, vmCreate(guestPath, "VM.Audit"), Scope{"vmid": {"100"}}, Proven, ""},
-		"on another guest":             {proxmox.Permissions{"/vms/100": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), Scope{"vmid": {"101"}}, Missing, "VM.Audit on /vms/101"},
-		"overridden on the guest":      {proxmox.Permissions{"/": {"VM.Audit": true}, "/vms/100": {"VM.Clone": true}}, vmCreate(guestPath, "VM.Audit"), Scope{"vmid": {"100"}}, Missing, "VM.Audit on /vms/100"},
-		"on some pool":                 {proxmox.Permissions{"/pool/a": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), nil, Inferred, "VM.Audit on /vms/{vmid}"},
-		"on the pool":                  {proxmox.Permissions{"/pool/a": {"VM.Audit": false}}, vmCreate(guestPath, "VM.Audit"), Scope{"pool": {"a"}}, Proven, ""},
-		"on the parent pool":           {proxmox.Permissions{"/pool/a": {"VM.Audit": true}}, vmCreate(guestPath, "VM.Audit"), Scope{"pool": {"a/b"}}, Proven, ""},
-		"a template is in no pool":     {proxmox.Permissions{"/pool/a": {"VM.Clone": true}}, vmCreate(templatePath, "VM.Clone"), Scope{"pool": {"a"}, "template": {"9000"}}, Missing, "VM.Clone on /vms/9000"},
-		"one storage of two":           {proxmox.Permissions{"/storage/a": {"Datastore.Audit": true}}, vmCreate(isoPath, "Datastore.Audit"), Scope{"iso": {"a", "b"}}, Missing, "Datastore.Audit on /storage/b"},
-		"some storage":                 {proxmox.Permissions{"/storage/a": {"Datastore.Audit": true}}, vmCreate(isoPath, "Datastore.Audit"), nil, Inferred, "Datastore.Audit on /storage/{iso}"},
-		"a zone for its bridges":       {proxmox.Permissions{"/sdn/zones/localnetwork": {"SDN.Use": true}}, vmCreate(bridgePath, "SDN.Use"), Scope{"bridge": {"vmbr0"}}, Proven, ""},
-		"nothing":                      {proxmox.Permissions{}, vmCreate(nodePath, "Sys.Audit"), nil, Missing, "Sys.Audit on /nodes/{node}"},
+		"on everything":                {proxmox.Permissions{"/": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), nil, privileges.Proven, ""},
+		"on everything, for an object": {proxmox.Permissions{"/": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), privileges.Scope{"vmid": {"100"}}, privileges.Proven, ""},
+		"on the root, not propagated":  {proxmox.Permissions{"/": {"VM.Audit": false}}, vmCreate("/vms/{vmid}", "VM.Audit"), nil, privileges.Missing, "VM.Audit on /vms/{vmid}"},
+		"required on the root itself":  {proxmox.Permissions{"/": {"Sys.Audit": false}}, vmCreate("/", "Sys.Audit"), nil, privileges.Proven, ""},
+		"on all guests":                {proxmox.Permissions{"/vms": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), nil, privileges.Proven, ""},
+		"on one guest":                 {proxmox.Permissions{"/vms/100": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), nil, privileges.Inferred, "VM.Audit on /vms/{vmid}"},
+		"on that guest":                {proxmox.Permissions{"/vms/100": {"VM.Audit": false}}, vmCreate("/vms/{vmid}", "VM.Audit"), privileges.Scope{"vmid": {"100"}}, privileges.Proven, ""},
+		"on another guest":             {proxmox.Permissions{"/vms/100": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), privileges.Scope{"vmid": {"101"}}, privileges.Missing, "VM.Audit on /vms/101"},
+		"overridden on the guest":      {proxmox.Permissions{"/": {"VM.Audit": true}, "/vms/100": {"VM.Clone": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), privileges.Scope{"vmid": {"100"}}, privileges.Missing, "VM.Audit on /vms/100"},
+		"on some pool":                 {proxmox.Permissions{"/pool/a": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), nil, privileges.Inferred, "VM.Audit on /vms/{vmid}"},
+		"on the pool":                  {proxmox.Permissions{"/pool/a": {"VM.Audit": false}}, vmCreate("/vms/{vmid}", "VM.Audit"), privileges.Scope{"pool": {"a"}}, privileges.Proven, ""},
+		"on the parent pool":           {proxmox.Permissions{"/pool/a": {"VM.Audit": true}}, vmCreate("/vms/{vmid}", "VM.Audit"), privileges.Scope{"pool": {"a/b"}}, privileges.Proven, ""},
+		"a template is in no pool":     {proxmox.Permissions{"/pool/a": {"VM.Clone": true}}, vmCreate("/vms/{template}", "VM.Clone"), privileges.Scope{"pool": {"a"}, "template": {"9000"}}, privileges.Missing, "VM.Clone on /vms/9000"},
+		"one storage of two":           {proxmox.Permissions{"/storage/a": {"Datastore.Audit": true}}, vmCreate("/storage/{iso}", "Datastore.Audit"), privileges.Scope{"iso": {"a", "b"}}, privileges.Missing, "Datastore.Audit on /storage/b"},
+		"some storage":                 {proxmox.Permissions{"/storage/a": {"Datastore.Audit": true}}, vmCreate("/storage/{iso}", "Datastore.Audit"), nil, privileges.Inferred, "Datastore.Audit on /storage/{iso}"},
+		"a zone for its bridges":       {proxmox.Permissions{"/sdn/zones/localnetwork": {"SDN.Use": true}}, vmCreate("/sdn/zones/localnetwork/{bridge}", "SDN.Use"), privileges.Scope{"bridge": {"vmbr0"}}, privileges.Proven, ""},
+		"nothing":                      {proxmox.Permissions{}, vmCreate("/nodes/{node}", "Sys.Audit"), nil, privileges.Missing, "Sys.Audit on /nodes/{node}"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			proof, lacks := CheckNeeds(test.held, test.needs, test.scope, pve9)
+			proof, lacks := privileges.CheckNeeds(test.held, test.needs, test.scope, pve9)
 			if proof != test.want {
 				t.Errorf("%s, want %s", proof, test.want)
 			}

@@ -1,4 +1,4 @@
-package guests
+package guests_test
 
 import (
 	"errors"
@@ -6,24 +6,27 @@ import (
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/engine/guests"
 )
 
 func TestErrorsBesideAChangeAreKept(t *testing.T) {
 	t.Parallel()
-	changed := &ChangedError{[]string{"scsi1 is gone"}}
+	changed := &guests.ChangedError{Changes: []string{"scsi1 is gone"}}
 	refusal := fmt.Errorf("resize: %w", changed)
-	if others := changed.othersIn(errors.Join(refusal, NewChangedError(changed.Changes))); others != nil {
-		t.Errorf("the change is reported twice: %v", others)
+	var diags diag.Diagnostics
+	if changed.ReportOthers("update the VM", errors.Join(refusal, guests.NewChangedError(changed.Changes)), &diags); len(diags) > 0 {
+		t.Fatalf("the change is reported twice: %v", diags)
 	}
 	all := fmt.Errorf("update: %w", errors.Join(errors.Join(refusal, errors.New("revert")), errors.New("restart")))
-	if got := fmt.Sprint(changed.othersIn(all)); got != "revert\nrestart" {
-		t.Errorf("got %q, want the errors of the revert and the restart", got)
+	if changed.ReportOthers("update the VM", all, &diags); len(diags) != 1 || diags[0].Detail() != "revert\nrestart" {
+		t.Errorf("got %v, want the errors of the revert and the restart", diags)
 	}
 }
 
 func TestSecondChangeGetsItsOwnError(t *testing.T) {
 	t.Parallel()
-	first, second := &ChangedError{[]string{"scsi1 is gone"}}, &ChangedError{[]string{"net0 is gone"}}
+	first, second := &guests.ChangedError{Changes: []string{"scsi1 is gone"}}, &guests.ChangedError{Changes: []string{"net0 is gone"}}
 	var diags diag.Diagnostics
 	first.ReportOthers("update the VM", errors.Join(first, second), &diags)
 	if len(diags.Errors()) != 1 || diags[0].Detail() != second.Error() {

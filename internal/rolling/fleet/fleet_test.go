@@ -1,4 +1,6 @@
-package rolling_test
+// Package fleet_test tests rolling updates through the provider. It is apart from package rolling, whose own tests would
+// make Go compile the provider once more.
+package fleet_test
 
 import (
 	"cmp"

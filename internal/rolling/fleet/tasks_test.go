@@ -1,4 +1,4 @@
-package rolling_test
+package fleet_test
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package rolling_test
+package fleet_test
 
 import (
 	"fmt"
@@ -156,7 +156,7 @@ func TestAccExamplesPlanWhileANodeIsDown(t *testing.T) {
 		t.Run(example, func(t *testing.T) {
 			t.Parallel()
 			target := acctest.OnlyLab(t, "takes a node offline", pvelab.Options{Speed: speed})
-			module, err := filepath.Abs("../../examples/" + example + "/main.tf")
+			module, err := filepath.Abs("../../../examples/" + example + "/main.tf")
 			acctest.Must(t, err)
 			text, err := os.ReadFile(module)
 			acctest.Must(t, err)
@@ -182,7 +182,7 @@ func TestAccCanary(t *testing.T) {
 		acctest.Must(t, err)
 		acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/%s/qemu/%d/template", node, next), nil))
 	}
-	guide, err := os.ReadFile("../../templates/guides/rolling-out-a-new-image.md")
+	guide, err := os.ReadFile("../../../templates/guides/rolling-out-a-new-image.md")
 	acctest.Must(t, err)
 	_, shown, _ := strings.Cut(string(guide), "## A canary\n\n```terraform\n")
 	shown, _, _ = strings.Cut(shown, "```")
