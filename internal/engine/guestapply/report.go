@@ -107,7 +107,7 @@ func (otherError) report(e ending) bool {
 			"The guest is in the state with provisioned = false. Tasks that Proxmox VE has started keep running, and the next apply finishes provisioning the guest. "+
 				"Raise timeouts.create to allow more time in one apply.\n\n"+e.err.Error())
 	case canResumeAfterTimeout && errors.As(e.err, new(*lifecycle.ResizeTimeoutError)):
-		e.warnUnfinished(explain.ResizeTimeoutCause,
+		e.warnUnfinished("a resize keeps timing out on the node",
 			"The guest is in the state with provisioned = false, and the next apply finishes provisioning it. "+explain.ResizeTimeoutRemedy+"\n\n"+e.err.Error())
 	default:
 		explain.AddError(e.Diags, e.action, e.err, e.advice...)

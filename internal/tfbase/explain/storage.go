@@ -12,7 +12,7 @@ import (
 func storageFailure(err error) (explanation, bool) {
 	switch {
 	case errors.As(err, new(*lifecycle.ResizeTimeoutError)):
-		return explanation{cause: ResizeTimeoutCause, remedy: ResizeTimeoutRemedy}, true
+		return explanation{cause: "a resize keeps timing out on the node", remedy: ResizeTimeoutRemedy}, true
 	case apierrors.IsStorageTimeout(err), apierrors.IsStorageDead(err):
 		return explanation{
 			cause: "the storage did not respond in time",
@@ -50,13 +50,10 @@ func storageFailure(err error) (explanation, bool) {
 	return explanation{}, false
 }
 
-// The explanation of a [lifecycle.ResizeTimeoutError].
-const (
-	ResizeTimeoutCause  = "the resize keeps timing out on the node"
-	ResizeTimeoutRemedy = "Apply again once the storage is less busy. Before libpve-storage-perl 9.1.11, a qcow2 file has ten seconds to grow and to preallocate its metadata. " +
-		`For such a file, update the node, or set the storage's preallocation = "off" (` + "`pvesm set <storage> --preallocation off`" + `). ` +
-		`A disk that is created with format = "raw" preallocates nothing either.`
-)
+// ResizeTimeoutRemedy is the way out of a [lifecycle.ResizeTimeoutError].
+const ResizeTimeoutRemedy = "Apply again once the storage is less busy. Before libpve-storage-perl 9.1.11, a qcow2 file has ten seconds to grow and to preallocate its metadata. " +
+	`For such a file, update the node, or set the storage's preallocation = "off" (` + "`pvesm set <storage> --preallocation off`" + `). ` +
+	`A disk that is created with format = "raw" preallocates nothing either.`
 
 // NoSnapshotsRemedy is the way out for a guest of which PVE cannot take a snapshot.
 const NoSnapshotsRemedy = "All of its volumes must be on a storage with snapshots, such as LVM-thin, ZFS or Ceph, or be files in the format qcow2. " +
