@@ -80,6 +80,7 @@ func inspect(ctx context.Context, pid int) (found handover.Command) {
 	found.Destroys, found.StateFile = destroys, stateFileIn(args[1:], os.Getenv)
 	found.PlansChanges = plansChanges(args[1:], os.Getenv)
 	found.RefreshesMinimally = refreshesMinimally(args[1:], os.Getenv)
+	found.GeneratesConfig = generatesConfig(args[1:], os.Getenv)
 	found.PlanFile, found.OnlyPlans = planFileIn(args[1:], os.Getenv)
 	if started, err := cli.CreateTimeWithContext(ctx); err == nil && isKnown {
 		found.ID = fmt.Sprint(processName(ctx, pid), "/", started)
@@ -175,6 +176,12 @@ func plansChanges(args []string, getenv func(string) string) bool {
 func refreshesMinimally(args []string, getenv func(string) string) bool {
 	_, flags := splitArguments(args, getenv)
 	return isSwitchedOn(flags, "-minimal-refresh")
+}
+
+// generatesConfig reports whether the CLI's arguments have -generate-config-out.
+func generatesConfig(args []string, getenv func(string) string) bool {
+	_, flags := splitArguments(args, getenv)
+	return fileOption(flags, "-generate-config-out") != ""
 }
 
 // isSwitchedOn returns the last value of a boolean option.

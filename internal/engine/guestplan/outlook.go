@@ -25,6 +25,9 @@ func (d *Draft) recordOutlook(ctx context.Context) {
 	case d.UpdatesInPlace() && d.Changes():
 		outlook = inuse.OutlookOf(d.Before(), d.After().Guest)
 		outlook.LeavesNode, outlook.MayLeaveNode = d.isCertainToMove(), d.Moves()
+		if pool := d.State.Pool(); pool != "" && settings.IsKnown(d.Plan.Values[guests.PoolName]) && d.Plan.Pool() != pool {
+			outlook.Dropped = append(outlook.Dropped, run.Reference{Device: inuse.Pool, Name: pool})
+		}
 	}
 	for _, volid := range d.ReloadedMedia() {
 		outlook.Reloaded = append(outlook.Reloaded, run.Reference{Device: inuse.Drive, Name: volid})

@@ -64,6 +64,7 @@ func (d *Draft) recordOutcome() {
 		d.Data.Run().RecordNew(d.Plan.VMID())
 	default:
 		update := d.updateForHA()
+		update.Stops = guests.Stops(d.Plan, d.State)
 		update.IsReconfigured = d.UpdatesInPlace() && (d.Decided.Rebuild.Runs() || len(d.After().Wanted.Changed(d.Before().Wanted)) > 0)
 		d.Data.Run().RecordUpdate(d.Plan.VMID(), update)
 	}

@@ -92,6 +92,26 @@ func (f *Refresh) nameUnnamed(state settings.Document) {
 	}
 }
 
+// writtenChoices are the attributes that turn a safeguard or a default of the provider off once they are written, also
+// with the value that an imported state has.
+var writtenChoices = []string{
+	guestschema.RebootName, guestschema.ReplaceName, guestschema.WaitForName, guestschema.OnWaitTimeoutName, guestschema.OnKeyRemovalName, "stop",
+}
+
+// leaveChoicesUnwritten keeps those attributes out of a generated configuration. OpenTofu copies it from the imported
+// state, without a call of [Resource.OmitDefaults].
+func (f *Refresh) leaveChoicesUnwritten(state settings.Document) {
+	if !f.resource.Data.Command.GeneratesConfig {
+		return
+	}
+	nulls := state.Nulls()
+	for _, name := range writtenChoices {
+		if null, exists := nulls[name]; exists {
+			state.Values[name] = null
+		}
+	}
+}
+
 // AwaitsMarker reports whether a guest lacks its ownership marker only because the apply that adopts it has not run
 // yet.
 func AwaitsMarker(state settings.Document, inspection proxmox.Inspection) bool {

@@ -226,6 +226,7 @@ func (f *Refresh) Read(ctx context.Context) settings.Document {
 			state.Values["power"] = types.StringValue(status)
 		}
 		f.kind.ReadImported(state, config)
+		f.leaveChoicesUnwritten(state)
 	}
 	addresses := f.kind.Addresses(ctx, f.Client, config, state, status != PowerStopped && f.Inspection.Status.Running())
 	cloudInit := PrivateCloudInit.Get(ctx, f.Private, f.Diags)

@@ -17,6 +17,8 @@ const (
 	PCI       = "hostpci"
 	Directory = "virtiofs"
 	CPU       = "cpu"
+	// Pool is no device, but the guest's membership.
+	Pool = "pool"
 	// Drive is any slot with a volume, and refers to the volume's ID.
 	Drive = "drive"
 	// Snippets is a setting that names snippets, and refers to its whole value.

@@ -12,7 +12,7 @@ import (
 
 // Suppose that one edit of the Terraform configuration removes an object, and changes the resources that used it so
 // that they no longer do. The CLI plans both at the same time, and deletes the object before it updates those
-// resources. So that edit cannot work if PVE rejects the deletion, or if a guest needs the object to leave it. The plan
+// resources. Without a [Deletion.Release], that edit cannot work if PVE rejects the deletion, or if a guest needs the object to leave it. The plan
 // does not know the order and shows no warning, and the deletion fails before it changes anything. guest_users.go has the
 // rules for guests and backup jobs.
 

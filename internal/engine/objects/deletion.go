@@ -40,6 +40,9 @@ type Deletion struct {
 	// Options returns the PVE keys that may have been set outside Terraform, because the provider does not manage
 	// them unless they are configured. The plan of a replacement warns about the values that would be lost.
 	Options func(found proxmox.Object) []string
+	// Release runs after PVE has rejected the deletion. It takes the dependents off the object if all their plans have
+	// promised to leave it, and reports whether it has.
+	Release func(context.Context, *Change) bool
 	// Remedy replaces the advice to set create_before_destroy, for objects where that advice does not help.
 	Remedy string
 }

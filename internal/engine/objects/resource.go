@@ -273,6 +273,9 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = a.remove(ctx, state, found)
+	if release := r.Kind.Deletion.Release; err != nil && release != nil && !apierrors.IsPermission(err) && release(ctx, check.Change) {
+		err = a.remove(ctx, state, found)
+	}
 	if errors.As(err, new(UnfinishedError)) {
 		explain.AddError(&resp.Diagnostics, "finish deleting "+r.Kind.describe(state), err)
 		return

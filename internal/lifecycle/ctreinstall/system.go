@@ -41,7 +41,7 @@ func (r *Reinstallation) templateFault(ctx context.Context) (fault, _ error) {
 	if err != nil || slices.Contains(keys, ociKey) {
 		return nil, err
 	}
-	return fmt.Errorf("Proxmox VE has found %w in %s. "+
+	return fmt.Errorf("%w was found in %s. "+
 		"The archive needs /etc/os-release at its top level, not below a directory such as rootfs. "+
 		"If it boots without that file, set os_type = %q", errNoSystem, r.spec.New.Template, unmanagedSystem), nil
 }

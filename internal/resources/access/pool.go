@@ -15,7 +15,9 @@ import (
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/run"
 	"terraform-provider-proxmox/internal/tfbase/validators"
@@ -24,7 +26,7 @@ import (
 var pool = objects.Kind{
 	Name: "pool", Noun: "pool", Plural: "pools", ID: "{name}", IsReplacedIfUnknown: true,
 	Doc: "Manages a resource pool, which groups guests and storages.\n\nPermissions on a pool apply to all its members. " +
-		"A guest joins with its `pool` attribute, and leaves with `pool = \"\"`. A storage joins with `proxmox_pool_storage`, and a VNet with `proxmox_pool_vnet`. Only an empty pool can be destroyed.",
+		"A guest joins with its `pool` attribute, and leaves with `pool = \"\"`. A storage joins with `proxmox_pool_storage`, and a VNet with `proxmox_pool_vnet`. Only an empty pool can be destroyed. Its guests can leave it in the same apply if the token has `VM.Allocate` and `VM.Audit` on `/vms`.",
 	List: "/pools", Item: poolPath, Lookup: objects.ItemOnChange, Updates: objects.UnsetByEmpty,
 	Scopes:      map[string]string{"pool": "name"},
 	HideInQuery: func(pool proxmox.Object) bool { return records.IsReservation(pool["poolid"]) },
@@ -36,7 +38,8 @@ var pool = objects.Kind{
 		},
 		{Name: "comment", Key: "comment", Place: settings.Whole{}, Form: userText, Doc: "What the pool is for."},
 	}},
-	Planned: objects.PlannedKeys(), Check: checkPool, Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool).WithAdvice(leavingAPool)}},
+	Planned: objects.PlannedKeys(), Check: checkPool,
+	Deletion: objects.Deletion{Users: []objects.Use{{Find: aclEntriesOfPool}, objects.GuardedByPVE(membersOfPool).WithAdvice(leavingAPool)}, Release: releaseGuests},
 }
 
 const leavingAPool = `A guest leaves it if you set its pool to another one, or to "" for none. A VNet leaves it with its proxmox_pool_vnet, or in Proxmox VE.`
@@ -84,6 +87,40 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, erro
 	slices.SortFunc(members, func(a, b objects.User) int { return strings.Compare(a.Name, b.Name) })
 	nested, err := inuse.NamesWhere(ctx, c.Client, "/pools", "poolid", func(each proxmox.Object) bool { return strings.HasPrefix(each["poolid"], name+"/") })
 	return append(members, objects.Users("pool", "pool", nested)...), err
+}
+
+// releaseGuests empties a pool that has only guests whose plans take them out of it. The CLI holds their updates back
+// until the pool is deleted. A token that has its privileges through the pool would lose those guests.
+func releaseGuests(ctx context.Context, c *objects.Change) bool {
+	granted, err := c.Client.View.Permissions(ctx)
+	if err != nil || !granted.Below("/vms", "VM.Allocate") || !granted.Below("/vms", "VM.Audit") {
+		return false
+	}
+	members, err := membersOfPool(ctx, c)
+	if err != nil || len(members) == 0 {
+		return false
+	}
+	var leaving []proxmox.Guest
+	for _, member := range members {
+		guest, isLeaving := leavingGuest(ctx, c, member)
+		if !isLeaving {
+			return false
+		}
+		leaving = append(leaving, guest)
+	}
+	return !slices.ContainsFunc(leaving, func(guest proxmox.Guest) bool { return lifecycle.MoveToPool(ctx, c.Client, guest, "") != nil })
+}
+
+// leavingGuest reports whether a member of a pool is a managed guest that the apply has yet to take out of it.
+func leavingGuest(ctx context.Context, c *objects.Change, member objects.User) (proxmox.Guest, bool) {
+	vmid, _ := strconv.Atoi(member.Resource.ID)
+	blocker := objects.Blocker{VMID: vmid, Tie: run.Tie{References: []run.Reference{{Device: inuse.Pool, Name: c.State.Text("name")}}}}
+	if member.Resource != run.GuestID(vmid) || !blocker.WillLeave(ctx, c.Data()) {
+		return proxmox.Guest{}, false
+	}
+	listed, _, _ := c.Client.View.Guest(ctx, vmid) // The gate rejects a guest that is not listed.
+	guest, err := c.Client.Gate.Marked(ctx, guestconfig.Kind(listed.Type), vmid)
+	return guest, err == nil
 }
 
 const poolPath = "/pools?{poolid}"

@@ -174,7 +174,7 @@ func TestReinstallRejectsAnArchiveWithoutASystem(t *testing.T) {
 			protocol.Must(t, lab.RenameFile("pve1", newTemplate, "nosystem-1.tar.gz"))
 			volumes, changes := lab.Volumes(), len(lab.PowerChanges())
 			next := old.With(t, "template", archive)
-			guest.Run(t, protocol.Step{Config: next}).Applying.Errors().WantContains(t, "found no operating system in "+archive, `os_type = "unmanaged"`)
+			guest.Run(t, protocol.Step{Config: next}).Applying.Errors().WantContains(t, "no operating system was found in "+archive, `os_type = "unmanaged"`)
 			wantOnlyLost(t, lab, volumes, nil)
 			if len(lab.PowerChanges()) != changes {
 				t.Errorf("the power has changed: %v", lab.PowerChanges()[changes:])

@@ -1,6 +1,7 @@
 package datacenter
 
 import (
+	"slices"
 	"strings"
 
 	"terraform-provider-proxmox/internal/lazyregexp"
@@ -68,7 +69,7 @@ func (s *regexScan) next(rest string) (token string) {
 		}
 	case token == "|":
 		canRepeat = false
-	case strings.Contains("*+?{", token) && !s.canRepeat:
+	case slices.Contains([]string{"*", "+", "?", "{"}, token) && !s.canRepeat:
 		s.problem = token + " has nothing to repeat. For any text, write .*"
 	case token == "{":
 		if token = regexCount.FindString(rest); token == "" {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -158,6 +159,7 @@ func TestAccVM_generatedConfiguration(t *testing.T) {
 	facts := target.Facts(t)
 	first, vm := applied(t, target, rich(target, facts))
 	second := target.Workspace(t)
+	second.Setenv("TF_IN_AUTOMATION", "1") // With any variable, the provider is a process that sees the CLI's arguments.
 	acctest.Must(t, second.Write(target.Provider()+fmt.Sprintf(`
 import {
   to = proxmox_vm.generated
@@ -172,6 +174,9 @@ import {
 	wantInOutput(t, output, "1 to import, 0 to add, 0 to change, 0 to destroy")
 	generated, err := os.ReadFile(filepath.Join(second.Dir(), "generated.tf"))
 	acctest.Must(t, err)
+	if choice := regexp.MustCompile(`(?m)^ +(reboot|replace|wait_for|on_wait_timeout|force) += [^n].*`).Find(generated); choice != nil {
+		t.Errorf("the generated configuration turns a default off: %s", choice)
+	}
 	output = acctest.MustRun(t, second, applyArgs...)
 	wantInOutput(t, output, "1 imported, 0 added, 0 changed, 0 destroyed")
 	if changes, output, err := second.Plan(context.Background()); err != nil || changes {

@@ -16,6 +16,8 @@ type Command struct {
 	StateFile string
 	// OnlyPlans is set for the command plan.
 	OnlyPlans bool
+	// GeneratesConfig is set by -generate-config-out.
+	GeneratesConfig bool
 	// PlanFile is the absolute path of the plan that the command saves or applies, or "".
 	PlanFile string
 }

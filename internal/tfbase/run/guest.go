@@ -85,6 +85,8 @@ type Update struct {
 	// Node is "" if the apply chooses it. The guest migrates if the client's view has it on another one.
 	Node string
 	Runs bool
+	// Stops is set if the update shuts the guest down, and leaves it stopped.
+	Stops bool
 	// IsReconfigured is set if the guest's configuration in PVE or its system changes, and not only the provider's settings.
 	IsReconfigured bool
 	// WritesMarker is set if the guest lacks its ownership marker, and gets it.

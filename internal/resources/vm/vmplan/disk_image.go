@@ -135,7 +135,7 @@ func checkImport(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 func checkOwnerOfSource(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, volid string) bool {
 	interrupts, err := lifecycle.CheckImportSource(ctx, c.Client, c.Node, volid)
 	explain.AddAttributeError(&f.Diagnostics, at, "import a disk", err)
-	if interrupts {
+	if owner := c.Data.Run().Guest(codec.VolumeOwner(volid)).Update; interrupts && (owner == nil || !owner.Stops) {
 		f.AddAttributeWarning(at, "Copying a disk interrupts the running VM that owns it",
 			fmt.Sprintf("VM %d cannot be stopped, changed or backed up while %s is copied. At the end Proxmox VE freezes its file systems, "+
 				"or suspends and resumes it, even if it was paused. Stop that VM first to avoid this.", codec.VolumeOwner(volid), volid))

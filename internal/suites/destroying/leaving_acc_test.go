@@ -1,0 +1,81 @@
+package destroying
+
+import (
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/byhand"
+)
+
+// The CLI deletes the old pool before it updates the guests that were in it.
+func TestAccGuestsLeaveAPoolThatTheSameApplyDeletes(t *testing.T) {
+	t.Parallel()
+
+	target := acctest.OnlyLab(t, "It adds an unmanaged VM to a pool.")
+	workspace := target.Workspace(t)
+	inPool := func(name string) string {
+		return target.Provider() + strings.ReplaceAll(`
+resource "proxmox_pool" "POOL" { name = "POOL" }
+resource "proxmox_vm" "web" {
+  name     = "web"
+  vmid     = 20000
+  template = 9000
+  power    = "stopped"
+  pool     = proxmox_pool.POOL.name
+}
+resource "proxmox_container" "db" {
+  hostname    = "db"
+  template    = "local:vztmpl/debian-13-standard_13.1-2_amd64.tar.zst"
+  root_volume = { storage = "local-zfs" }
+  power       = "stopped"
+  pool        = proxmox_pool.POOL.name
+  depends_on  = [proxmox_vm.web]
+}
+`, "POOL", name)
+	}
+	for _, name := range []string{"first", "second"} {
+		acctest.Must(t, workspace.Write(inPool(name)))
+		acctest.MustRun(t, workspace, "apply", "-auto-approve")
+		acctest.EmptyPlan(t, workspace)
+	}
+
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{"pool": "second"}))
+	acctest.Must(t, workspace.Write(inPool("third")))
+	output, err := workspace.Run(t.Context(), "apply", "-auto-approve")
+	if pool, _ := target.Hand.Pool(t.Context(), 20000); err == nil || pool != "second" {
+		t.Errorf("the VM is in the pool %q, although an unmanaged VM keeps the old one: %s", pool, output)
+	}
+}
+
+// This follows "Give a disk to another VM" in the guide on a VM's settings.
+func TestAccDiskGoesToAnotherVM(t *testing.T) {
+	t.Parallel()
+
+	target := acctest.OnlyLab(t, "It names a volume of the lab.")
+	workspace := target.Workspace(t)
+	const disk, copied = `disks = { scsi1 = { size_gib = 1, storage = "local-zfs", on_removal = "destroy" } }`,
+		`disks = { scsi1 = { import_from = "local-zfs:vm-20000-disk-0", storage = "local-zfs" } }`
+	for _, step := range [][3]string{{"running", disk, ""}, {"stopped", disk, copied}, {"running", "", copied}} {
+		acctest.Must(t, workspace.Write(target.Provider()+strings.NewReplacer("POWER", step[0], "GIVEN", step[1], "TAKEN", step[2]).Replace(`
+resource "proxmox_vm" "from" {
+  name     = "from"
+  vmid     = 20000
+  template = 9000
+  storage  = "local-lvm"
+  power    = "POWER"
+  GIVEN
+}
+resource "proxmox_vm" "to" {
+  name       = "to"
+  template   = 9000
+  depends_on = [proxmox_vm.from]
+  TAKEN
+}
+`)))
+		if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(output, "interrupts the running VM") {
+			t.Errorf("the plan warns of a VM that it stops first: %s", output)
+		}
+		acctest.EmptyPlan(t, workspace)
+	}
+}
