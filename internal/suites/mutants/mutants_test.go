@@ -183,7 +183,7 @@ var mutants = []mutant{
 		{"engine/guestplan/source.go", "case !d.followsNewSource()", "OLD && !PLANTED"},
 	}},
 	{name: "any-edit-replaces", edits: []edit{
-		{"engine/guestplan/consent.go", "if len(d.Replaces) == 0", "OLD || PLANTED"},
+		{"engine/guestplan/consent.go", "case len(d.Replaces) == 0", "OLD || PLANTED"},
 	}},
 	{name: "vm-erases-a-data-disk", edits: []edit{
 		{"resources/vm/vmmodel/reinstall.go", `return settings.ItemsOf(d.Reinstall()["erase"])`, `if d.Reinstall() != nil && d.Disks()["scsi1"] != nil && PLANTED { return []string{"scsi1"} }; OLD`},

@@ -55,7 +55,7 @@ func (v *vmFacts) checkRoomForCopy(ctx context.Context, c *guestplan.Change, f *
 	if shortage := way.Shortage(ctx, c, f); shortage != "" {
 		f.AddAttributeError(settings.At("reinstall"), fmt.Sprintf("Cannot reinstall VM %d: a storage has no room for a copy of template %d", v.reinstalled.VMID, template.VMID),
 			"The template is on another node, so it is cloned there, and migrated to the storage of the VM's system disk. But "+shortage+". "+
-				"Free space, put the template on a shared storage, or first move that disk to a storage with room.")
+				"Free space, put the template on a shared storage, or first move the VM's system disk to a storage with room.")
 	}
 }
 
