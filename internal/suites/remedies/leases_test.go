@@ -110,7 +110,7 @@ func TestOtherGuestsAreNotAwaited(t *testing.T) {
 	}
 	story(t, vm, set("cloud_init.interfaces.net0.ipv4.method", "dhcp"), created)
 	story(t, vm, set("agent.enabled", true), addressIn("cloud_init", "10.20.0.10/24"), created)
-	story(t, vm, omit("template"), set("agent.enabled", true, "storage", "local-lvm", "disks.scsi0.size_gib", 1, "network.net0.bridge", "vmbr0"), created)
+	story(t, vm, omit("template"), set("agent.enabled", true, "storage", "local-lvm", "disks.scsi0.size_gib", 1, "network.net0.bridge", "vmbr0", "boot_order", list{"net0"}), created)
 	story(t, container, firstGateway, set("network.net0.ipv6.method", "auto"), created)
 }
 
