@@ -27,8 +27,9 @@ func TestOddSpellings(t *testing.T) {
 // oddSamples returns the samples of the random configurations, plus the slots to test.
 func oddSamples() spelling.Samples {
 	samples := spelling.Samples{
-		"drop_inherited": []string{"net1", "net2"},
-		"disks":          spelling.Slot{Name: "scsi5", Beside: protocol.Object{"size_gib": 1.0}}, "disks.size_gib": 1.5, "disks.storage": "local-lvm",
+		"drop_inherited":   []string{"net1", "net2"},
+		"disks.moved_from": "sata5",
+		"disks":            spelling.Slot{Name: "scsi5", Beside: protocol.Object{"size_gib": 1.0}}, "disks.size_gib": 1.5, "disks.storage": "local-lvm",
 		"disks.attach":                       "local-lvm:vm-20000-disk-7",
 		"disks.host_device":                  "/dev/sdb",
 		"disks.lun":                          "san:0.0.1.scsi-36",
