@@ -63,7 +63,7 @@ func TestCosts(t *testing.T) {
 				r.check(t, r.usualSize(), 0)
 				return
 			}
-			for _, unrelated := range []int{0, crowd} {
+			for _, unrelated := range []int{0, r.crowdSize()} {
 				usual, tenfold := r.check(t, r.usualSize(), unrelated), r.check(t, 10*r.usualSize(), unrelated)
 				for i := range min(len(usual), len(tenfold)) {
 					if tenfold[i].calls > maxGrowth*usual[i].calls {

@@ -26,6 +26,8 @@ type row struct {
 	kind, variant string
 	// size is the usual size. It defaults to 5.
 	size int
+	// crowd is the number of unrelated guests in a large cluster. It defaults to 300.
+	crowd int
 	// sizedBy is what the size counts.
 	sizedBy unit
 	// version is PVE's, and root is set if the provider logs in as root@pam.
@@ -36,6 +38,11 @@ type row struct {
 	// config returns the configuration of a resource, and edit the attributes that its change sets.
 	// edit is nil if nothing can change in place.
 	config, edit func(w *world, i int) o
+	// prepareChange runs before the change, and is not measured.
+	prepareChange func(w *world)
+	// dependents are created, planned, changed and destroyed along with each resource. The fewest calls include theirs,
+	// and the row has no import.
+	dependents []dependent
 
 	// refresh is the fewest calls that read the resources. Every operation but create starts with them. create, change
 	// and destroy are what those operations need besides, in both the plan and the apply. None includes the [session].
@@ -50,6 +57,15 @@ type row struct {
 	sources, actions []use
 	// exceptions has the operations that cost more than the limits, by name.
 	exceptions except
+}
+
+// dependent is a resource that refers to one of a row's own, such as a VM's firewall.
+type dependent struct {
+	kind string
+	// config returns its configuration from the plan or the state of the resource that it refers to.
+	config func(of o) o
+	// edit has the attributes that the row's change sets, or is nil.
+	edit o
 }
 
 // unit is what the size of a row counts. The zero value stands for instances of the type.
@@ -110,6 +126,8 @@ func (r row) name() string { return variantOf(r.kind, r.variant) }
 func variantOf(kind, variant string) string { return strings.TrimSuffix(kind+"+"+variant, "+") }
 
 func (r row) usualSize() int { return cmp.Or(r.size, 5) }
+
+func (r row) crowdSize() int { return cmp.Or(r.crowd, 300) }
 
 // set returns a configuration that is the same for all resources.
 func set(config o) func(*world, int) o { return func(*world, int) o { return config } }

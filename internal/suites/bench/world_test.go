@@ -16,9 +16,6 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-// crowd is the number of unrelated guests in a large cluster.
-const crowd = 300
-
 // world is a lab on the fake clock, whose tasks take as long as PVE's, with the resources of one row.
 type world struct {
 	t   *testing.T
@@ -27,8 +24,10 @@ type world struct {
 	// size is the number of resources, entries or nodes, and unrelated that of the unrelated guests.
 	size, unrelated int
 	resources       []*protocol.Resource
-	meter           *meter
-	results         []result
+	// dependents has the resources of each of the row's dependents.
+	dependents [][]*protocol.Resource
+	meter      *meter
+	results    []result
 	// files is a directory for the files that resources upload.
 	files string
 }
@@ -38,9 +37,9 @@ func live(t *testing.T, r row, size, unrelated int) []result {
 	t.Helper()
 	w := newWorld(t, r, size, unrelated)
 	config := func(i int) o { return r.config(w, i) }
-	w.measure("create", 2, func() { w.apply(w.resources, config, protocol.Create) }, r.create)
-	w.measure("plan", 1, func() { w.plan(w.resources, config, protocol.NoOp) }, r.refresh)
-	if !r.alwaysExists && w.resources[0].Identity(t) != nil {
+	w.measure("create", 2, func() { w.apply(w.configuration(config, protocol.Create)) }, r.create)
+	w.measure("plan", 1, func() { w.plan(w.configuration(config, protocol.NoOp)) }, r.refresh)
+	if !r.alwaysExists && r.dependents == nil && w.resources[0].Identity(t) != nil {
 		w.measure("import", 1, w.importAll, r.refresh)
 	}
 	if r.list != nil {
@@ -50,13 +49,16 @@ func live(t *testing.T, r row, size, unrelated int) []result {
 		w.measure("data."+variantOf(source.kind, source.variant), 1, func() { w.read(source) }, source.fewest)
 	}
 	if r.edit != nil {
+		if r.prepareChange != nil {
+			r.prepareChange(w)
+		}
 		changed := func(i int) o { return objecttest.With(config(i), r.edit(w, i)) }
-		w.measure("change", 2, func() { w.apply(w.resources, changed, protocol.Update) }, r.refresh, r.change)
+		w.measure("change", 2, func() { w.apply(w.configuration(changed, protocol.Update)) }, r.refresh, r.change)
 	}
 	for _, action := range r.actions {
 		w.measure("action."+variantOf(action.kind, action.variant), 2, func() { w.invoke(action) }, action.fewest)
 	}
-	w.measure("destroy", 2, func() { w.apply(w.resources, func(int) o { return nil }, protocol.Delete) }, r.refresh, r.destroy)
+	w.measure("destroy", 2, func() { w.apply(w.configuration(func(int) o { return nil }, protocol.Delete)) }, r.refresh, r.destroy)
 	return w.results
 }
 
@@ -87,6 +89,9 @@ func newWorld(t *testing.T, r row, size, unrelated int) *world {
 		size = 1
 	}
 	w.resources = w.declare(r.kind, size)
+	for _, d := range r.dependents {
+		w.dependents = append(w.dependents, w.declare(d.kind, size))
+	}
 	return w
 }
 
@@ -130,7 +135,7 @@ func (w *world) declare(kind string, n int) []*protocol.Resource {
 
 // provide creates resources that the row's own refer to.
 func (w *world) provide(kind string, n int, config func(*world, int) o) {
-	w.apply(w.declare(kind, n), func(i int) o { return config(w, i) }, protocol.Create)
+	w.apply(instancesOf(w.declare(kind, n), func(i int) o { return config(w, i) }, protocol.Create))
 }
 
 // measure runs an operation, for which the CLI configures some provider processes, and records its cost.
@@ -170,27 +175,6 @@ func (w *world) process(n int, do func(i int) protocol.Diagnostics) {
 	if w.t.Failed() {
 		w.t.FailNow()
 	}
-}
-
-func (w *world) plan(all []*protocol.Resource, config func(i int) o, want protocol.Verb) []*protocol.Saved {
-	w.t.Helper()
-	plans := make([]*protocol.Saved, len(all))
-	w.process(len(all), func(i int) protocol.Diagnostics {
-		plans[i] = all[i].Save(w.t, protocol.Step{Config: config(i)})
-		return plans[i].Planning
-	})
-	for _, plan := range plans {
-		if plan.Verb != want {
-			w.t.Fatalf("the plan is %s, want %s: %v", plan.Verb, want, protocol.Differences(plan.Before, plan.After))
-		}
-	}
-	return plans
-}
-
-func (w *world) apply(all []*protocol.Resource, config func(i int) o, want protocol.Verb) {
-	w.t.Helper()
-	plans := w.plan(all, config, want)
-	w.process(len(all), func(i int) protocol.Diagnostics { return plans[i].Apply(w.t) })
 }
 
 // importAll plans an import block for each resource.
