@@ -24,7 +24,7 @@ func (d *Draft) recordOutlook(ctx context.Context) {
 		vmid = d.OldVMID()
 	case d.UpdatesInPlace() && d.Changes():
 		outlook = inuse.OutlookOf(d.Before(), d.After().Guest)
-		outlook.LeavesNode, outlook.MayLeaveNode = d.isCertainToMove(), d.Moves()
+		outlook.UID, outlook.LeavesNode, outlook.MayLeaveNode = d.State.UID(), d.isCertainToMove(), d.Moves()
 		if pool := d.State.Pool(); pool != "" && settings.IsKnown(d.Plan.Values[guests.PoolName]) && d.Plan.Pool() != pool {
 			outlook.Dropped = append(outlook.Dropped, run.Reference{Device: inuse.Pool, Name: pool})
 		}

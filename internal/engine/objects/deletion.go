@@ -41,8 +41,8 @@ type Deletion struct {
 	// them unless they are configured. The plan of a replacement warns about the values that would be lost.
 	Options func(found proxmox.Object) []string
 	// Release runs after PVE has rejected the deletion. It takes the dependents off the object if all their plans have
-	// promised to leave it, and reports whether it has.
-	Release func(context.Context, *Change) bool
+	// promised to leave it, and reports whether they have. An error means that some of them may have left.
+	Release func(context.Context, *Change) (bool, error)
 	// Remedy replaces the advice to set create_before_destroy, for objects where that advice does not help.
 	Remedy string
 }

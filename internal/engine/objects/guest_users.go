@@ -116,6 +116,9 @@ func (b *Blocker) WillLeave(ctx context.Context, data *tfbase.ProviderData) bool
 	})
 }
 
+// PlannedUID returns the uid of the guest whose plan has promised an update, or "".
+func (b *Blocker) PlannedUID(ctx context.Context) string { return promisedOutlook(ctx, b.id()).UID }
+
 // Reloads reports whether the guest's plan expects the object to be replaced in its drives: see [run.Outlook.Reloaded].
 func (b *Blocker) Reloads(ctx context.Context) bool {
 	return run.Outlook{Dropped: promisedOutlook(ctx, b.id()).Reloaded}.Ends(b.Tie)

@@ -273,8 +273,13 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		return
 	}
 	err = a.remove(ctx, state, found)
-	if release := r.Kind.Deletion.Release; err != nil && release != nil && !apierrors.IsPermission(err) && release(ctx, check.Change) {
-		err = a.remove(ctx, state, found)
+	if release := r.Kind.Deletion.Release; err != nil && release != nil && !apierrors.IsPermission(err) {
+		if isReleased, failure := release(ctx, check.Change); failure != nil {
+			explain.AddError(&resp.Diagnostics, "empty "+r.Kind.describe(state), failure)
+			return
+		} else if isReleased {
+			err = a.remove(ctx, state, found)
+		}
 	}
 	if errors.As(err, new(UnfinishedError)) {
 		explain.AddError(&resp.Diagnostics, "finish deleting "+r.Kind.describe(state), err)

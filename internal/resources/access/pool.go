@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -91,27 +92,37 @@ func membersOfPool(ctx context.Context, c *objects.Change) ([]objects.User, erro
 
 // releaseGuests empties a pool that has only guests whose plans take them out of it. The CLI holds their updates back
 // until the pool is deleted. A token that has its privileges through the pool would lose those guests.
-func releaseGuests(ctx context.Context, c *objects.Change) bool {
+func releaseGuests(ctx context.Context, c *objects.Change) (bool, error) {
+	leaving := leavingGuests(ctx, c)
+	for _, guest := range leaving {
+		if err := lifecycle.MoveToPool(ctx, c.Client, guest, ""); err != nil {
+			return false, fmt.Errorf("guest %d could not leave it: %w", guest.VMID, err)
+		}
+	}
+	return len(leaving) > 0, nil
+}
+
+// leavingGuests returns the members of a pool, or nil unless each is known to be a guest that may be released.
+func leavingGuests(ctx context.Context, c *objects.Change) (leaving []proxmox.Guest) {
 	granted, err := c.Client.View.Permissions(ctx)
 	if err != nil || !granted.Below("/vms", "VM.Allocate") || !granted.Below("/vms", "VM.Audit") {
-		return false
+		return nil
 	}
 	members, err := membersOfPool(ctx, c)
-	if err != nil || len(members) == 0 {
-		return false
+	if err != nil {
+		return nil
 	}
-	var leaving []proxmox.Guest
 	for _, member := range members {
 		guest, isLeaving := leavingGuest(ctx, c, member)
 		if !isLeaving {
-			return false
+			return nil
 		}
 		leaving = append(leaving, guest)
 	}
-	return !slices.ContainsFunc(leaving, func(guest proxmox.Guest) bool { return lifecycle.MoveToPool(ctx, c.Client, guest, "") != nil })
+	return leaving
 }
 
-// leavingGuest reports whether a member of a pool is a managed guest that the apply has yet to take out of it.
+// leavingGuest reports whether a member of a pool is the guest that the apply has yet to take out of it.
 func leavingGuest(ctx context.Context, c *objects.Change, member objects.User) (proxmox.Guest, bool) {
 	vmid, _ := strconv.Atoi(member.Resource.ID)
 	blocker := objects.Blocker{VMID: vmid, Tie: run.Tie{References: []run.Reference{{Device: inuse.Pool, Name: c.State.Text("name")}}}}
@@ -120,7 +131,7 @@ func leavingGuest(ctx context.Context, c *objects.Change, member objects.User) (
 	}
 	listed, _, _ := c.Client.View.Guest(ctx, vmid) // The gate rejects a guest that is not listed.
 	guest, err := c.Client.Gate.Marked(ctx, guestconfig.Kind(listed.Type), vmid)
-	return guest, err == nil
+	return guest, err == nil && guest.UID == blocker.PlannedUID(ctx)
 }
 
 const poolPath = "/pools?{poolid}"

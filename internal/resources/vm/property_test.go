@@ -110,7 +110,7 @@ func tryRandom(t *testing.T, lab *protocol.Lab, version string, seed uint64) {
 			block["reboot"] = "never"
 			plan, diagnostics = guest.Plan(t, block)
 		}
-		if diagnostics.Errors().Contains("First apply without both entries") {
+		if diagnostics.Errors().Contains("first apply without both entries") {
 			had, _ := before["disks"].(map[string]any)
 			staying := maps.Clone(block.At(t, "disks"))
 			maps.DeleteFunc(staying, func(slot string, _ any) bool { return had[slot] == nil })

@@ -1,11 +1,14 @@
 package destroying
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/proxy"
+	"terraform-provider-proxmox/internal/proxmox/records"
 )
 
 // The CLI deletes the old pool before it updates the guests that were in it.
@@ -32,6 +35,7 @@ resource "proxmox_container" "db" {
   pool        = proxmox_pool.POOL.name
   depends_on  = [proxmox_vm.web]
 }
+output "uid" { value = proxmox_vm.web.uid }
 `, "POOL", name)
 	}
 	for _, name := range []string{"first", "second"} {
@@ -40,12 +44,31 @@ resource "proxmox_container" "db" {
 		acctest.EmptyPlan(t, workspace)
 	}
 
-	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{"pool": "second"}))
 	acctest.Must(t, workspace.Write(inPool("third")))
-	output, err := workspace.Run(t.Context(), "apply", "-auto-approve")
-	if pool, _ := target.Hand.Pool(t.Context(), 20000); err == nil || pool != "second" {
-		t.Errorf("the VM is in the pool %q, although an unmanaged VM keeps the old one: %s", pool, output)
+	target.Proxy.Inject(proxy.Fault{Method: http.MethodPut, Path: "/pools.*", Skip: 1, Status: http.StatusInternalServerError, Text: "the file is damaged"})
+	if output, err := workspace.Run(t.Context(), "apply", "-auto-approve"); err == nil || !strings.Contains(output, "damaged") {
+		t.Errorf("the apply does not say why the second guest stays in the pool: %s", output)
 	}
+	acctest.MustRun(t, workspace, "apply", "-auto-approve")
+	acctest.EmptyPlan(t, workspace)
+
+	acctest.Must(t, workspace.Write(inPool("fourth")))
+	acctest.MustRun(t, workspace, "plan", "-out=saved")
+	config, err := target.Hand.Config(t.Context(), 20000)
+	acctest.Must(t, err)
+	ours, _, _ := strings.Cut(acctest.MustRun(t, workspace, "output", "-raw", "uid"), "\n")
+	acctest.Must(t, target.Hand.Configure(t.Context(), 20000, byhand.Params{"description": strings.ReplaceAll(config["description"], ours, records.NewUID())}))
+	staysFor := func(cause string, apply ...string) {
+		output, err := workspace.Run(t.Context(), apply...)
+		if pool, _ := target.Hand.Pool(t.Context(), 20000); err == nil || pool != "third" {
+			t.Errorf("the VM is in the pool %q, although %s: %s", pool, cause, output)
+		}
+	}
+	staysFor("it is another state's since the plan", "apply", "saved")
+
+	acctest.Must(t, target.Hand.Configure(t.Context(), 20000, byhand.Params{"description": config["description"]}))
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{"pool": "third"}))
+	staysFor("an unmanaged VM keeps the old one", "apply", "-auto-approve")
 }
 
 // This follows "Give a disk to another VM" in the guide on a VM's settings.

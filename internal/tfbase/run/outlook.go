@@ -24,7 +24,9 @@ type Tie struct {
 
 // Outlook is what the plan of an existing guest or backup job does to its references. The zero value keeps them all.
 type Outlook struct {
-	IsDestroyed bool `json:",omitzero"`
+	// UID identifies a guest that is updated in place.
+	UID         string `json:",omitzero"`
+	IsDestroyed bool   `json:",omitzero"`
 	// LeavesNode is set if the guest migrates, and MayLeaveNode if an unknown value decides that.
 	LeavesNode, MayLeaveNode bool `json:",omitzero"`
 	// OnlyOn is the node to which the plan restricts a job, or "".

@@ -69,7 +69,10 @@ func (d *containerDraft) rememberEarlierRestore(ctx context.Context) {
 			d.RememberRestore(holder.Backup.Request)
 		}
 	}
-	if config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID()); err == nil && !d.IsLost() {
+	if d.IsLost() {
+		return
+	}
+	if config, err := d.Client.View.GuestConfig(ctx, guestconfig.KindContainer, d.State.Node(), d.State.VMID()); err == nil {
 		marker, _ := config.Marker()
 		d.RememberRestore(records.RequestIn(marker.Progress))
 	}

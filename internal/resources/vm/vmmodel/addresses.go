@@ -13,7 +13,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestschema"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/resources/vm/vmsettings"
 )
@@ -63,7 +62,7 @@ func expectedAtCreation(config *guestconfig.Config, plan, managed settings.Docum
 		return guestnet.Expected{}
 	}
 	values := guests.EffectiveValues(config)
-	if slots := guestnet.Devices(values); choosesDHCP(values, plan, managed) && len(slots) > 0 {
+	if slots := guestnet.Devices(values); choosesDHCP(config, plan, managed) && len(slots) > 0 {
 		return guestnet.Expect(map[string]guestnet.Addressing{slots[0]: guestnet.ParseAddressing("dhcp", "")}, values)
 	}
 	return Expected(values, plan)
@@ -72,14 +71,12 @@ func expectedAtCreation(config *guestconfig.Config, plan, managed settings.Docum
 // choosesDHCP reports whether a new VM has a system that nothing tells its addresses, which then asks DHCP on its first
 // device. So does cloud-init with a seed that has no network (see [FallbackDevice]), and an appliance without cloud-init.
 // A VM with only empty disks has yet to be installed.
-func choosesDHCP(values map[string]string, plan, managed settings.Document) bool {
+func choosesDHCP(config *guestconfig.Config, plan, managed settings.Document) bool {
 	if HasSeedImage(plan) {
 		return !seedHasNetwork(managed)
 	}
-	for slot, drive := range values {
-		if guestconfig.DiskSlots.Has(slot) && (codec.Disk{Volume: codec.VolumeIn(drive)}).IsCloudInit() {
-			return false
-		}
+	if DriveLocationOf(config).Slot != "" {
+		return false
 	}
 	return IsClone(managed) || guests.IsRestored(managed) || len(ConfiguredImages(managed)) > 0
 }
