@@ -128,6 +128,8 @@ type StorageConfig struct {
 	Nodes NameList `json:"nodes"`
 	// Retention is what backups without a retention of their own keep.
 	Retention Retention `json:"prune-backups"`
+	// MaxProtected is how many protected backups a guest may have, or "" for PVE's default. -1 is no limit.
+	MaxProtected codec.Text `json:"max-protected-backups"`
 	// Path is the directory of a file-based storage.
 	Path string `json:"path"`
 }

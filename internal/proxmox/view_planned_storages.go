@@ -19,6 +19,9 @@ func (c StorageConfig) after(planned runfacts.Object) StorageConfig {
 		c.Content = codec.SplitList(content)
 	}
 	c.Retention = cmp.Or(Retention(values["prune-backups"]), c.Retention)
+	if limit, isSet := values["max-protected-backups"]; isSet {
+		c.MaxProtected = codec.Text(limit)
+	}
 	for key, flag := range map[string]*codec.Bool{"shared": &c.Shared, "snapshot-as-volume-chain": &c.VolumeChains, "saferemove": &c.WipesRemoved} {
 		if value, isSet := values[key]; isSet {
 			*flag = value == "1" || value == UnknownValue
@@ -30,6 +33,9 @@ func (c StorageConfig) after(planned runfacts.Object) StorageConfig {
 	union := func(a, b NameList) NameList { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
 	was.Disabled, was.Content = was.Disabled && c.Disabled, union(was.Content, c.Content)
 	was.WipesRemoved = was.WipesRemoved || c.WipesRemoved
+	if was.MaxProtected != c.MaxProtected {
+		was.MaxProtected = UnknownValue
+	}
 	isEverywhere := len(was.Nodes) == 0 || len(c.Nodes) == 0
 	if was.Nodes = union(was.Nodes, c.Nodes); isEverywhere {
 		was.Nodes = nil

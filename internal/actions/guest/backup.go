@@ -53,7 +53,8 @@ var backup = &operation{
 			Optional: true, MarkdownDescription: "The backup's notes, in which `{{guestname}}`, `{{vmid}}`, `{{node}}` and `{{cluster}}` are filled in.",
 		},
 		"protected": schema.BoolAttribute{
-			Optional: true, MarkdownDescription: "Whether to protect the backup from deletion and pruning.",
+			Optional: true, MarkdownDescription: "Whether to protect the backup from deletion and pruning. The plan fails if the guest has as many protected backups as the storage's " +
+				"`max_protected_backups` allows. Without that setting, the limit is five, and a token with `Datastore.Allocate` on the storage has none.",
 		},
 		"prune": schema.BoolAttribute{
 			Optional: true, MarkdownDescription: "Whether to prune the guest's older backups on the storage, including those of backup jobs, according to `keep` or else the storage's retention. " +

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -31,6 +32,9 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 		if listed, _, _ := client.View.Guest(ctx, guest.VMID); backupjobs.IsStartedByHA(ctx, client, listed) {
 			backupjobs.WarnOfStopMode(diags, "The action", guest.String())
 		}
+	}
+	if r.Protected {
+		checkProtectedLimit(ctx, client, guest, r.Storage, diags)
 	}
 	keep := cmp.Or(r.Keep, defaults.Retention)
 	var backups []proxmox.Volume
@@ -68,6 +72,42 @@ func checkBackup(ctx context.Context, client *proxmox.Client, config tfsdk.Confi
 	}
 }
 
+// checkProtectedLimit rejects a protected backup of a guest that has as many as the storage allows. What it cannot read
+// is left to PVE, which checks the limit before it touches the guest.
+func checkProtectedLimit(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, storage string, diags *diag.Diagnostics) {
+	limit, remedy := protectedLimit(ctx, client, storage)
+	if limit < 0 {
+		return
+	}
+	backups, err := client.Storage.Backups(ctx, guest.Node, storage, guest.VMID)
+	backups = slices.DeleteFunc(backups, func(v proxmox.Volume) bool {
+		return !bool(v.Protected) || proxmox.BackupKind(v.VolID) != guest.GuestKind()
+	})
+	if err == nil && len(backups) >= limit {
+		diags.AddAttributeError(path.Root("protected"), "The guest has as many protected backups as the storage allows",
+			fmt.Sprintf("Storage %s allows %d protected backups for each guest, and %s has %d. Remove the protection of an older backup in Proxmox VE, or %s.",
+				storage, limit, guest, len(backups), remedy))
+	}
+}
+
+// protectedLimit returns how many protected backups of a guest the token may create on a storage, and how to allow more.
+// The limit is negative if there is none, or if it is unknown.
+func protectedLimit(ctx context.Context, client *proxmox.Client, storage string) (limit int, remedy string) {
+	const none, withoutAllocate = -1, 5
+	const raise = "raise the storage's max-protected-backups, which is max_protected_backups in proxmox_storage"
+	config, isVisible, _ := client.View.StorageConfig(ctx, storage)
+	if configured, err := strconv.Atoi(string(config.MaxProtected)); err == nil {
+		return configured, raise
+	}
+	if !isVisible || config.MaxProtected == proxmox.UnknownValue {
+		return none, ""
+	}
+	if granted, err := client.View.Permissions(ctx); err != nil || granted.Holds("/storage/"+storage, "Datastore.Allocate") {
+		return none, ""
+	}
+	return withoutAllocate, "grant the API token Datastore.Allocate on /storage/" + storage + ", or " + raise
+}
+
 // isRetentionFull reports whether PVE has rejected a backup because it would exceed the retention without pruning.
 func isRetentionFull(err error) bool {
 	failed, isTask := errors.AsType[*apierrors.TaskError](err)
@@ -76,9 +116,10 @@ func isRetentionFull(err error) bool {
 
 // fullRetentionRemedy names the ways to a backup that exceeds the retention.
 func fullRetentionRemedy(r proxmox.BackupRequest) string {
+	const protect = "set protected = true, which exempts the new backup while the storage allows another protected one"
 	if !r.SkipsPruning {
-		return "The node's /etc/vzdump.conf turns pruning off. Remove that setting, delete a backup, or set protected = true, which exempts the new backup."
+		return "The node's /etc/vzdump.conf turns pruning off. Remove that setting, delete a backup, or " + protect + "."
 	}
-	return "To keep them all, set protected = true, which exempts the new backup, or grant the API token Datastore.Allocate on /storage/" + r.Storage +
+	return "To keep them all, grant the API token Datastore.Allocate on /storage/" + r.Storage + ", or " + protect +
 		". To delete older backups, set prune = true or keep."
 }

@@ -96,6 +96,20 @@ func warnOfDroppedRawLines(c *guestplan.Change, backup *guestconfig.Config, diag
 	}
 }
 
+// warnOfIgnoredLimit warns of bandwidth_kib in a restore from Proxmox Backup Server, where PVE accepts the limit for both
+// kinds of guests, and ignores it.
+func warnOfIgnoredLimit(ctx context.Context, c *guestplan.Change, volid string, diags *diag.Diagnostics) {
+	name := guestschema.CopyLimit.Name
+	if settings.IsNull(c.Config.Values[name]) {
+		return
+	}
+	if storage, _, _ := c.Client.View.StorageConfig(ctx, codec.Disk{Volume: volid}.Storage()); storage.Type == "pbs" {
+		diags.AddAttributeWarning(settings.At(name), "bandwidth_kib does not limit a restore from Proxmox Backup Server",
+			fmt.Sprintf("To limit the restore of %s, add a traffic control rule on the backup server. To end this warning, remove bandwidth_kib. "+
+				"Proxmox VE applies that limit only to backups on other storages.", volid))
+	}
+}
+
 // warnOfUncheckedRestore warns of a replacement by a restore whose backup or node is unknown.
 func warnOfUncheckedRestore(c *guestplan.Change, f *guestplan.Findings) {
 	hasUnknownCandidates := guests.Spreads(c.Config) && c.HasUnknownAllowedNodes()
@@ -144,6 +158,7 @@ func BackupSource(ctx context.Context, c *guestplan.Change, f *guestplan.Finding
 	checkUnnamedStorages(ctx, c, f, storages)
 	sourceAccess(ctx, c, f, backup, "")
 	warnOfDroppedRawLines(c, backup, &f.Diagnostics)
+	warnOfIgnoredLimit(ctx, c, volid, &f.Diagnostics)
 	return true
 }
 

@@ -209,7 +209,8 @@ func StartupGroup(kind, change string, uses ...settings.Use) *settings.Group {
 // CopyLimit is the bandwidth_kib setting.
 var CopyLimit = settings.Setting{
 	Name: "bandwidth_kib", Source: settings.Local, Form: settings.Integer{Least: 1},
-	Doc: "The bandwidth limit in KiB/s for the full clone or the restore that creates the guest. Defaults to the limit of the storage or the cluster.",
+	Doc: "The bandwidth limit in KiB/s for the full clone that creates the guest, and for a restore. " +
+		"Proxmox VE does not limit a restore from Proxmox Backup Server, and the plan warns of that. Defaults to the limit of the storage or the cluster.",
 }
 
 // DropName is the attribute that lists the devices that a new guest does not keep from the template, container or

@@ -12,7 +12,7 @@ import (
 
 // plannedStorage returns what the users of a storage check, with the values that PVE gives a new one.
 func plannedStorage(c *objects.Change) proxmox.Object {
-	planned, name := objects.PlannedKeys("content", "nodes", "disable", "shared")(c), storageTypeOf(c.Plan)
+	planned, name := objects.PlannedKeys("content", "nodes", "disable", "shared", "max-protected-backups")(c), storageTypeOf(c.Plan)
 	kind := storageTypes[name]
 	planned["type"] = name
 	if isNew := !c.State.Exists() || c.Deletes; isNew {

@@ -68,6 +68,87 @@ func TestAFullRetentionNamesTheWaysOut(t *testing.T) {
 	wantQuiet(t, diagnostics.Errors())
 }
 
+func TestThePlanOfAProtectedBackupNamesTheLimit(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, guest object) {
+		const full, allocate = "as many protected backups as the storage allows", "Datastore.Allocate on /storage/local"
+		lab, config := newBackupLab(t), object{"vmid": 20010, "storage": "local", "protected": true}
+		create(t, lab, kind, guest)
+		plan := func() protocol.Diagnostics {
+			lab.NextRun(t)
+			return lab.PlanAction(t, "proxmox_backup", config)
+		}
+		succeeds := func() {
+			t.Helper()
+			lab.Clock().Skew(time.Duration(len(volumesOn(t, lab, "local", "backup"))+1) * time.Minute)
+			wantQuiet(t, plan())
+			_, diagnostics := lab.InvokeAction(t, "proxmox_backup", config)
+			wantQuiet(t, diagnostics)
+		}
+		for range 5 {
+			succeeds()
+		}
+		plan().Errors().Single(t, full, "allows 5", "has 5", allocate, "max_protected_backups")
+		wantQuiet(t, lab.PlanAction(t, "proxmox_backup", config.With(t, "protected", false)))
+
+		do(t, lab, "PUT", "/nodes/pve1/storage/local/content/"+volumesOn(t, lab, "local", "backup")[0], "protected", "0")
+		succeeds()
+		grant(t, lab, "/storage/local", "PVEDatastoreAdmin")
+		succeeds()
+
+		// A storage's own limit also applies with Datastore.Allocate.
+		do(t, lab, "PUT", "/storage/local", "max-protected-backups", "6")
+		plan().Errors().Single(t, full, "allows 6", "in Proxmox VE, or raise the storage's max-protected-backups")
+		for _, limit := range []string{"7", "-1"} {
+			do(t, lab, "PUT", "/storage/local", "max-protected-backups", limit)
+			succeeds()
+		}
+	})
+}
+
+func TestAProtectedBackupSeesThePlannedLimitOfItsStorage(t *testing.T) {
+	t.Parallel()
+	lab, backup := newLab(t, "full"), object{"vmid": 20010, "storage": "local", "protected": true}
+	create(t, lab, "vm", vmOn("local-lvm").With(t, "vmid", 20010))
+	do(t, lab, "PUT", "/storage/local", "max-protected-backups", "0")
+	storage, _ := lab.Import(t, "proxmox_storage", "local", nil)
+	lab.NextRun(t)
+	lab.PlanAction(t, "proxmox_backup", backup).Errors().Single(t, "allows 0 protected backups")
+	config := object{"name": "local", "dir": object{"path": "/var/lib/vz"}, "content": storage.State["content"], "max_protected_backups": 1}
+	wantQuiet(t, storage.Save(t, step{Config: config}).Planning.Errors())
+	wantQuiet(t, lab.PlanAction(t, "proxmox_backup", backup))
+}
+
+func TestThePlanWarnsOfALimitThatTheBackupServerIgnores(t *testing.T) {
+	t.Parallel()
+	eachGuest(t, func(t *testing.T, kind string, config object) {
+		const ignored = "bandwidth_kib does not limit a restore from Proxmox Backup Server"
+		lab := newLab(t, "full")
+		do(t, lab, "POST", "/storage", "storage", "pbs", "type", "pbs", "server", "192.0.2.9", "datastore", "main", "username", "lab@pbs")
+		guest, onFile := create(t, lab, kind, config), backUp(t, lab)
+		do(t, lab, "POST", "/nodes/pve1/vzdump", "vmid", "20010", "storage", "pbs")
+		onServer := volumesOn(t, lab, "pbs", "backup")[0]
+		for _, test := range []struct {
+			backup   string
+			limit    any
+			warnings int
+		}{{onServer, 1000, 1}, {onServer, nil, 0}, {onFile, 1000, 0}} {
+			restored := restoring(t, config, test.backup).With(t, "bandwidth_kib", test.limit)
+			for r, planned := range map[*protocol.Resource]object{guest: restored, lab.Manage(t, "proxmox_"+kind): restored.With(t, "vmid", 20011)} {
+				lab.NextRun(t)
+				found := r.Save(t, step{Config: planned}).Planning
+				if len(found)-len(found.Without(ignored)) != test.warnings || len(found.Errors()) > 0 {
+					t.Errorf("want %d warnings of the limit for %v, got: %s", test.warnings, planned, found)
+				}
+			}
+		}
+
+		limited := restoring(t, config, onServer).With(t, "bandwidth_kib", 1000)
+		settle(t, guest, protocol.Update, limited)
+		wantQuiet(t, guest.Save(t, step{Config: limited}).Planning)
+	})
+}
+
 func TestANewJobDeletesNoExistingBackups(t *testing.T) {
 	t.Parallel()
 	lab, config := withOldBackups(t, newLab(t, "full")), poolJob("nightly")
