@@ -31,7 +31,7 @@ func RejectKeyRemoval(c *guestplan.Change, f *guestplan.Findings, at path.Path, 
 	}
 	f.RejectLoss(c, at, "A removed SSH key would still log in to "+c.Kind.Describe(c.State),
 		fmt.Sprintf("The apply cannot take these keys out of the guest:\n%s\n\n"+
-			"To revoke them, delete them from %s in the guest. Then set %s = %q on the guest or in the provider's defaults, which lets the edit pass.\n\n"+
+			"To revoke them, edit %s in the guest: add each new key that it lacks, so that you can still log in, and delete these. Then set %s = %q on the guest or in the provider's defaults, which lets the edit pass.\n\n"+
 			"A changed reinstall.trigger in the same apply revokes them, and erases the guest's system. -replace and replace_triggered_by do so too, but need that setting, "+
 			`because the provider does not see them. See "Revoke a key" in the guide "Cloud-init seeds".`,
 			strings.TrimRight(losses.Bullets(keys)+"\n\n"+otherWay, "\n"), file, guestschema.OnKeyRemovalName, guestschema.OnKeyRemovalWarn))

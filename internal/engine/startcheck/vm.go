@@ -71,7 +71,7 @@ var machineRules = []rule{
 	{
 		at: "efi_disk.type", summary: "Windows 11 needs an EFI disk of type 4m", then: failsInGuest,
 		check: when(func(g *guest) bool { return g.text("os_type") == "win11" && g.text("efi_disk.type") == "2m" },
-			`The type is 2m, which has no Secure Boot. It cannot be changed once the disk exists: create it with type = "4m".`),
+			`The type is 2m, which has no Secure Boot. It cannot be changed once the disk exists: create it with type = "4m", for a clone in its template.`),
 	},
 	{
 		at: "tpm.version", summary: "Windows 11 needs TPM 2.0", then: failsInGuest,
