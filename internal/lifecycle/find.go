@@ -36,8 +36,7 @@ func FindForPlan(ctx context.Context, c *proxmox.Client, vmid int, uid string) (
 // FindCached returns the PVE configuration of a managed guest as the run has cached it, which is enough for a plan.
 // If the result isFound is false, only [Find] can tell whether the guest exists.
 func FindCached(ctx context.Context, c *proxmox.Client, vmid int, uid string) (_ *guestconfig.Config, isFound bool, _ error) {
-	_, err := c.View.Locate(ctx, vmid)
-	seen, isSeen := c.View.LastSeen(vmid)
+	seen, isSeen, err := c.View.Place(ctx, vmid)
 	if !isSeen || !c.VMIDRange().Contains(vmid) {
 		return nil, false, err
 	}

@@ -120,12 +120,6 @@ func (w *stateWatch) check(ctx context.Context, c *proxmox.Client, guest proxmox
 	return nil
 }
 
-// AwaitUnlocked is [AwaitState] for an operation that only a lock can prevent.
-func AwaitUnlocked(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, operation gueststate.Operation) (*proxmox.Owned, error) {
-	own, _, err := AwaitState(ctx, c, guest, nil, gueststate.Only(operation))
-	return own, err
-}
-
 // mustWaitError aborts an attempt at a change. [performUnlocked] repeats the attempt once the guest's state allows
 // the steps.
 type mustWaitError struct{ steps gueststate.Steps }

@@ -85,7 +85,7 @@ func TestInterruptedWaitNamesTheLock(t *testing.T) {
 
 	n := newFakeNode(t).withVM("lock", "backup")
 	n.clock.atPause = func(int) { n.interrupt() }
-	_, err := AwaitUnlocked(n.ctx, n.client(), n.guest(), gueststate.Edit)
+	_, _, err := AwaitState(n.ctx, n.client(), n.guest(), nil, gueststate.Only(gueststate.Edit))
 	if locked, found := errors.AsType[*proxmox.LockedError](err); !found || locked.Lock != "backup" {
 		t.Errorf("got %v", err)
 	}

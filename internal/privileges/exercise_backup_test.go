@@ -54,13 +54,13 @@ func exerciseSnapshot(ctx context.Context, s *subject) error {
 	if err != nil {
 		return err
 	}
-	if _, err := volumes.Snapshot(ctx, s.Client, guest, proxmox.SnapshotRequest{Name: "before"}, nil); err != nil {
+	if _, err := volumes.Snapshot(ctx, s.Client, guest, nil, proxmox.SnapshotRequest{Name: "before"}, nil); err != nil {
 		return err
 	}
-	if err := volumes.SetSnapshotDescription(ctx, s.Client, guest, "before", "the upgrade", func(proxmox.Snapshot) bool { return true }); err != nil {
+	if err := volumes.SetSnapshotDescription(ctx, s.Client, guest, nil, "before", "the upgrade", func(proxmox.Snapshot) bool { return true }); err != nil {
 		return err
 	}
-	_, err = volumes.DeleteSnapshot(ctx, s.Client, guest, "before", func(proxmox.Snapshot) bool { return true })
+	_, err = volumes.DeleteSnapshot(ctx, s.Client, guest, nil, "before", func(proxmox.Snapshot) bool { return true })
 	return err
 }
 

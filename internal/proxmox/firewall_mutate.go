@@ -85,9 +85,7 @@ func (g *Gate) Identify(ctx context.Context, guest Guest) (Guest, Observation, e
 		return Guest{}, Observation{}, g.Refusal(guest, s)
 	}
 	guest = GuestOf(s.config)
-	found := classify(guest, s.config)
-	found.read = s.read
-	return guest, found, nil
+	return guest, s.of(guest), nil
 }
 
 // change spends a permission on one call. The call is not retried once it may have reached PVE.
@@ -102,8 +100,12 @@ func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scop
 	if params.Get(digestParam) == "" {
 		params.Del(digestParam)
 	}
+	if namesRule := len(rest) == 2 && rest[0] == "rules"; granted.isForRule && (!namesRule || !params.Has(digestParam)) {
+		return ErrNoPermission
+	}
 	defer s.c.View.forget(referencesKey(scope, false), referencesKey(scope, true))
-	return s.c.callInTurn(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
+	// A firewall's digest is not the guest's, so it does not extend the permission's lifetime.
+	return s.c.callInTurn(granted.guard(ctx, nil), method, scope.path(rest...), params, nil)
 }
 
 // Insert adds a rule at the top of the list. PVE supports no other position, and takes no digest.

@@ -76,6 +76,10 @@ type grant struct {
 	read time.Time
 	// gate has read the guest. It is set along with read.
 	gate *Gate
+	// changes is [View.changesOf] from before that read.
+	changes int
+	// isForRule marks a permission of [Owned.ForRule].
+	isForRule bool
 	// fence marks a permission that also applies to unmanaged guests. It allows only stopping,
 	// starting and changing links.
 	fence bool
@@ -201,7 +205,7 @@ func (g *Gate) Grant(ctx context.Context, guest Guest, s Observation) (*Owned, e
 		return nil, err
 	}
 	seen := s.seen
-	seen.read, seen.gate = s.read, g
+	seen.read, seen.changes, seen.gate = s.read, s.changes, g
 	return permit(seen, s.config), nil
 }
 

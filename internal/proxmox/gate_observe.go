@@ -17,6 +17,7 @@ const maxFindAttempts = 4
 // error means that nothing is known. If no node has quorum, neither the guest's state nor its
 // absence can be established.
 func (g *Gate) Observe(ctx context.Context, guest Guest) (Observation, error) {
+	changes := g.c.View.changesOf(guest.VMID)
 	s, err := g.find(ctx, guest)
 	mayBeOtherGuest := s.ownership == Unmanaged || s.ownership == Unreadable
 	if err == nil && mayBeOtherGuest && !g.c.wire.LastReadHadQuorum(ctx) {
@@ -29,7 +30,7 @@ func (g *Gate) Observe(ctx context.Context, guest Guest) (Observation, error) {
 	if apierrors.IsNoQuorum(err) {
 		return Observation{ownership: Unreachable, node: guest.Node, detail: err.Error(), noQuorum: err}, nil
 	}
-	s.read = g.c.Clock.Now()
+	s.read, s.changes = g.c.Clock.Now(), changes
 	lost := s.ownership == Gone || (s.ownership == Unmanaged && guest.UID != "")
 	needsProof := lost || (s.config != nil && wire.NeedOf(ctx) != wire.NeedsNothing)
 	if err != nil || !needsProof {
@@ -48,6 +49,7 @@ func (g *Gate) find(ctx context.Context, guest Guest) (Observation, error) {
 		if node != "" {
 			config, err := g.c.Guests(guest.GuestKind()).Pending(ctx, node, guest.VMID)
 			if err == nil {
+				g.c.View.rememberPlace(config)
 				return classify(guest, config), nil
 			}
 			mayBeMissing := hasKnownCause(err) || apierrors.HasStatus(err, http.StatusInternalServerError)

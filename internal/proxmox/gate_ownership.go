@@ -156,6 +156,15 @@ type Observation struct {
 	used *atomic.Bool
 	// read is when the gate read the guest. A permission's age counts from then.
 	read time.Time
+	// changes is [View.changesOf] from before that read.
+	changes int
+}
+
+// of returns what the same read shows of a guest whose UID was not known before.
+func (s Observation) of(guest Guest) Observation {
+	found := classify(guest, s.config)
+	found.read, found.changes = s.read, s.changes
+	return found
 }
 
 // Ownership returns the guest's ownership state.

@@ -68,9 +68,7 @@ func (g *Gate) ownMarked(ctx context.Context, guest Guest) (*Owned, error) {
 	}
 	if marker, marked := markerOf(s.config); marked && guest.UID == "" {
 		guest.UID = marker.UID
-		read := s.read
-		s = classify(guest, s.config)
-		s.read = read
+		s = s.of(guest)
 	}
 	return g.Grant(ctx, guest, s)
 }

@@ -45,6 +45,10 @@ type viewCache struct {
 	members atomic.Pointer[nodeStatuses]
 	// begunReads counts the reads that have begun.
 	begunReads int
+	// changes counts this process's changes by VMID.
+	changes map[int]int
+	// places has where each guest was last seen, by VMID.
+	places map[int]sighting
 }
 
 // viewKey is the key of a cached T. The type parameter prevents collisions with values of other
@@ -78,7 +82,10 @@ type viewEntry struct {
 }
 
 func newView(c *Client) *View {
-	return &View{viewCache: &viewCache{c: c, entries: map[anyKey]*viewEntry{}, sources: map[anyKey]int{}, slowStorages: map[string]time.Time{}}}
+	return &View{viewCache: &viewCache{
+		c: c, entries: map[anyKey]*viewEntry{}, sources: map[anyKey]int{}, slowStorages: map[string]time.Time{},
+		changes: map[int]int{}, places: map[int]sighting{},
+	}}
 }
 
 // Guests lists the VMs and containers that the token can see.
@@ -259,6 +266,7 @@ func cacheValue[T any](v *View, key viewKey[T], value T) {
 // with the cluster-wide guest, HA and replication lists. A read in progress still serves its
 // current waiters, but no later callers.
 func (v *View) Drop(node string) {
+	v.countChange(anyGuest)
 	v.dropLists(node, false)
 	v.dropConfigs(node)
 }
@@ -310,6 +318,7 @@ func (v *View) KeepSource(kind guestconfig.Kind, node string, vmid int) (release
 // dropGuest invalidates the lists, and all that was read of one changed guest, even while it is being cloned. The other
 // guests' configurations stay, or each scan of them in an apply would read them again.
 func (v *View) dropGuest(node string, vmid int) {
+	v.countChange(vmid)
 	v.dropLists(node, v.c.IDs.IsOurs(vmid))
 	v.mu.Lock()
 	defer v.mu.Unlock()

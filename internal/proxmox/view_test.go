@@ -197,7 +197,7 @@ func TestViewIsSwept(t *testing.T) {
 	read(second(c.View.Guests(t.Context())))
 	c.View.mu.Lock()
 	defer c.View.mu.Unlock()
-	fresh := []string{"guests", "architectures", "capacities", "free space", "storage types", "shared storages", "places", "live"}
+	fresh := []string{"guests", "architectures", "capacities", "free space", "storage types", "shared storages", "live"}
 	for key := range c.View.entries {
 		if read := key.of(); !slices.Contains(fresh, read.what) {
 			t.Errorf("the expired entry %s of %s is still cached", read.what, read.id)

@@ -61,9 +61,9 @@ var snapshot = &operation{
 			clustercheck.CheckSnapshotStorages(ctx, client, guest, diags)
 		}
 	},
-	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, _ *proxmox.Owned, say func(string)) error {
+	run: func(ctx context.Context, client *proxmox.Client, config tfsdk.Config, guest proxmox.Guest, own *proxmox.Owned, say func(string)) error {
 		r := proxmox.SnapshotRequest{Description: stringAttr(ctx, config, "description"), Memory: boolAttr(ctx, config, "include_ram")}
-		taken, err := takeWithFreeName(ctx, client, guest, cmp.Or(stringAttr(ctx, config, "name_prefix"), defaultPrefix), r, say)
+		taken, err := takeWithFreeName(ctx, client, guest, own, cmp.Or(stringAttr(ctx, config, "name_prefix"), defaultPrefix), r, say)
 		if err != nil {
 			return err
 		}
@@ -77,11 +77,11 @@ var snapshot = &operation{
 
 // takeWithFreeName takes a snapshot that is named after the current second, or after the next one whose name is free.
 func takeWithFreeName(
-	ctx context.Context, client *proxmox.Client, guest proxmox.Guest, prefix string, r proxmox.SnapshotRequest, say func(string),
+	ctx context.Context, client *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, prefix string, r proxmox.SnapshotRequest, say func(string),
 ) (volumes.TakenSnapshot, error) {
 	for at := client.Clock.Now().UTC(); ; at = at.Add(time.Second) {
 		r.Name = prefix + at.Format(nameSuffix)
-		taken, err := volumes.Snapshot(ctx, client, guest, r, say)
+		taken, err := volumes.Snapshot(ctx, client, guest, own, r, say)
 		if _, isTaken := errors.AsType[*volumes.SnapshotExistsError](err); !isTaken {
 			return taken, err
 		}

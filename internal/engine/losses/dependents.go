@@ -84,7 +84,7 @@ func (l Loss) snapshots(ctx context.Context) (found []dependent, err error) {
 	if l.Config.Get("parent") == "" {
 		return nil, nil
 	}
-	snapshots, err := l.Data.Client.Guests(l.Guest.Kind).Snapshots(ctx, l.Guest.Node, l.Guest.VMID)
+	snapshots, err := l.Data.Client.View.Snapshots(ctx, proxmox.GuestOf(l.Config))
 	for _, name := range proxmox.SnapshotNames(snapshots) {
 		found = append(found, newDependent("snapshot", strconv.Itoa(l.Guest.VMID)+"/"+name, name))
 	}

@@ -2,7 +2,6 @@ package seedconfig
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -10,7 +9,6 @@ import (
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
@@ -30,29 +28,13 @@ func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string
 	return strings.Join(snapshots, "; "), err
 }
 
-// SeedsOfSnapshot lists a VM's own seed images that a snapshot refers to. Call it before deleting the snapshot, and call
-// [DeleteUnused] afterwards.
-func SeedsOfSnapshot(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, snapshot string, diags *diag.Diagnostics) []string {
-	if guest.GuestKind() != guestconfig.KindVM {
-		return nil
-	}
-	volids, err := client.VMs.SnapshotVolumes(ctx, guest.Node, guest.VMID, snapshot)
-	if err != nil {
-		if all, unlisted := client.VMs.Snapshots(ctx, guest.Node, guest.VMID); unlisted == nil && !slices.Contains(proxmox.SnapshotNames(all), snapshot) {
-			return nil
-		}
-	}
-	explain.AddWarningAs(diags, "Cannot check for outdated seeds in snapshots", fmt.Sprintf("check for outdated seeds in the snapshots of %s", guest), err)
-	return slices.DeleteFunc(volids, func(volid string) bool {
-		name, isSeed := records.ParseSeed(volid)
-		return !isSeed || name.UID != guest.UID
-	})
-}
-
-// DeleteUnused deletes those of the given seed images of a VM that are in no drive, and in none of its snapshots. The
-// other images are deleted by the VM's next update, or with the VM.
+// DeleteUnused deletes those of the given volumes that are a VM's own seed images, and are in no drive and in none of its
+// snapshots. The other images are deleted by the VM's next update, or with the VM.
 func DeleteUnused(ctx context.Context, client *proxmox.Client, guest proxmox.Guest, volids []string, diags *diag.Diagnostics) {
 	for _, volid := range volids {
+		if name, isSeed := records.ParseSeed(volid); !isSeed || name.UID != guest.UID {
+			continue
+		}
 		own, err := client.Gate.Own(ctx, guest)
 		if err != nil || own.Config().SlotOf(volid) != "" {
 			continue

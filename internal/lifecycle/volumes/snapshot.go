@@ -32,14 +32,20 @@ func (e *SnapshotExistsError) Error() string {
 // snapshotTurns has a turn for each VMID.
 var snapshotTurns runfacts.Turns[int]
 
-// awaitSnapshotTurn waits for the run's other changes to a guest's snapshots. Each locks the guest, so concurrent ones
-// would fail and be repeated, and their changing locks would look like one that no task holds.
-func awaitSnapshotTurn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (release func(), _ error) {
+// awaitSnapshotTurn waits for the run's other changes to a guest's snapshots, and then for the guest's lock. Each change locks
+// the guest, so concurrent ones would fail and be repeated, and their changing locks would look like one that no task holds.
+// It returns the permission for the change, which is held if that still serves.
+func awaitSnapshotTurn(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, held *proxmox.Owned) (_ *proxmox.Owned, release func(), _ error) {
 	release, err := snapshotTurns.Take(ctx, c.Facts, guest.VMID)
 	if err != nil {
-		return nil, fmt.Errorf("another snapshot of %s is still being created or deleted: %w", guest, err)
+		return nil, nil, fmt.Errorf("another snapshot of %s is still being created or deleted: %w", guest, err)
 	}
-	return release, nil
+	own, _, err := lifecycle.AwaitState(ctx, c, guest, held.IfCurrent(), gueststate.Only(gueststate.Copy))
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return own, release, nil
 }
 
 // TakenSnapshot is the snapshot that [Snapshot] has created.
@@ -52,16 +58,15 @@ type TakenSnapshot struct {
 
 // Snapshot creates a snapshot of a guest and returns it as read back from PVE. The snapshot's name is first recorded
 // in the holder VMs of the guest's volumes, so that a killed run leaves no unrecorded snapshot.
-func Snapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, r proxmox.SnapshotRequest, progress func(string)) (TakenSnapshot, error) {
-	release, err := awaitSnapshotTurn(ctx, c, guest)
+// own is an unused permission, or nil.
+func Snapshot(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, r proxmox.SnapshotRequest, progress func(string),
+) (TakenSnapshot, error) {
+	own, release, err := awaitSnapshotTurn(ctx, c, guest, own)
 	if err != nil {
 		return TakenSnapshot{}, err
 	}
 	defer release()
-	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
-	if err != nil {
-		return TakenSnapshot{}, err
-	}
 	config := own.Config()
 	held, unread := heldAmong(ctx, c, guest.VMID, attachedForeign(config))
 	if err := checkSnapshotName(held, config, r.Name); err != nil {
@@ -79,7 +84,7 @@ func takeSnapshot(
 	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, r proxmox.SnapshotRequest, progress func(string),
 ) (proxmox.Snapshot, error) {
 	service := c.Guests(guest.GuestKind())
-	_, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
+	before, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
 		if _, exists, err := FindSnapshot(ctx, c, own.Config(), r.Name); err != nil || exists {
 			return orExists(err, guest, r.Name)
 		}
@@ -91,7 +96,10 @@ func takeSnapshot(
 	if err != nil {
 		return proxmox.Snapshot{}, freeSavedMemory(ctx, c, guest, r, err)
 	}
-	own, err = c.Gate.Own(ctx, guest)
+	if made, exists, _ := FindSnapshot(ctx, c, before, r.Name); exists {
+		return made, nil
+	}
+	own, err = c.Gate.Own(ctx, guest) // The guest may have moved, or be gone.
 	if err != nil {
 		return proxmox.Snapshot{}, err
 	}
@@ -155,8 +163,11 @@ func SnapshotTime(s proxmox.Snapshot) string {
 }
 
 // SetSnapshotDescription changes the description of the named snapshot, provided that isExpected returns true for it.
-func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name, description string, isExpected func(proxmox.Snapshot) bool) error {
-	_, err := lifecycle.Perform(ctx, c, guest, nil, func(own *proxmox.Owned) error {
+// own is an unused permission, or nil.
+func SetSnapshotDescription(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, name, description string, isExpected func(proxmox.Snapshot) bool,
+) error {
+	_, err := lifecycle.Perform(ctx, c, guest, own, func(own *proxmox.Owned) error {
 		if err := checkSnapshot(ctx, c, own.Config(), name, isExpected); err != nil {
 			return err
 		}
@@ -165,29 +176,39 @@ func SetSnapshotDescription(ctx context.Context, c *proxmox.Client, guest proxmo
 	return err
 }
 
-// DeleteSnapshot deletes the named snapshot, provided that isExpected returns true for it. If a different snapshot
-// has the name, it deletes nothing and returns false. It succeeds if no snapshot has the name.
-func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, name string, isExpected func(proxmox.Snapshot) bool) (same bool, _ error) {
-	same = true
-	release, err := awaitSnapshotTurn(ctx, c, guest)
+// DeletedSnapshot is the result of [DeleteSnapshot].
+type DeletedSnapshot struct {
+	// HasNamesake is set if a different snapshot has the name, so that nothing was deleted.
+	HasNamesake bool
+	// Released are the volumes and images that the snapshot had, and that the guest itself no longer has.
+	Released []string
+}
+
+// DeleteSnapshot deletes the named snapshot, provided that isExpected returns true for it. It succeeds if no snapshot has the
+// name. own is an unused permission, or nil.
+func DeleteSnapshot(
+	ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, name string, isExpected func(proxmox.Snapshot) bool,
+) (deleted DeletedSnapshot, _ error) {
+	own, release, err := awaitSnapshotTurn(ctx, c, guest, own)
 	if err != nil {
-		return same, err
+		return deleted, err
 	}
 	defer release()
 	service := c.Guests(guest.GuestKind())
-	own, err := lifecycle.AwaitUnlocked(ctx, c, guest, gueststate.Copy)
-	if err != nil {
-		return same, err
-	}
 	var stale *lifecycle.StaleLockError
 	var foreign []string
 	config, err := lifecycle.PerformAt(ctx, c, limiter.Site{Node: guest.Node}, guest, own, func(own *proxmox.Owned) error {
 		found, exists, err := FindSnapshotWithQuorum(ctx, c, own.Config(), name, isExpected)
-		same = !exists || isExpected(found)
-		if err != nil || !exists || !same {
+		deleted.HasNamesake = exists && !isExpected(found)
+		if err != nil || !exists || deleted.HasNamesake {
 			return err
 		}
-		if foreign, err = CheckSnapshotVolumes(ctx, c, own.Config(), name, SnapshotDeletion); err != nil {
+		volumes, err := service.SnapshotVolumes(ctx, own.Node(), guest.VMID, name)
+		if err != nil {
+			return err
+		}
+		deleted.Released = slices.DeleteFunc(slices.Clone(volumes), func(volid string) bool { return own.Config().SlotOf(volid) != "" })
+		if foreign, err = checkVolumesOf(ctx, c, own.Config(), name, volumes, SnapshotDeletion); err != nil {
 			return err
 		}
 		err = lifecycle.RunOnce(ctx, c, own, taskPrefix[guest.GuestKind()]+"delsnapshot", nil, func(own *proxmox.Owned) (codec.UPID, error) { return service.DeleteSnapshot(ctx, own, name) })
@@ -198,12 +219,12 @@ func DeleteSnapshot(ctx context.Context, c *proxmox.Client, guest proxmox.Guest,
 		return err
 	})
 	if stale != nil {
-		return same, stale
+		return deleted, stale
 	}
 	if err == nil {
 		_ = updateSnapshotRecords(ctx, c, config, foreign, recordChange{drops: name}) // At worst, the name stays recorded.
 	}
-	return same, err
+	return deleted, err
 }
 
 // lockLeftBy returns a stale lock error if a snapshot's deletion has timed out on a storage's lock and left the guest

@@ -71,7 +71,7 @@ func (s HeldSnapshots) IsEmpty() bool { return len(s.volumes) == 0 }
 // Delete deletes the snapshots, and records those that remain in the holder VMs' notes.
 func (s HeldSnapshots) Delete(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (failed error) {
 	for _, name := range s.names {
-		_, err := DeleteSnapshot(ctx, c, guest, name, func(proxmox.Snapshot) bool { return true })
+		_, err := DeleteSnapshot(ctx, c, guest, nil, name, func(proxmox.Snapshot) bool { return true })
 		failed = errors.Join(failed, err)
 	}
 	return errors.Join(failed, updateSnapshotRecords(ctx, c, s.config, s.volumes, recordChange{dropsAll: true}))

@@ -33,7 +33,7 @@ func newSnapshotLab(t *testing.T) volumeLab {
 }
 
 func (l volumeLab) snapshot(name string) error {
-	_, err := Snapshot(l.t.Context(), l.run(), snapshotUser, proxmox.SnapshotRequest{Name: name}, nil)
+	_, err := Snapshot(l.t.Context(), l.run(), snapshotUser, nil, proxmox.SnapshotRequest{Name: name}, nil)
 	return err
 }
 
@@ -68,7 +68,7 @@ func TestHolderRecordsTheSnapshotsInItsVolume(t *testing.T) {
 	pvetest.NoError(t, l.snapshot("monday"))
 	pvetest.NoError(t, l.snapshot("tuesday"))
 	l.wantNoWrite(func() {
-		_, err := Snapshot(t.Context(), l.run(), snapshotUser, proxmox.SnapshotRequest{Name: "monday", Memory: true}, nil)
+		_, err := Snapshot(t.Context(), l.run(), snapshotUser, nil, proxmox.SnapshotRequest{Name: "monday", Memory: true}, nil)
 		if !errors.As(err, new(*SnapshotExistsError)) {
 			t.Errorf("a second snapshot with the name: got %v", err)
 		}
@@ -76,7 +76,7 @@ func TestHolderRecordsTheSnapshotsInItsVolume(t *testing.T) {
 	labtest.InjectTask(t, l.Lab, pvelab.TaskFault{Type: "qmsnapshot", Exit: "not now"})
 	wantOutcome(t, l.snapshot("failed"), "not now")
 	l.wantRecorded("monday", "tuesday")
-	_, err := DeleteSnapshot(t.Context(), l.run(), snapshotUser, "monday", anySnapshot)
+	_, err := DeleteSnapshot(t.Context(), l.run(), snapshotUser, nil, "monday", anySnapshot)
 	pvetest.NoError(t, err)
 	l.wantRecorded("tuesday")
 }
@@ -86,7 +86,7 @@ func TestSnapshotThatCannotBeReadBackIsAnError(t *testing.T) {
 	for says, meanwhile := range map[string]func(volumeLab){
 		"was created, but no longer exists": func(l volumeLab) { l.do("DELETE", userPath+"/snapshot/monday") },
 		"not now": func(l volumeLab) {
-			labtest.Inject(l.t, l.Lab, pvelab.Fault{Method: http.MethodGet, Path: userPath + "/snapshot", Status: http.StatusInternalServerError, Text: "not now"})
+			labtest.Inject(l.t, l.Lab, pvelab.Fault{Method: http.MethodGet, Path: userPath + "/snapshot", Status: http.StatusInternalServerError, Text: "not now", Times: -1})
 		},
 	} {
 		t.Run(says, func(t *testing.T) {
@@ -95,7 +95,7 @@ func TestSnapshotThatCannotBeReadBackIsAnError(t *testing.T) {
 			c := l.runUntil(func(req *http.Request) bool {
 				return strings.HasSuffix(req.URL.Path, "/snapshot") && len(l.VolumeSnapshots("pve1", l.v.ID())) > 0
 			}, func() { meanwhile(l) })
-			_, err := Snapshot(t.Context(), c, snapshotUser, proxmox.SnapshotRequest{Name: "monday"}, nil)
+			_, err := Snapshot(t.Context(), c, snapshotUser, nil, proxmox.SnapshotRequest{Name: "monday"}, nil)
 			wantOutcome(t, err, says)
 		})
 	}
@@ -119,9 +119,9 @@ func TestDeleteSnapshotDeletesOnlyTheExpectedOne(t *testing.T) {
 	l := newSnapshotLab(t)
 	pvetest.NoError(t, l.snapshot("monday"))
 	l.wantNoWrite(func() {
-		for name, want := range map[string]bool{"monday": false, "missing": true} {
-			if same, err := DeleteSnapshot(t.Context(), l.run(), snapshotUser, name, func(proxmox.Snapshot) bool { return false }); err != nil || same != want {
-				t.Errorf("%s: got %t, %v, want %t", name, same, err, want)
+		for name, want := range map[string]bool{"monday": true, "missing": false} {
+			if deleted, err := DeleteSnapshot(t.Context(), l.run(), snapshotUser, nil, name, func(proxmox.Snapshot) bool { return false }); err != nil || deleted.HasNamesake != want {
+				t.Errorf("%s: got %t, %v, want %t", name, deleted.HasNamesake, err, want)
 			}
 		}
 	})
@@ -146,7 +146,7 @@ func TestFailedDeletionOfASnapshotReportsItsLock(t *testing.T) {
 			l.do("POST", userPath+"/status/start")
 			l.do("POST", userPath+"/snapshot", "snapname", "monday", "vmstate", "1")
 			test.fail(l)
-			_, err := DeleteSnapshot(t.Context(), l.run(), snapshotUser, "monday", anySnapshot)
+			_, err := DeleteSnapshot(t.Context(), l.run(), snapshotUser, nil, "monday", anySnapshot)
 			if errors.As(err, new(*lifecycle.StaleLockError)) != test.isStale || (err != nil) != test.isStale {
 				t.Errorf("got %v", err)
 			}
@@ -233,7 +233,7 @@ func TestSnapshotChangesSpareOtherGuestsData(t *testing.T) {
 			if test.owner != "" {
 				l.useUnmanagedDisk(test.owner)
 			}
-			taken, err := Snapshot(t.Context(), l.run(), snapshotUser, proxmox.SnapshotRequest{Name: "monday"}, nil)
+			taken, err := Snapshot(t.Context(), l.run(), snapshotUser, nil, proxmox.SnapshotRequest{Name: "monday"}, nil)
 			pvetest.NoError(t, errors.Join(err, taken.Unrecorded))
 			if test.then != nil {
 				test.then(l)
@@ -326,5 +326,44 @@ func TestOnlyTheNewestTPMSnapshotOfARunningVMIsRefused(t *testing.T) {
 				t.Errorf("%s, change %d: got %v", name, change, err)
 			}
 		}
+	}
+}
+
+// replaceUser gives snapshotUser's VMID to an unmanaged VM.
+func (l volumeLab) replaceUser() {
+	l.do("DELETE", userPath)
+	l.do("POST", "/nodes/pve1/qemu", "vmid", "20001", "scsi0", "shared-nfs:1,format=qcow2")
+}
+
+// TestPermissionDoesNotOutlastAnotherSnapshot holds a permission as a resource does while it waits for its turn.
+func TestPermissionDoesNotOutlastAnotherSnapshot(t *testing.T) {
+	t.Parallel()
+	l := newSnapshotLab(t)
+	c := l.run()
+	held, err := c.Gate.Own(t.Context(), snapshotUser)
+	pvetest.NoError(t, err)
+	_, err = Snapshot(t.Context(), c, snapshotUser, nil, proxmox.SnapshotRequest{Name: "monday"}, nil)
+	pvetest.NoError(t, err)
+	l.replaceUser()
+	l.wantNoWrite(func() {
+		_, err = Snapshot(t.Context(), c, snapshotUser, held, proxmox.SnapshotRequest{Name: "tuesday"}, nil)
+		wantOutcome(t, err, "is not the guest that this resource created")
+		_, err = DeleteSnapshot(t.Context(), c, snapshotUser, held, "monday", anySnapshot)
+		wantOutcome(t, err, "is not the guest that this resource created")
+	})
+}
+
+func TestNewSnapshotIsReadBackFromItsOwnGuest(t *testing.T) {
+	t.Parallel()
+	for says, meanwhile := range map[string]func(volumeLab){
+		"": func(l volumeLab) { l.do("POST", userPath+"/migrate", "target", "pve2") },
+		"is not the guest that this resource created": volumeLab.replaceUser,
+	} {
+		l := newSnapshotLab(t)
+		c := l.runUntil(func(req *http.Request) bool {
+			return strings.HasSuffix(req.URL.Path, "/snapshot") && len(l.VolumeSnapshots("pve1", l.v.ID())) > 0
+		}, func() { meanwhile(l) })
+		_, err := Snapshot(t.Context(), c, snapshotUser, nil, proxmox.SnapshotRequest{Name: "monday"}, nil)
+		wantOutcome(t, err, says)
 	}
 }

@@ -28,6 +28,13 @@ func CheckSnapshotVolumes(ctx context.Context, c *proxmox.Client, config *guestc
 	if err != nil {
 		return nil, err
 	}
+	return checkVolumesOf(ctx, c, config, name, volumes, change)
+}
+
+// checkVolumesOf is [CheckSnapshotVolumes] for a caller that has read the snapshot's volumes, and gives them up.
+func checkVolumesOf(
+	ctx context.Context, c *proxmox.Client, config *guestconfig.Config, name string, volumes []string, change SnapshotChange,
+) (foreign []string, _ error) {
 	if change == SnapshotDeletion {
 		if err := checkTPMSnapshot(ctx, c, config, name, volumes); err != nil {
 			return nil, err

@@ -129,14 +129,21 @@ func quoteRules(rules []proxmox.FirewallRule) string {
 	return strings.Join(quoted, ", ")
 }
 
-// spareUnproven keeps a destroy from deleting the rules that are not as the resource has applied them.
-func (j *job) spareUnproven() {
+// spareUnproven keeps a destroy from deleting the rules that are not as the resource has applied them, and returns those.
+func (j *job) spareUnproven() []proxmox.FirewallRule {
 	found := j.shared.attribution()
 	spared := found.rulesOf(edited, doubtful)
 	if len(spared) == 0 || !j.isAround {
-		return
+		return nil
 	}
 	j.was.rules = found.rulesOf(ours)
+	return spared
+}
+
+func (j *job) warnOfSpared(spared []proxmox.FirewallRule) {
+	if len(spared) == 0 {
+		return
+	}
 	j.diags.AddWarning("Firewall rules that were changed outside Terraform stay in effect",
 		fmt.Sprintf("The firewall of %s has rules in the place of this resource's, which it has not applied: %s. "+
 			"Delete them in Proxmox VE if nobody needs them.", j.scope, quoteRules(spared)))

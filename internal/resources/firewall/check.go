@@ -16,7 +16,6 @@ import (
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
-	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -114,12 +113,11 @@ func otherKind(ctx context.Context, client *proxmox.Client, scope proxmox.Firewa
 	if !scope.IsGuest() {
 		return nil
 	}
-	listed, exists, _ := client.View.Guest(ctx, scope.VMID) // Without the list, the gate decides.
-	kind := guestconfig.Kind(listed.Type)
-	if !exists || kind == scope.GuestKind() {
+	seen, exists, _ := client.View.Place(ctx, scope.VMID) // Without the list, the gate decides.
+	if !exists || seen.Kind == scope.GuestKind() {
 		return nil
 	}
-	return fmt.Errorf("guest %d is a %s, so its firewall needs scope.%s", scope.VMID, kind, strings.ToLower(kind.String()))
+	return fmt.Errorf("guest %d is a %s, so its firewall needs scope.%s", scope.VMID, seen.Kind, strings.ToLower(seen.Kind.String()))
 }
 
 // guest records the node of an existing guest for later requests.
@@ -127,8 +125,8 @@ func (c *check) guest(ctx context.Context) {
 	if !c.scope.IsGuest() {
 		return
 	}
-	if listed, isListed, _ := c.client.View.Guest(ctx, c.scope.VMID); isListed { // Without the list, the apply finds the node.
-		c.scope.Node = listed.Node
+	if seen, isSeen, _ := c.client.View.Place(ctx, c.scope.VMID); isSeen { // Without the list, the apply finds the node.
+		c.scope.Node = seen.Node
 	}
 }
 

@@ -143,7 +143,7 @@ func (j *job) writeComment(ctx context.Context, on subject, comment string) erro
 	case on.member != "":
 		return nameWriter{j}.editMember(ctx, on.set, on.member, func(member *proxmox.FirewallMember) { member.Comment = comment })
 	}
-	digest, err := digestOf(len(j.want.sets), func() (string, error) {
+	digest, err := j.digestOf(len(j.want.sets), func() (string, error) {
 		_, digest, err := j.client.Firewall.Sets(ctx, j.scope)
 		return digest, err
 	})

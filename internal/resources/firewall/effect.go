@@ -145,11 +145,11 @@ func (e effect) unfiltered(ctx context.Context) []string {
 	case guest.IsReplaced, handover.IsRepeated(ctx): // An apply does not plan an unchanged guest, so its exempt devices are unknown.
 		return nil
 	}
-	listed, isListed, err := e.client.View.Guest(ctx, e.scope.VMID)
-	if err != nil || !isListed {
+	seen, isSeen, err := e.client.View.Place(ctx, e.scope.VMID)
+	if err != nil || !isSeen {
 		return nil
 	}
-	config, err := e.client.View.GuestConfig(ctx, e.scope.GuestKind(), listed.Node, e.scope.VMID)
+	config, err := e.client.View.GuestConfig(ctx, e.scope.GuestKind(), seen.Node, e.scope.VMID)
 	if err != nil { // The guest's own refresh reports that.
 		return nil
 	}

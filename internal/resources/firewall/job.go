@@ -20,7 +20,9 @@ type job struct {
 	foreign bool
 	// guest is the owner of a guest firewall.
 	guest proxmox.Guest
-	own   marker
+	// granted is the gate's latest permission for that guest. It is never older than the attempt's read of the firewall.
+	granted *proxmox.Owned
+	own     marker
 	// isAround is set if the job has no marker, and leaves the rules alone that are in neither want nor was.
 	isAround bool
 	// predecessor is set for a create that replaces a resource which has shared its list, and for an update
@@ -104,13 +106,17 @@ func shouldRetry(err error) bool {
 	return isOutdated || isTransient
 }
 
-// change makes one mutating call, with a fresh permission.
+// change makes one mutating call, with a permission of its own.
 func (j *job) change(ctx context.Context, call func(proxmox.FirewallPermission) error) error {
 	permission, err := j.permission(ctx)
 	if err != nil {
 		return err
 	}
-	err = call(permission)
+	return j.changeWith(ctx, permission, call)
+}
+
+func (j *job) changeWith(ctx context.Context, permission proxmox.FirewallPermission, call func(proxmox.FirewallPermission) error) error {
+	err := call(permission)
 	mayHaveWorked := err == nil || apierrors.IsLostResponse(err) || ctx.Err() != nil
 	j.changed = j.changed || mayHaveWorked
 	return err
@@ -120,17 +126,41 @@ func (j *job) permission(ctx context.Context) (proxmox.FirewallPermission, error
 	if !j.scope.IsGuest() {
 		return j.client.Gate.SharedFirewall(j.scope, j.foreign)
 	}
-	own, err := j.client.Gate.Own(ctx, j.guest)
-	if err != nil {
-		return nil, err
+	if j.granted.IfCurrent() == nil {
+		if err := j.passGate(ctx); err != nil {
+			return nil, err
+		}
 	}
-	j.scope.Node, j.guest.Node = own.Node(), own.Node()
-	return own, nil
+	return j.granted, nil
+}
+
+// passGate verifies the job's guest, and finds its node.
+func (j *job) passGate(ctx context.Context) (err error) {
+	if j.granted, err = j.client.Gate.Own(ctx, j.guest); err == nil {
+		j.scope.Node, j.guest.Node = j.granted.Node(), j.granted.Node()
+	}
+	return err
+}
+
+// readOwned is [job.read] for a change. The gate reads the guest after its firewall, so that one read proves whose firewall
+// that was, and permits the first change.
+func (j *job) readOwned(ctx context.Context) error {
+	node, unread := j.scope.Node, j.read(ctx)
+	if !j.scope.IsGuest() {
+		return unread
+	}
+	if err := j.passGate(ctx); err != nil {
+		return err
+	}
+	if unread != nil && j.scope.Node != node { // The guest has left a node that no longer responds.
+		return j.readOwned(ctx)
+	}
+	return unread
 }
 
 // attempt reads the firewall and makes all changes.
 func (j *job) attempt(ctx context.Context) error {
-	if err := j.read(ctx); err != nil {
+	if err := j.readOwned(ctx); err != nil {
 		return err
 	}
 	if j.before == nil {

@@ -216,7 +216,7 @@ func updateMember(set, cidr string, except bool) func(context.Context, nameWrite
 }
 
 func (n nameWriter) memberDigest(ctx context.Context, set string) (string, error) {
-	return digestOf(len(n.cur.sets[set]), func() (string, error) { return n.readSet(ctx, set) })
+	return n.digestOf(len(n.cur.sets[set]), func() (string, error) { return n.readSet(ctx, set) })
 }
 
 // editMember reads a member, edits it and writes it back, because PVE clears fields that an update
@@ -257,7 +257,7 @@ func updateAlias(name, cidr string) func(context.Context, nameWriter) error {
 
 // editAlias is [nameWriter.editMember] for an alias.
 func (n nameWriter) editAlias(ctx context.Context, name string, edit func(*proxmox.FirewallAlias)) error {
-	digest, err := digestOf(len(n.cur.aliases), func() (string, error) { return n.aliasDigest(ctx) })
+	digest, err := n.digestOf(len(n.cur.aliases), func() (string, error) { return n.aliasDigest(ctx) })
 	if err != nil {
 		return err
 	}
@@ -402,7 +402,7 @@ func (n nameWriter) drop(ctx context.Context, name proxmox.FirewallName) error {
 		}
 		return err
 	}
-	digest, err := digestOf(len(n.cur.aliases), func() (string, error) { return n.aliasDigest(ctx) })
+	digest, err := n.digestOf(len(n.cur.aliases), func() (string, error) { return n.aliasDigest(ctx) })
 	if err != nil {
 		return err
 	}

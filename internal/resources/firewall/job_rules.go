@@ -37,7 +37,7 @@ func (w ruleWriter) execute(ctx context.Context, steps []plan.Step, turn []work)
 				return err
 			}
 		}
-		if err = w.step(ctx, step, digest); err != nil {
+		if err = w.step(ctx, step, digest, stale); err != nil {
 			return err
 		}
 		w.expected.Apply(step)
@@ -49,10 +49,14 @@ func (w ruleWriter) execute(ctx context.Context, steps []plan.Step, turn []work)
 	return nil
 }
 
+func (w ruleWriter) isLong() bool {
+	return max(w.expected.Len(), len(w.cur.rules.Rules), len(w.want.rules)) > shortList
+}
+
 // verify checks the list before a step and returns its digest. For a long list it reads only the
 // rules at the step's positions, since PVE returns the digest of the whole list with each rule.
 func (w ruleWriter) verify(ctx context.Context, step plan.Step) (digest string, err error) {
-	if max(w.expected.Len(), len(w.cur.rules.Rules), len(w.want.rules)) > shortList {
+	if w.isLong() {
 		if digest, ok := w.probe(ctx, step); ok {
 			return digest, nil
 		}
@@ -92,9 +96,10 @@ func (w ruleWriter) reread(ctx context.Context) error {
 	return nil
 }
 
-func (w ruleWriter) step(ctx context.Context, step plan.Step, digest string) error {
+// step sends one step. After an earlier one, a list that [ruleWriter.verify] has read whole shows that the guest is still the same.
+func (w ruleWriter) step(ctx context.Context, step plan.Step, digest string, isLater bool) error {
 	firewall := w.client.Firewall
-	return w.change(ctx, func(p proxmox.FirewallPermission) error {
+	send := func(p proxmox.FirewallPermission) error {
 		switch step.Kind {
 		case plan.Insert:
 			return firewall.Insert(ctx, p, w.scope, step.Rule)
@@ -107,15 +112,21 @@ func (w ruleWriter) step(ctx context.Context, step plan.Step, digest string) err
 		case plan.Turn:
 		}
 		return nil
-	})
+	}
+	showsGuest := isLater && step.Kind != plan.Insert && !w.isLong()
+	if shared := w.granted.ForRule(); shared != nil && showsGuest && digest != "" {
+		return w.changeWith(ctx, shared, send)
+	}
+	return w.change(ctx, send)
 }
 
 // digestOf rereads a list of named entries before one of them is changed, and returns its digest.
 // For a long list it reads nothing and returns "": unlike a position, a name stays valid whatever
 // else changes.
-func digestOf(length int, read func() (string, error)) (string, error) {
+func (j *job) digestOf(length int, read func() (string, error)) (string, error) {
 	if length > shortList {
 		return "", nil
 	}
+	j.granted = nil // Only a later read of the guest proves whose digest this is.
 	return read()
 }

@@ -115,7 +115,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	if resp.Diagnostics.HasError() || !j.checkLockout(ctx, j.update.planned, j.update.state) {
 		return
 	}
-	findGuest := j.verifyGuest
+	findGuest := j.locate
 	if r.IsReplaced(j.scope.VMID) {
 		findGuest = func(ctx context.Context) error { return j.followGuest(ctx, planned) }
 	}
@@ -149,13 +149,10 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	state = j.managedPart(state)
 	j.was, j.isAround = state.ruleset(), state.hasUntaggedRules() && !j.isExclusive
 	j.want, j.destroying = ruleset{managed: j.was.managed}, true
-	err := j.verifyGuest(ctx)
+	spared := j.spareUnproven()
+	err := sequence(ctx, j.locate, j.clear)
 	if err == nil {
-		j.spareUnproven()
-		err = j.clear(ctx)
-		j.recordKept()
-	}
-	if err == nil {
+		j.warnOfSpared(spared)
 		j.warnOfImported()
 	}
 	if gone, unmanaged := classifyGone(err); gone || j.isGoneWithNode(ctx, err) {
@@ -164,6 +161,7 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 		}
 		return
 	}
+	j.recordKept()
 	if errors.Is(err, proxmox.ErrVNetMayBeHidden) {
 		resp.Diagnostics.AddWarning("A firewall was not reset: its VNet was not found", "The firewall of "+j.scope.String()+" was not reset: "+err.Error()+".")
 		return
@@ -192,6 +190,7 @@ func (j *job) identify(ctx context.Context) (err error) {
 	if !j.scope.IsGuest() {
 		return j.findVNet(ctx)
 	}
+	_, _ = j.client.View.Locate(ctx, j.scope.VMID) // Without a node, the gate would read a list of its own.
 	j.guest, err = j.client.Gate.Marked(ctx, j.scope.GuestKind(), j.scope.VMID)
 	j.scope.Node = j.guest.Node
 	return err
@@ -202,11 +201,16 @@ func (j *job) verifyGuest(ctx context.Context) error {
 	if j.guest.UID == "" {
 		return j.identify(ctx)
 	}
-	own, err := j.client.Gate.Own(ctx, j.guest)
-	if err != nil {
-		return err
+	return j.passGate(ctx)
+}
+
+// locate finds the firewall for a job, which then verifies the recorded guest itself.
+func (j *job) locate(ctx context.Context) error {
+	if j.guest.UID == "" {
+		return j.identify(ctx)
 	}
-	j.scope.Node, j.guest.Node = own.Node(), own.Node()
+	j.guest.Node = cmp.Or(j.client.View.LikelyNode(j.guest.VMID), j.guest.Node)
+	j.scope.Node = j.guest.Node
 	return nil
 }
 

@@ -68,7 +68,14 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	if plan.VMID.IsUnknown() || r.IsReplaced(vmid) {
 		return // The current guest is irrelevant to its replacement.
 	}
-	if update := r.Data.Run().Guest(vmid).Update; update != nil && update.WritesMarker {
+	planned := r.Data.Run().Guest(vmid)
+	if planned.IsNew { // It exists only in the apply, whose next step checks the guest, the name and the storages.
+		if guest, exists, _ := r.Data.Client.View.Place(ctx, vmid); exists {
+			clustercheck.CheckSnapshotMemory(guest, plan.IncludeRAM.ValueBool(), diags)
+		}
+		return
+	}
+	if update := planned.Update; update != nil && update.WritesMarker {
 		r.warnOfEarlierUpdate(plan, diags)
 		return // The guest cannot be identified before its update.
 	}
@@ -125,12 +132,12 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 func (m *model) create(ctx context.Context, client *proxmox.Client, diags *diag.Diagnostics) bool {
 	vmid, name := int(m.VMID.ValueInt64()), m.Name.ValueString()
 	action := fmt.Sprintf("create the snapshot %q of guest %d", name, vmid)
-	guest, err := lifecycle.Find(ctx, client, vmid, m.UID.ValueString())
+	guest, own, err := lifecycle.FindOwned(ctx, client, vmid, m.UID.ValueString())
 	if err != nil {
 		explain.AddError(diags, action, err)
 		return false
 	}
-	made, err := volumes.Snapshot(ctx, client, guest, proxmox.SnapshotRequest{
+	made, err := volumes.Snapshot(ctx, client, guest, own, proxmox.SnapshotRequest{
 		Name: name, Description: m.Description.ValueString(), Memory: m.IncludeRAM.ValueBool(),
 	}, func(line string) { tfbase.LogInfo(ctx, line) })
 	switch {
@@ -224,13 +231,13 @@ func (m *model) update(ctx context.Context, client *proxmox.Client, state model,
 		return true
 	}
 	name := m.Name.ValueString()
-	guest, err := lifecycle.Find(ctx, client, int(m.VMID.ValueInt64()), state.UID.ValueString())
+	guest, own, err := lifecycle.FindOwned(ctx, client, int(m.VMID.ValueInt64()), state.UID.ValueString())
 	isOtherGuest := !m.UID.IsUnknown() && !m.UID.Equal(state.UID)
 	if m.Created.IsUnknown() && (isGuestGone(err) || isOtherGuest) {
 		return m.create(ctx, client, diags)
 	}
 	if err == nil && redescribed {
-		err = volumes.SetSnapshotDescription(ctx, client, guest, name, m.Description.ValueString(), state.matches)
+		err = volumes.SetSnapshotDescription(ctx, client, guest, own, name, m.Description.ValueString(), state.matches)
 	}
 	explain.AddError(diags, "update the snapshot "+name, err)
 	m.UID, m.Created = state.UID, state.Created
@@ -246,20 +253,20 @@ func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp 
 	}
 	ctx, cancel := tfbase.WithTimeout(ctx, state.Timeouts.Delete, r.Data.Timeouts.Delete, diags)
 	defer cancel()
-	name, same := state.Name.ValueString(), true
-	guest, err := lifecycle.Find(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
+	name := state.Name.ValueString()
+	var deleted volumes.DeletedSnapshot
+	guest, own, err := lifecycle.FindOwned(ctx, client, int(state.VMID.ValueInt64()), state.UID.ValueString())
 	if err == nil {
-		seeds := seedconfig.SeedsOfSnapshot(ctx, client, guest, name, diags)
-		if same, err = volumes.DeleteSnapshot(ctx, client, guest, name, state.matches); err == nil && same {
-			seedconfig.DeleteUnused(ctx, client, guest, seeds, diags)
-		}
+		deleted, err = volumes.DeleteSnapshot(ctx, client, guest, own, name, state.matches)
 	}
 	switch {
 	case isGuestGone(err):
 	case err != nil:
 		addDeletionError(diags, name, err)
-	case !same:
+	case deleted.HasNamesake:
 		diags.AddWarning("A snapshot was already deleted", fmt.Sprintf("A different snapshot now has the name %q, and was not deleted.", name))
+	default:
+		seedconfig.DeleteUnused(ctx, client, guest, deleted.Released, diags)
 	}
 }
 

@@ -28,6 +28,8 @@ type traffic struct {
 	rounds int
 	// byPath counts the calls by their method and the path in PVE's schema.
 	byPath map[string]int
+	// guestReads counts the reads of the first managed guest's configuration.
+	guestReads int
 }
 
 // paths lists the calls, the most frequent first.
@@ -84,6 +86,9 @@ func (m *meter) count(req *http.Request, start time.Time) {
 	}
 	m.polls[path] = polled.MatchString(path)
 	m.traffic.calls++
+	if strings.HasSuffix(path, fmt.Sprintf("/%d/pending", managedID(0))) {
+		m.traffic.guestReads++
+	}
 	m.traffic.byPath[req.Method+" "+pvelab.Template(req.Method, path)]++
 	if !start.Before(m.roundEnd) {
 		m.traffic.rounds++

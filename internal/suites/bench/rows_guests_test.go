@@ -241,9 +241,9 @@ func firewallRows() []row {
 		{
 			kind: "firewall", variant: "guests", prepare: withVMs(stoppedVM), edit: otherLastPort,
 			config: func(_ *world, i int) o { return o{"scope": o{"vm": managedID(i)}, "rules": firewallRules(5, 1000)} },
-			// The marker, and the options, rules, aliases and IP sets. Each write passes the gate.
+			// An import reads the marker, and the options, rules, aliases and IP sets. These firewalls write no options.
 			refresh: calls{once: 1, each: 5},
-			create:  calls{once: 4, each: 2*5 + 2*5 + 1}, change: calls{once: 2, each: 5 + 2 + 1}, destroy: calls{once: 2, each: 5 + 2*5},
+			create:  calls{once: 4, each: createFirewall - 2}, change: calls{once: 2, each: changeFirewall}, destroy: calls{once: 2, each: destroyFirewall - 2},
 		},
 		{
 			kind: "firewall", variant: "rules", size: 20, sizedBy: entries,

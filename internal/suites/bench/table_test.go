@@ -17,7 +17,7 @@ type o = protocol.Object
 
 // table returns the rows that [TestCosts] runs.
 func table() []row {
-	return slices.Concat(guestRows(), fileRows(), firewallRows(), accessRows(), networkRows(), storageRows(), clusterRows())
+	return slices.Concat(guestRows(), moduleRows(), fileRows(), firewallRows(), accessRows(), networkRows(), storageRows(), clusterRows())
 }
 
 // row is the life cycle of many resources of one type, with the lists, data sources and actions that work on them.
@@ -94,6 +94,8 @@ type calls struct {
 	perTen int
 	// perGuest and perNode count everything in the cluster, also what the row does not manage.
 	perGuest, perNode int
+	// perNeighbor counts the guests of one node, which alone can use its local storages.
+	perNeighbor int
 	// rescans is the part of perGuest that each further ten deletions repeat, because an earlier scan proves nothing for them.
 	rescans int
 }
@@ -103,7 +105,7 @@ type scale struct{ size, guests, nodes int }
 
 func (c calls) at(s scale) int {
 	tens := (s.size + parallelism - 1) / parallelism
-	return c.once + c.each*s.size + c.perTen*tens + (c.perGuest+c.rescans*(tens-1))*s.guests + c.perNode*s.nodes
+	return c.once + c.each*s.size + c.perTen*tens + (c.perGuest+c.rescans*(tens-1))*s.guests + c.perNode*s.nodes + c.perNeighbor*s.guests/s.nodes
 }
 
 // session is what each provider process reads whatever it does: PVE's version, the cluster's name and quorum, its CA,

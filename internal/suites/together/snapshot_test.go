@@ -40,3 +40,26 @@ func TestSnapshotIsCheckedAgainstTheUpdatedGuest(t *testing.T) {
 		})
 	}
 }
+
+// TestSnapshotOfANewGuest checks what only the apply can know, because the plan lacks the VMID.
+func TestSnapshotOfANewGuest(t *testing.T) {
+	t.Parallel()
+	for says, test := range map[string]struct {
+		storages string
+		snapshot o
+	}{
+		"Cannot include RAM":    {"pve1 local-lvm local-lvm", o{"vmid": 20000, "name": "first", "include_ram": true}},
+		"not support snapshots": {"pve1 sata sata", o{"vmid": 20000, "name": "first"}},
+	} {
+		protocol.OnFakeClock(t, func(t *testing.T) {
+			lab := twoNodes(t)
+			guest := lab.Manage(t, "proxmox_container").Save(t, twoMounts.at(test.storages))
+			snapshot := lab.Manage(t, "proxmox_snapshot").Save(t, protocol.Step{Config: test.snapshot, Unknown: []string{"vmid"}})
+			lab.NextRun(t)
+			if failed := slices.Concat(snapshot.Planning, guest.Apply(t)).Errors(); len(failed) > 0 {
+				t.Fatal(failed)
+			}
+			snapshot.Apply(t).Errors().Single(t, says)
+		})
+	}
+}
