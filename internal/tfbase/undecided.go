@@ -16,19 +16,26 @@ import (
 )
 
 // The CLI destroys an object before it learns whether the unknown values that force its replacement have changed. So such
-// a plan shows an update, and package server/inplace lets that update replace the object if a value does differ.
+// a plan shows an update, and package server/inplace lets that update replace the object if a value does differ. An
+// object with data is the exception, because prevent_destroy and the readers of a plan guard only a replacement that it shows.
+
+// Stake is what the replacement of an object costs.
+type Stake struct {
+	// HasData is set if the replacement may lose data. The apply of an update then fails if it would have to replace the object.
+	HasData bool
+	// GoesAnyway is set if the run destroys the guest that the object belongs to, so that its replacement loses nothing.
+	GoesAnyway bool
+}
 
 // PlanUndecided plans an update if only unknown values force the replacement in resp, and reports whether it has. The
 // plan of r is then complete. Call it in each plan of an existing object, once resp has the planned values and the
 // attributes that force replacement, and before any check. It calls the ModifyPlan of r with the prior values in place of
 // the unknown ones.
-//
-// goesAnyway is set if the run destroys the guest that the object belongs to, so that its replacement loses nothing.
-func PlanUndecided(ctx context.Context, r resource.ResourceWithModifyPlan, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, goesAnyway bool) bool {
+func PlanUndecided(ctx context.Context, r resource.ResourceWithModifyPlan, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse, stake Stake) bool {
 	undecided := handover.UndecidedOf(ctx)
-	undecided.IsPossible = true
+	undecided.IsPossible, undecided.LosesData = true, stake.HasData && !stake.GoesAnyway
 	unknown := undecidedPaths(req, resp)
-	if len(unknown) == 0 || goesAnyway {
+	if len(unknown) == 0 || stake.GoesAnyway {
 		return false
 	}
 	unchanged := req
@@ -46,9 +53,13 @@ func PlanUndecided(ctx context.Context, r resource.ResourceWithModifyPlan, req r
 	}
 	handover.PlanOf(ctx).AllowPrior(&planned, resp.Plan.Raw, path.Paths{path.Empty()})
 	resp.Plan.Raw, undecided.Is = planned, true
+	result := "this update destroys the resource and then creates it again, regardless of prevent_destroy and create_before_destroy"
+	if stake.HasData {
+		result = "this apply fails without changing the resource, and the next plan replaces it"
+	}
 	resp.Diagnostics.AddWarning("A value is unknown until apply, and may force replacement",
 		fmt.Sprintf("To see the outcome in the plan, first apply what %[1]s depends on, with -target. If %[1]s turns out unchanged, the resource stays. "+
-			"If it differs, this update destroys the resource and then creates it again, regardless of prevent_destroy and create_before_destroy.", anyOf(unknown)))
+			"If it differs, %[2]s.", anyOf(unknown), result))
 	return true
 }
 

@@ -62,6 +62,9 @@ type Saved struct {
 	hadUnknown bool
 }
 
+// UnplannedReplacement is the provider's own error in place of [BecameReplacement].
+const UnplannedReplacement = "Cannot replace the resource: the plan showed an update"
+
 // BecameReplacement is the CLI's error for an update that a formerly unknown value turns into a replacement. The
 // provider does not replace on a guess, so this inconsistent final plan does not fail a test.
 const BecameReplacement = "Provider produced inconsistent final plan"

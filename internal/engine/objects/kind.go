@@ -59,6 +59,8 @@ type Kind struct {
 	// update of [tfbase.PlanUndecided]. Set it if the object holds no data, and cannot be deleted under its dependents or
 	// is such a dependent: the CLI destroys or moves them first only for a replacement that it sees.
 	IsReplacedIfUnknown bool
+	// HasData is [tfbase.Stake.HasData].
+	HasData bool
 	// Owner returns the object whose replacement under the same name makes PVE delete this one, or "". The result is the
 	// name in messages, such as "token ann@pve!ci". The provider restores the object after that replacement. It needs Guests.
 	// A type with this function is also written again after a plan with unknown values, whatever they come from.

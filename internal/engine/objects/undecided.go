@@ -53,7 +53,7 @@ func (r *Resource) planUndecided(ctx context.Context, req resource.ModifyPlanReq
 		tfbase.WarnOfUnknownReplacement(req, resp)
 		return false
 	}
-	if !tfbase.PlanUndecided(ctx, r, req, resp, r.goesAnyway(state)) {
+	if !tfbase.PlanUndecided(ctx, r, req, resp, tfbase.Stake{HasData: r.Kind.HasData, GoesAnyway: r.goesAnyway(state)}) {
 		return false
 	}
 	if r.Kind.Owner != nil {

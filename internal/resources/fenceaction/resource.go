@@ -71,7 +71,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	r.planTarget(ctx, plan, state, resp)
-	if tfbase.PlanUndecided(ctx, r, req, resp, false) {
+	if tfbase.PlanUndecided(ctx, r, req, resp, tfbase.Stake{}) {
 		return
 	}
 	switch {

@@ -84,7 +84,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if d.isReplacedIfUnknown() {
 		tfbase.WarnOfUnknownReplacement(req, resp)
-	} else if d.state != nil && tfbase.PlanUndecided(ctx, r, req, resp, guestReplaced) {
+	} else if d.state != nil && tfbase.PlanUndecided(ctx, r, req, resp, tfbase.Stake{GoesAnyway: guestReplaced}) {
 		return
 	}
 	if !r.Ready() || !r.Data.RequireQuorum(ctx, d.diags) {

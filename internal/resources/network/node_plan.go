@@ -47,7 +47,7 @@ func (r *NodeNetwork) ModifyPlan(ctx context.Context, req resource.ModifyPlanReq
 		} else if state.Exists() {
 			handover.PlanOf(ctx).AllowPrior(&resp.Plan.Raw, req.State.Raw, mayKeep)
 		}
-		if state.Exists() && tfbase.PlanUndecided(ctx, r, req, resp, false) {
+		if state.Exists() && tfbase.PlanUndecided(ctx, r, req, resp, tfbase.Stake{}) {
 			return
 		}
 	}

@@ -40,7 +40,7 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 	}
 	if !req.State.Raw.IsNull() && !req.Plan.Raw.IsNull() {
 		isGuestReplaced := r.planExisting(ctx, req, resp)
-		if tfbase.PlanUndecided(ctx, r, req, resp, isGuestReplaced) {
+		if tfbase.PlanUndecided(ctx, r, req, resp, tfbase.Stake{HasData: true, GoesAnyway: isGuestReplaced}) {
 			return
 		}
 	}

@@ -31,7 +31,7 @@ const (
 var fsPools = []string{"data_pool", "metadata_pool"}
 
 var cephFS = objects.Kind{
-	Name: "ceph_fs", Noun: "Ceph file system", ID: "{name}",
+	Name: "ceph_fs", Noun: "Ceph file system", ID: "{name}", HasData: true,
 	Doc: "Manages a CephFS of the cluster's own Ceph installation, with its data pool and its metadata pool.\n\nIt needs a `proxmox_ceph_mds` in standby, so name " +
 		"the servers in `depends_on`. The nodes use it through a `proxmox_storage` of the type `cephfs`. An existing file system is never taken over: import it. " +
 		"A file system is destroyed only if Ceph reports its data pools as empty.",

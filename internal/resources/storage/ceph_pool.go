@@ -39,7 +39,7 @@ var (
 )
 
 var cephPool = objects.Kind{
-	Name: "ceph_pool", Noun: "Ceph pool", ID: "{name}",
+	Name: "ceph_pool", Noun: "Ceph pool", ID: "{name}", HasData: true,
 	Doc: "Manages a pool of the cluster's own Ceph installation.\n\nGuests use it through a `proxmox_storage` of the type `rbd`. An existing pool is never " +
 		"taken over: import it. That also applies to a pool that was recreated under the same name. A pool is destroyed only if Ceph reports it as empty. " +
 		"Proxmox VE deletes the CRUSH rule of an erasure-coded pool with the pool.",

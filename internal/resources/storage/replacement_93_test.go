@@ -43,8 +43,13 @@ func TestUnknownESXiServer(t *testing.T) {
 			if version == "9.3" {
 				saved.Planning.Single(t, "may force replacement", "esxi.server", "-target")
 			}
-			if saved.Verb != protocol.Update || len(saved.Applying.Errors()) != 0 {
+			isReplaced := version == "9.3" && server == "b.example.com"
+			if saved.Verb != protocol.Update || (len(saved.Applying.Errors()) != 0) != isReplaced {
 				t.Errorf("got %s, want an update: %s", saved.Verb, saved.Applying)
+			}
+			if isReplaced {
+				saved.Applying.Errors().Single(t, protocol.UnplannedReplacement)
+				storage.Run(t, protocol.Step{Config: known})
 			}
 			storage.WantSettled(t, protocol.Step{Config: known})
 		}

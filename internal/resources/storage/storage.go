@@ -20,7 +20,7 @@ import (
 const storagesPath = proxmox.StoragesPath
 
 var storage = objects.Kind{
-	Name: "storage", Noun: "storage", ID: "{name}",
+	Name: "storage", Noun: "storage", ID: "{name}", HasData: true,
 	Doc: "Manages a storage of the cluster.\n\nConfigure exactly one type, such as `dir`, `nfs` or `pbs`. Destroying or replacing a " +
 		"storage deletes no volume and no backup, and an enabled storage keeps its name, location, nodes and content types while a guest or backup job needs them. Proxmox VE does delete the storage's password or keyring, ACL entries and pool " +
 		"memberships. The plan warns of these effects, and names the options that a replacement drops because they are not configured. Deleting a `pbs` storage also **erases its " +

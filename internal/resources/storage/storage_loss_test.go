@@ -291,7 +291,10 @@ func TestStorageIsCheckedOnceItsPathIsKnown(t *testing.T) {
 			wantNoError(t, storage.Run(t, protocol.Step{Config: wideStorage, Unknown: []string{"dir.path"}}).Diagnostics())
 			moves := u.ways(t)["path"]
 			moves.Unknown = []string{"dir.path"}
-			storage.Run(t, moves).Applying.Errors().Single(t, "another location", u.label)
+			refusal := map[string]string{"VM": protocol.UnplannedReplacement, "unmanaged VM": "another location"}[name]
+			storage.Run(t, moves).Applying.Errors().Single(t, refusal)
+			moves.Unknown = nil
+			storage.Run(t, moves).Diagnostics().Errors().Single(t, "another location", u.label)
 			objecttest.WantSettled(t, lab, storage, wideStorage)
 		})
 	}

@@ -47,7 +47,7 @@ var diskLines = settings.ListSpelling{
 // The settings that create a pool are local: PVE cannot change them and reports few of them, and a pool
 // is never replaced because they differ.
 var zfsPool = objects.Kind{
-	Name: "zfs_pool", Noun: "ZFS pool", ID: "{node}/{name}",
+	Name: "zfs_pool", Noun: "ZFS pool", ID: "{node}/{name}", HasData: true,
 	Doc: "Manages a ZFS pool (zpool) on the disks of a node.\n\nGuests use it through a `proxmox_storage` of the type `zfspool`. It is created only on disks that " +
 		"Proxmox VE reports as unused. Destroying the resource leaves the pool and its data unless `on_destroy` says otherwise, and is refused while a volume is on the pool.",
 	Tasks:  []string{createZpoolTask, destroyZpoolTask},

@@ -53,6 +53,15 @@ func forcingIn(plan *tfprotov6.PlanResourceChangeResponse) tftypes.AttributeName
 	return forcing
 }
 
+// unplannedReplacement returns the error of an update that would have to destroy an object with data.
+func unplannedReplacement(forcing tftypes.AttributeName) *tfprotov6.Diagnostic {
+	return &tfprotov6.Diagnostic{
+		Severity: tfprotov6.DiagnosticSeverityError, Summary: "Cannot replace the resource: the plan showed an update",
+		Detail: "The resource is unchanged. " + string(forcing) + " has turned out to differ, which forces a replacement that may lose data.\n\n" +
+			"Plan again: once the value is known, the plan shows the replacement. If the value is unknown in every plan, use -replace or replace_triggered_by.",
+	}
+}
+
 // explainRefusal completes the errors that keep the old object. Their advice is written for a replacement that the CLI sees.
 func explainRefusal(diagnostics []*tfprotov6.Diagnostic, forcing tftypes.AttributeName) {
 	for _, each := range diagnostics {

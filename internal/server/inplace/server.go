@@ -1,6 +1,6 @@
 // Package inplace lets an update replace its object, if a value that was unknown in the plan turns out to force that.
 // [tfbase.PlanUndecided] plans such an update. The resource gets the plans and applies of an ordinary replacement, so all
-// its checks hold, and both plans come before the destroy.
+// its checks hold, and both plans come before the destroy. If the object may have data, the update fails instead.
 //
 //   - Symptom: the CLI carries out a planned replacement even if the unknown value turns out unchanged, and fails with
 //     "inconsistent final plan" if a planned update becomes a replacement.
@@ -75,7 +75,10 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 	case planUnfinished(req, resp), !undecided.IsPossible:
 	case undecided.Is:
 		current.recordUndecided(req)
-	case undecided.Was() && len(resp.RequiresReplace) > 0:
+	case !undecided.Was(), len(resp.RequiresReplace) == 0:
+	case undecided.LosesData:
+		resp.Diagnostics = append(resp.Diagnostics, unplannedReplacement(forcingIn(resp)))
+	default:
 		return s.planReplacement(ctx, req, resp)
 	}
 	return resp, nil

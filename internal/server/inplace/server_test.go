@@ -15,7 +15,10 @@ import (
 
 type o = protocol.Object
 
-const mayReplace = "A value is unknown until apply, and may force replacement"
+const (
+	mayReplace = "A value is unknown until apply, and may force replacement"
+	notShown   = protocol.UnplannedReplacement
+)
 
 func newLab(t *testing.T) *protocol.Lab {
 	t.Helper()
@@ -94,10 +97,30 @@ func TestSnapshotIsTakenAgainOnlyIfAValueDiffers(t *testing.T) {
 		}
 	}
 	config["name"] = "after"
-	if said := runUndecided(t, snapshot, config, "name"); len(said) != 0 || exists(t, lab, "/nodes/pve1/qemu/20000/snapshot/before/config") {
-		t.Errorf("the old snapshot is left, or the apply reports: %s", said)
+	runUndecided(t, snapshot, config, "name").Errors().Single(t, notShown, "name has turned out to differ", "Plan again", "-replace")
+	if !exists(t, lab, "/nodes/pve1/qemu/20000/snapshot/before/config") {
+		t.Fatal("an update has deleted the snapshot")
 	}
-	snapshot.WantSettled(t, protocol.Step{Config: config})
+	wantReplaced(t, snapshot, protocol.Step{Config: config})
+	// A name that is unknown in every plan needs -replace.
+	wantReplaced(t, snapshot, protocol.Step{Config: config.With(t, "name", "later"), Unknown: []string{"name"}, Replace: true})
+}
+
+func wantReplaced(t *testing.T, r *protocol.Resource, step protocol.Step) {
+	t.Helper()
+	if saved := r.Run(t, step); saved.Verb != protocol.Replace || len(saved.Diagnostics().Errors()) != 0 {
+		t.Fatalf("the plan is %s: %s", saved.Verb, saved.Diagnostics())
+	}
+	r.WantSettled(t, protocol.Step{Config: step.Config})
+}
+
+func TestUpdateDoesNotReplaceAStorage(t *testing.T) {
+	t.Parallel()
+	config := o{"name": "data", "dir": o{"path": "/srv/one"}}
+	storage, renamed := created(t, newLab(t), "proxmox_storage", config), config.With(t, "name", "other")
+	runUndecided(t, storage, renamed, "name").Errors().Single(t, notShown)
+	storage.WantSettled(t, protocol.Step{Config: config})
+	wantReplaced(t, storage, protocol.Step{Config: renamed})
 }
 
 func TestKnownDifferenceIsAReplacement(t *testing.T) {

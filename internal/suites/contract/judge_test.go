@@ -160,8 +160,9 @@ func (r *round) mayRefuse(a *attribute, c change) bool {
 	if a.role == element && (c.to == null || c.to == withNull) {
 		return r.Verb == protocol.Refused || c.how == unknown && r.Applying.Errors()[0].Attribute != nil
 	}
-	// A guest or an image is not replaced on a guess, and the CLI does not let an update become a replacement.
-	return c.how == unknown && !c.keepsValue() && r.Applying.Contains(protocol.BecameReplacement) && !r.mayReplaceItself()
+	// What has data is not replaced on a guess, and the CLI does not let an update become a replacement.
+	becameReplacement := r.Applying.Contains(protocol.BecameReplacement) || r.Applying.Contains(protocol.UnplannedReplacement)
+	return c.how == unknown && !c.keepsValue() && becameReplacement && !r.mayReplaceItself()
 }
 
 // isReplacedIfUnknown reports whether the resource declares that an unknown value of the attribute plans a replacement.

@@ -12,6 +12,8 @@ type Undecided struct {
 
 	// IsPossible is set by a resource whose plans can be undecided, and Is if this one is.
 	IsPossible, Is bool
+	// LosesData is set by a resource that only a replacement which the plan has shown may destroy.
+	LosesData bool
 }
 
 type undecidedKey struct{}
