@@ -51,19 +51,26 @@ func DescribeMoveToReplicas(config *guestconfig.Config) string {
 		config.Node, directory, config.VMID)
 }
 
-// CheckReplicasAreNotLastCopy returns an error if a guest's replicas may be the last copy of one of its volumes. Call it before
-// removing a replication job, which deletes the replicas.
-func CheckReplicasAreNotLastCopy(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
+// CheckOriginals returns an error if a guest's node lacks one of its replicated volumes, or cannot list them.
+func CheckOriginals(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
 	missing, err := MissingVolumes(ctx, c, config, list)
 	switch {
 	case err != nil:
-		err = fmt.Errorf("the guest's volumes on %s cannot be listed (%w)", config.Node, err)
+		return fmt.Errorf("the guest's volumes on %s cannot be listed (%w)", config.Node, err)
 	case len(missing) > 0:
-		err = fmt.Errorf("the guest's node %s does not have %s", config.Node, strings.Join(missing, ", "))
-	default:
+		return fmt.Errorf("the guest's node %s does not have %s", config.Node, strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+// CheckReplicasAreNotLastCopy returns an error if a guest's replicas may be the last copy of one of its volumes. Call it before
+// removing a replication job, which deletes the replicas.
+func CheckReplicasAreNotLastCopy(ctx context.Context, c *proxmox.Client, config *guestconfig.Config, list VolumeLister) error {
+	err := CheckOriginals(ctx, c, config, list)
+	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%w, so removing a replication job could delete the last copy of its data.\n\n"+
-		"Undo this change until the guest is on a node with its volumes. %s\n\nTo give up the data instead, destroy the guest, or remove the job with \"pvesr delete\"",
+		"Undo this change until the guest is on a node with its volumes. %s\n\nTo give up the data instead, remove the job with \"pvesr delete\"",
 		err, DescribeMoveToReplicas(config))
 }

@@ -239,6 +239,9 @@ func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycl
 			if err := d.kind.CheckVolumes(guests.WithProvenVolumes(ctx, d.Client, guest, config), config); err != nil {
 				return err
 			}
+			if refused, found := guests.LastCopy(ctx, d.Client, guest, config); found {
+				return refused
+			}
 			checkedVolumes = config
 		}
 		if checkedRequest {

@@ -106,6 +106,9 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		if refused, found := guests.UnmanagedServices(ctx, client, guest, guests.ListedHA(ctx, client, guest.VMID)); found {
 			refusals = append(refusals, refused)
 		}
+		if refused, found := guests.LastCopy(ctx, client, guest, config); found {
+			refusals = append(refusals, refused)
+		}
 		if err := lifecycle.CheckStorages(ctx, client, config, r.Kind.Content); err != nil {
 			refusals = append(refusals, guests.Refusal{Cause: "its storage does not exist", Remedy: explain.Sentence(err.Error())})
 		}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -75,6 +77,34 @@ func UnmanagedServices(ctx context.Context, client *proxmox.Client, guest run.Ma
 	}
 	return Refusal{"it is under HA or replicated", strings.Join(reasons, " ") + " That was set up outside this Terraform resource. Nothing was stopped or destroyed. " +
 		"Either remove the guest from HA and delete its replication jobs in Proxmox VE, or set on_destroy = { purge = true } and apply. Then destroy again."}, len(reasons) > 0
+}
+
+// LastCopy returns a refusal, and true, if a guest's destroy would delete replicas that may be the last copy of a volume,
+// because the guest's node does not have that volume.
+func LastCopy(ctx context.Context, client *proxmox.Client, guest run.ManagedGuest, config *guestconfig.Config) (Refusal, bool) {
+	if len(guest.Replicas) == 0 && !guest.Purge {
+		return Refusal{}, false
+	}
+	jobs, _ := client.View.ReplicationJobs(ctx) // The destroy fails if it cannot read the jobs.
+	var commands []string
+	for _, job := range jobs {
+		if int(job.Guest) == guest.VMID && job.Removing == "" {
+			commands = append(commands, "pvesr delete "+job.ID)
+		}
+	}
+	if len(commands) == 0 {
+		return Refusal{}, false
+	}
+	if listed, _, _ := client.View.Guest(ctx, guest.VMID); listed.Status == PowerRunning && listed.Node == config.Node {
+		return Refusal{}, false
+	}
+	err := lifecycle.CheckOriginals(ctx, client, config, client.View.Files)
+	if err == nil {
+		return Refusal{}, false
+	}
+	return Refusal{"its replicas may be the last copy of its data", fmt.Sprintf("Nothing was stopped or destroyed, because %s.\n\n"+
+		"To get the data back, keep the resource, and bring the guest to a node with its volumes. %s\n\nTo give up the data instead, run `%s` on a node, and apply again.",
+		err, lifecycle.DescribeMoveToReplicas(config), strings.Join(commands, "; "))}, true
 }
 
 // PVE deletes a volume even while another guest has it attached. Finding such guests takes a call

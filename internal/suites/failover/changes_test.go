@@ -69,11 +69,37 @@ func TestLastCopyIsKeptByTheApply(t *testing.T) {
 	}
 }
 
-func TestGuestWithoutItsVolumesIsDestroyed(t *testing.T) {
+func TestDestroyKeepsTheLastCopy(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
-		c.apply(guest, with(config, underHA))
+		config = with(config, o{"ha": o{}, "allowed_nodes": []any{"pve1", "pve2", "pve3"}})
+		c.apply(guest, config)
+		time.Sleep(settling)
+		replicas, earlier := c.contentsOn("pve2", "20000"), c.plan(guest, nil)
 		c.kill("pve3")
+		c.Restart(t)
+		earlier.Apply(t).Errors().Single(t, "last copy")
+		c.plan(guest, nil).Planning.Errors().Single(t, "last copy", "mv /etc/pve/nodes/pve1/", "pvesr delete 20000-0")
+		c.Restart(t)
+		guest.Run(t, protocol.Step{Config: with(config, o{"node": "pve1"}), Replace: true}).Diagnostics().Errors().WantContains(t, "last copy")
+		c.wantContents("pve2", replicas)
+
+		c.apply(guest, with(config, o{"ha": o{"state": "disabled"}}))
+		protocol.Must(t, c.Faults().MoveGuestConfig(20000, "pve2"))
+		time.Sleep(settling)
+		c.apply(guest, with(config, o{"ha": o{"state": "started"}}))
+		c.apply(guest, nil)
+	})
+}
+
+func TestGuestWithoutItsVolumesIsDestroyedAfterItsJob(t *testing.T) {
+	t.Parallel()
+	eachKind(t, func(t *testing.T, c cluster, guest *protocol.Resource, config o) {
+		c.apply(guest, with(config, o{"ha": o{}, "allowed_nodes": []any{"pve1", "pve2", "pve3"}}))
+		c.kill("pve3")
+		c.plan(guest, nil).Planning.Errors().Single(t, "pvesr delete 20000-0")
+		c.do("DELETE", "/cluster/replication/20000-0", nil)
+		time.Sleep(settling)
 		c.apply(guest, nil)
 		if left := c.contentsOn("pve2", "20000"); len(left) > 0 {
 			t.Errorf("the target still has %v", left)
