@@ -185,6 +185,7 @@ func variablesOf(lab *pvelab.Lab, options pvelab.Options, ca string) []variable 
 		others = append(others, lab.NodeURL(node))
 	}
 	export("PVELAB_OTHER_ENDPOINTS", strings.Join(others, ","))
+	export(allowedVariable, strings.Join(append([]string{lab.URL()}, others...), ","))
 	export("PVELAB_ADMIN_URL", lab.AdminURL())
 	export("PVELAB_ADMIN_TOKEN", lab.AdminToken())
 	return variables

@@ -102,6 +102,9 @@ func TestPrintedVariablesReachTheLab(t *testing.T) {
 			t.Errorf("%s: %s %s %v", tc.path, resp.Status, body, err)
 		}
 	}
+	if want := strings.TrimSuffix(v["PROXMOX_ENDPOINT"]+","+v["PVELAB_OTHER_ENDPOINTS"], ","); v[allowedVariable] != want {
+		t.Errorf("the allowed endpoints are %q, want %q", v[allowedVariable], want)
+	}
 	if v["PROXMOX_VMID_RANGE"] != vmidRange || v["PVELAB_ADMIN_URL"] == "" || v["PVELAB_ROOT_PASSWORD"] == "" {
 		t.Errorf("variables: %v", v)
 	}

@@ -45,13 +45,11 @@ func run(ctx context.Context, args, environment []string, out, messages io.Write
 	}
 	return withLab(options, func(lab *pvelab.Lab, variables []variable) error {
 		for _, v := range variables {
+			if v.name == allowedVariable {
+				v.value = strings.Join(append([]string{v.value}, outerLabs...), ",")
+			}
 			environment = append(environment, v.name+"="+v.value)
 		}
-		var allowed []string
-		for _, node := range lab.Nodes() {
-			allowed = append(allowed, lab.NodeURL(node))
-		}
-		environment = append(environment, allowedVariable+"="+strings.Join(append(allowed, outerLabs...), ","))
 		stop := syscall.SIGTERM
 		if len(words) == 0 {
 			stop = syscall.SIGHUP // An interactive shell ignores SIGTERM.

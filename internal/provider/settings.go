@@ -129,7 +129,7 @@ func (s *settings) credentials() []*setting {
 	return []*setting{s.token, s.tokenID, s.tokenSecret, s.tokenSecretFile, s.username, s.password, s.passwordFile}
 }
 
-// labVariable is set by `pvelab run` to the only endpoints that the provider may use. No attribute overrides it.
+// labVariable is set by pvelab to the only endpoints that the provider may use. No attribute overrides it.
 const labVariable = "PVELAB_ALLOWED_ENDPOINTS"
 
 func (s *settings) readEndpoints(env lookup) {

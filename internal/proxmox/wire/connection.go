@@ -25,7 +25,7 @@ type Connection struct {
 	// FallbackEndpoints are other nodes of the same cluster, tried in order if the earlier ones are
 	// unreachable.
 	FallbackEndpoints []string
-	// LabEndpoints are those of the simulators that `pvelab run` has started. If there are any, every other
+	// LabEndpoints are those of the simulators that pvelab has started. If there are any, every other
 	// endpoint is rejected, and no proxy is used.
 	LabEndpoints []string
 
@@ -152,9 +152,9 @@ func (o *Connection) allowedHost(field, endpoint string, p *Problems) string {
 		return labHost == host
 	})
 	if len(o.LabEndpoints) > 0 && host != "" && !isOfLab {
-		p.Add(field, fmt.Sprintf("%s is not the simulator, and under `pvelab run` the provider connects to nothing else. Nothing was sent. "+
+		p.Add(field, fmt.Sprintf("%s is not the simulator, and with PVELAB_ALLOWED_ENDPOINTS the provider connects to nothing else. Nothing was sent. "+
 			"To use the simulator at %s, omit the endpoints, credentials and CA from the provider block, or set them to null. "+
-			"To use a real cluster, run the command outside `pvelab run`", host, o.LabEndpoints[0]))
+			"To use a real cluster, run the command outside `pvelab run`, in a shell without pvelab's variables", host, o.LabEndpoints[0]))
 	}
 	return host
 }

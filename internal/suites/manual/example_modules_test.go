@@ -72,7 +72,7 @@ func TestAccExampleModules(t *testing.T) {
 				acctest.MustRun(t, workspace, "apply", "-auto-approve", "-state=fresh.tfstate")
 				return
 			case "two-sites":
-				workspace.Setenv("TF_VAR_sites", twoSites(t, lab))
+				workspace.Setenv("TF_VAR_sites", twoSites(t, lab, workspace))
 			}
 
 			tests, err := filepath.Glob(filepath.Join(workspace.Dir(), "tests", "*.tftest.hcl"))
@@ -113,14 +113,16 @@ func TestAccExampleModulesChooseTheirCPUType(t *testing.T) {
 }
 
 // twoSites starts the other site of examples/two-sites, and returns what its script prints, with the
-// bootstrap script's tokens.
-func twoSites(t *testing.T, dc2 printedLab) string {
+// bootstrap script's tokens. It lets the workspace use both sites.
+func twoSites(t *testing.T, dc2 printedLab, workspace *cli.Workspace) string {
 	t.Helper()
 
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("curl is not installed")
 	}
 	dc1 := startPrintedLab(t, "-version", "8.4")
+	const allowed = "PVELAB_ALLOWED_ENDPOINTS"
+	workspace.Setenv(allowed, dc2.variables[allowed]+","+dc1.variables[allowed])
 	command := child.Command(t, checkout.Root+"/examples/two-sites/tests/sites.sh", dc1.file, dc2.file)
 	command.Stderr = t.Output()
 	sites, err := command.Output()
