@@ -75,8 +75,30 @@ func (v *View) EnforcesNextID(ctx context.Context) bool {
 	return err == nil && bool(option.Enforce)
 }
 
+// highestVMID is above the bounds of next-id, unless its upper bound is the highest possible one.
+const highestVMID = 999_999_999
+
+// HidesEnforcedNextID reports whether next-id is known to have the flag enforce, and is hidden from the token. Any token
+// may ask whether a free VMID is allowed, which reveals that flag, but not whether a VMID in use can be used again.
+func (v *View) HidesEnforcedNextID(ctx context.Context) bool {
+	isHidden, _ := Remember(ctx, v, "hidden next-id", func(ctx context.Context) (bool, error) {
+		if mayEnforce, err := v.c.Cluster.mayHaveOptionsOf93(ctx); !mayEnforce {
+			return false, err
+		}
+		if granted, err := v.Permissions(ctx); err != nil || granted.Holds("/", "Sys.Audit") {
+			return false, err
+		}
+		_, err := v.c.Cluster.isTaken(ctx, highestVMID)
+		if apierrors.IsVMIDForbidden(err) {
+			return true, nil
+		}
+		return false, err
+	})
+	return isHidden
+}
+
 // WhyVMIDIsNotReusable returns why no guest can get an existing guest's VMID after its destroy, or "". It also returns ""
-// for a token without Sys.Audit on /, from which PVE hides next-id.
+// for a token without Sys.Audit on /, from which PVE hides next-id: see [View.HidesEnforcedNextID].
 func (v *View) WhyVMIDIsNotReusable(ctx context.Context, vmid int) (string, error) {
 	option, err := v.nextID(ctx)
 	if err != nil || !option.Enforce {

@@ -55,6 +55,12 @@ func checkUnknownVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Fin
 
 // VMIDIsReusable rejects the plan if the apply needs the VMID of a guest that it destroys, and PVE would forbid that.
 func VMIDIsReusable(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, vmid int, remedy string) {
+	if c.Client.View.HidesEnforcedNextID(ctx) {
+		reportNextID(c, f, forecast.Cluster.Finds(at, fmt.Sprintf("The cluster option next-id may forbid using VMID %d again", vmid),
+			"The apply would destroy the guest with that VMID, and could then fail to create the new one: the option has enforce, and the API token cannot read the rest. "+
+				"Grant the token Sys.Audit on /, so that the plan can check it. Otherwise: "+remedy))
+		return
+	}
 	why, err := c.Client.View.WhyVMIDIsNotReusable(ctx, vmid)
 	if f.CouldNotCheck("whether the cluster option next-id allows the VMID", err) || why == "" {
 		return

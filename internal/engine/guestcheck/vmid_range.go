@@ -63,7 +63,7 @@ func freesVMID(ctx context.Context, c *guestplan.Change) bool {
 	}
 	// If the cluster option next-id cannot be read, the VMID is treated as reusable.
 	whyNot, _ := c.Client.View.WhyVMIDIsNotReusable(ctx, old)
-	return whyNot == ""
+	return whyNot == "" && !c.Client.View.HidesEnforcedNextID(ctx)
 }
 
 // EnoughVMIDsInRange rejects a plan that replaces a guest and needs more VMIDs than vmid_range has left. It also runs

@@ -117,6 +117,23 @@ func TestEnforcedRangeNeedsNoPrivilege(t *testing.T) {
 	story(t, vm, upgradedTo93, withVMPrivilegesAnd(""), withOwnVMID, apply, replace, apply, isSettled)
 }
 
+func TestHiddenEnforcementKeepsTheGuest(t *testing.T) {
+	t.Parallel()
+	const hidden = "next-id may forbid using VMID"
+	for _, s := range []subject{vm, template, container} {
+		created := do(upgradedTo93, withOwnVMID, apply, withAllButSysAudit(""))
+		story(t, s, created, nextID("unique=1"), replace, apply, isSettled)
+		follow(t, s, []remedy{
+			{hidden, do(created, nextID(uniqueVMIDs), taint), either(nextID("unique=1"))},
+			{hidden, do(created, nextID("enforce=1"), taint), either(withAllButSysAudit("Sys.Audit"))},
+		})
+	}
+}
+
+func withAllButSysAudit(more string) action {
+	return withVMPrivilegesAnd("Datastore.AllocateSpace VM.Config.Cloudinit " + more)
+}
+
 func TestMoreNewGuestsThanAllowedVMIDs(t *testing.T) {
 	t.Parallel()
 	for s, twoLeft := range map[*subject]string{&vm: "upper=20003", &container: "upper=20003", &template: "upper=9103"} {
