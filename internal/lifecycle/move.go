@@ -16,8 +16,8 @@ import (
 // Pending options stay pending. It returns the guest's PVE configuration from before the move.
 //
 // If the original volume, or the copy of a failed attempt, cannot be deleted, the error is a [*LeftoverError]. If the
-// copy may be damaged, the error is a [*proxmox.DamagedCopyError], and the guest keeps the original volume: see
-// [mayDeleteSource] for the exception.
+// copy may be damaged, the error is a [*proxmox.DamagedCopyError], and the guest keeps the original volume. After an
+// intact copy, that volume stays as an unused one if the token may not delete it: see [mayDeleteSource].
 func Move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *proxmox.Owned, slot, storage, format string, progress func(line string)) (*guestconfig.Config, error) {
 	before, err := move(ctx, c, guest, own, slot, storage, format, progress)
 	if errors.Is(err, errPendingOptions) {
@@ -36,7 +36,6 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		return append(storagesIn(codec.VolumeIn(config.Get(slot))), storage)
 	}
 	var kept *keptSource
-	var copied proxmox.Copy
 	before, err := performOn(ctx, c, guest, own, storages, func(own *proxmox.Owned) error {
 		disk, err := codec.ParseDisk(own.Config().Get(slot))
 		if err != nil || disk.Storage() == "" {
@@ -53,15 +52,12 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		if hasPendingOptions(own.Config(), slot) {
 			return errPendingOptions
 		}
-		needsCheck, err := mustCheckMove(ctx, c, own.Config(), slot, target)
+		keeps, err := mustCheckMove(ctx, c, own.Config(), slot, target)
 		if err != nil {
 			return err
 		}
-		if needsCheck {
-			copied = proxmox.Copy{Node: own.Node(), Storages: []string{target}, Began: c.Clock.Now()}
-		}
-		keeps := needsCheck && mayDeleteSource(ctx, c, guest.GuestKind(), disk.Storage())
 		if keeps {
+			copied := proxmox.Copy{Node: own.Node(), Storages: []string{target}, Began: c.Clock.Now()}
 			kept = &keptSource{slot: slot, device: own.Config().Get(slot), copied: copied}
 		}
 		t.writesTo(target)
@@ -73,11 +69,6 @@ func move(ctx context.Context, c *proxmox.Client, guest proxmox.Guest, own *prox
 		})
 	})
 	switch {
-	case kept == nil && err == nil:
-		err = c.CheckCopy(ctx, copied)
-		if proxmox.IsDamagedCopy(err) {
-			err = fmt.Errorf("%w. Proxmox VE has deleted the old volume. If it had data of value, restore it from a backup", err)
-		}
 	case kept == nil:
 	case err != nil && ctx.Err() != nil:
 		// The move's task may still be running, so the copy cannot be checked. The next run reports the original

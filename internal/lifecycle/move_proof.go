@@ -111,6 +111,9 @@ func (k *keptSource) deleteSource(ctx context.Context, c *proxmox.Client, guest 
 	if err := CheckVolumesExist(ctx, c, own.Config(), k.slot); err != nil {
 		return fmt.Errorf("%s is kept because %w", source, err)
 	}
+	if !mayDeleteSource(ctx, c, guest.GuestKind(), codec.Disk{Volume: source}.Storage()) {
+		return nil
+	}
 	err := deleteDespiteProtection(ctx, c, guest, own, proxmox.AsUnused(source))
 	if err != nil && !errors.As(err, new(*LeftoverError)) {
 		return &LeftoverError{VMID: guest.VMID, Volumes: []string{source}, Err: err}

@@ -213,7 +213,8 @@ func (v *Volumes) checkSize(ctx context.Context, before *guestconfig.Config, slo
 // Move moves a volume to another storage or converts it to another format, and checks the
 // result. An empty storage or format stays as it is.
 func (v *Volumes) Move(ctx context.Context, slot, storage, format string) error {
-	if _, err := lifecycle.Move(ctx, v.Client, v.Guest, v.Permission.Take(), slot, storage, format, progress(ctx)); err != nil {
+	before, err := lifecycle.Move(ctx, v.Client, v.Guest, v.Permission.Take(), slot, storage, format, progress(ctx))
+	if err != nil {
 		return fmt.Errorf("move %s: %w", slot, v.explainIfMissing(ctx, slot, err))
 	}
 	config, err := v.Permission.Obtain(ctx)
@@ -231,7 +232,19 @@ func (v *Volumes) Move(ctx context.Context, slot, storage, format string) error 
 	if err := lifecycle.CheckVolumesExist(ctx, v.Client, config, slot); err != nil {
 		return fmt.Errorf("move %s: the task succeeded, but %w", slot, err)
 	}
+	v.warnOfKeptSource(config, codec.Disk{Volume: codec.VolumeIn(before.Get(slot))})
 	return nil
+}
+
+// warnOfKeptSource warns of the source of a move that the token may not delete.
+func (v *Volumes) warnOfKeptSource(config *guestconfig.Config, source codec.Disk) {
+	unused := lifecycle.UnusedSlotsOf(source.Volume)(config)
+	if len(unused) == 0 {
+		return
+	}
+	v.Diags.AddWarning("The source of a moved disk stays as an unused disk",
+		fmt.Sprintf("Remove %s of %s in Proxmox VE to free the space of %s, which also blocks a destroy. It was kept until its copy was checked, "+
+			"and deleting it needs Datastore.AllocateSpace on /storage/%s, which the API token lacks.", unused[0], v.Guest, source.Volume, source.Storage()))
 }
 
 // CheckDeletions returns an error if destroying the guest would delete a volume that the plan did not name.

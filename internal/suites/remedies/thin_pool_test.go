@@ -151,8 +151,9 @@ func TestMoveFromAStorageThatTheTokenOnlyReads(t *testing.T) {
 			"/storage/" + thinPool: "Datastore.Audit Datastore.AllocateSpace",
 		})
 	}
-	story(t, vm, movedVM, onlyReadsSource, apply, isSettled, guestHas("scsi0", thinPool))
-	story(t, vm, movedVM, onlyReadsSource, poolHasFree("pve1", tooFewMiB), failsInApply("has deleted the old volume"))
+	moved := do(movedVM, onlyReadsSource, applySays("Remove unused0 of", 1), isSettled)
+	story(t, vm, moved, inPVE(http.MethodPut, "/nodes/pve1/qemu/20000/config", params{"delete": "unused0"}), isSettled, guestHas("scsi0", thinPool))
+	story(t, vm, movedVM, onlyReadsSource, poolHasFree("pve1", tooFewMiB), failsWithoutTrace("the guest keeps local-zfs:"), guestHas("scsi0", "local-zfs:"))
 }
 
 // putSourceBack follows an error's advice on a stopped VM, and deletes the copy.
