@@ -104,8 +104,7 @@ func (s *FirewallService) change(ctx context.Context, p FirewallPermission, scop
 		return ErrNoPermission
 	}
 	defer s.c.View.forget(referencesKey(scope, false), referencesKey(scope, true))
-	// A firewall's digest is not the guest's, so it does not extend the permission's lifetime.
-	return s.c.callInTurn(granted.guard(ctx, nil), method, scope.path(rest...), params, nil)
+	return s.c.callInTurn(granted.guard(ctx, params), method, scope.path(rest...), params, nil)
 }
 
 // Insert adds a rule at the top of the list. PVE supports no other position, and takes no digest.

@@ -23,7 +23,8 @@ func (o *Owned) IfCurrent() *Owned {
 // nil if the gate has to read the guest again. o may be nil.
 //
 // The call must carry the digest of a list that the caller has begun to change, and has since compared as a whole with what it
-// expects. PVE deletes a firewall with its guest, so another guest would need that very list, within [heldLifetime].
+// expects. PVE deletes a firewall with its guest, so another guest would need that very list. The permission expires
+// despite the digest.
 func (o *Owned) ForRule() FirewallPermission {
 	if o == nil || !o.Spent() || !o.permission.grant.isCurrent() {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/pvetest"
 )
 
@@ -56,14 +57,17 @@ func TestSharedReadPermitsOnlyARuleWithADigest(t *testing.T) {
 	}
 }
 
-// TestDigestOfAFirewallDoesNotExtendAPermission checks a call that is delayed while the guest is replaced.
-func TestDigestOfAFirewallDoesNotExtendAPermission(t *testing.T) {
+// TestSharedReadExpiresDespiteTheDigest checks a call that is delayed while the guest is replaced.
+func TestSharedReadExpiresDespiteTheDigest(t *testing.T) {
 	t.Parallel()
 	c := script(t, pvetest.OursHere, pvetest.On(pvetest.ReadGuest).Data([]any{map[string]any{"key": "digest", "value": "another"}}))
 	own, err := c.Gate.Own(t.Context(), ourGuest())
 	pvetest.NoError(t, err)
+	_, err = own.spend()
+	pvetest.NoError(t, err)
+	shared := own.ForRule()
 	pvetest.NoError(t, c.Clock.Sleep(t.Context(), 2*permissionLifetime))
-	if err := c.Firewall.Remove(t.Context(), own, FirewallScope{Kind: FirewallVM, VMID: 10000, Node: "pve1"}, 0, "digest"); err == nil {
-		t.Error("the rule was removed")
+	if err := c.Firewall.Remove(t.Context(), shared, FirewallScope{Kind: FirewallVM, VMID: 10000, Node: "pve1"}, 0, "digest"); !apierrors.DidNotStart(err) {
+		t.Errorf("got %v, want the call not to be sent", err)
 	}
 }

@@ -240,7 +240,7 @@ func (s *GuestService) grantOf(p PowerPermission) (grant, error) {
 
 // guard marks the context of the call that spends the grant. See [wire.Guarded] and [wire.GuardedUntil].
 func (g grant) guard(ctx context.Context, params url.Values) context.Context {
-	if params.Has(digestParam) || g.read.IsZero() {
+	if (params.Has(digestParam) && !g.isForRule) || g.read.IsZero() {
 		return wire.Guarded(ctx)
 	}
 	return wire.GuardedUntil(ctx, g.gate.renew(ctx, g).Add(permissionLifetime))

@@ -2,9 +2,11 @@ package firewall
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/resources/firewall/plan"
 )
 
@@ -115,7 +117,9 @@ func (w ruleWriter) step(ctx context.Context, step plan.Step, digest string, isL
 	}
 	showsGuest := isLater && step.Kind != plan.Insert && !w.isLong()
 	if shared := w.granted.ForRule(); shared != nil && showsGuest && digest != "" {
-		return w.changeWith(ctx, shared, send)
+		if err := w.changeWith(ctx, shared, send); !errors.As(err, new(*apierrors.PermissionExpiredError)) {
+			return err
+		}
 	}
 	return w.change(ctx, send)
 }

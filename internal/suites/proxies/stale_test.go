@@ -131,3 +131,42 @@ func (s stuckList) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	return s.nodes.RoundTrip(req)
 }
+
+// TestSharedReadOutlastedByAWriteIsRenewed deletes rules that share a read of their guest. A node that is cut off holds a
+// write for longer than that read serves.
+func TestSharedReadOutlastedByAWriteIsRenewed(t *testing.T) {
+	t.Parallel()
+	tier.Long(t)
+	behindBalancer(t, func(t *testing.T, lab *protocol.Lab, _ *protocol.Balancer) {
+		apply(t, lab.Manage(t, "proxmox_vm"), web.With(t, "vmid", 20000))
+		firewall := apply(t, lab.Manage(t, "proxmox_firewall"), firewallWith("22", "25", "53", "80", "123", "443"))
+		protocol.Must(t, lab.Faults().NodeCut("pve3"))
+		time.Sleep(time.Minute)
+		lab.Through(t, "balancer")
+		apply(t, firewall, firewallWith("22"))
+		wantPorts(t, lab, "22")
+	})
+}
+
+// TestRefreshKeepsRulesThatAnOutsiderLacks matters because a resource no longer counts rules as its own once they were gone.
+func TestRefreshKeepsRulesThatAnOutsiderLacks(t *testing.T) {
+	t.Parallel()
+	tier.Long(t)
+	behindBalancer(t, func(t *testing.T, lab *protocol.Lab, b *protocol.Balancer) {
+		apply(t, lab.Manage(t, "proxmox_vm"), web.With(t, "vmid", 20000))
+		protocol.Must(t, lab.Faults().StopCorosync("pve3"))
+		time.Sleep(time.Minute)
+		firewall := apply(t, lab.Manage(t, "proxmox_firewall"), firewallWith("22", "80"))
+		lab.Through(t, "balancer")
+		for round := range 12 {
+			lab.Restart(t)
+			for range round % 3 {
+				b.Skip()
+			}
+			said := firewall.Refresh(t)
+			if rules, _ := firewall.State["rules"].([]any); len(rules) != 2 {
+				t.Fatalf("refresh %d leaves the rules %v: %s", round, rules, said)
+			}
+		}
+	})
+}
