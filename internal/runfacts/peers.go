@@ -49,8 +49,9 @@ func (f *Shared) Has(s *Store, name string) bool {
 type peers struct {
 	notes notes.Store
 	// cluster is this block's, or "" if its token may not read the name.
-	cluster      string
-	areReachable func() bool
+	cluster string
+	// trouble is [notes.Store.Trouble].
+	trouble func() string
 }
 
 // anyCluster is in the notes for the blocks that do not know their cluster.
@@ -60,15 +61,22 @@ const anyCluster = "*"
 // be "". Call it before the store is used.
 func (s *Store) Connect(store notes.Store, cluster string) {
 	if store.Command != "" {
-		s.peers = &peers{store, cluster, sync.OnceValue(func() bool { return store.Add(notes.Planned, store.Command) == nil })}
+		s.peers = &peers{store, cluster, sync.OnceValue(store.Trouble)}
 	}
 }
 
 // KnowsAllCreated reports whether an object that [Store.Objects] lacks is certainly not planned. That is
 // not so on a machine that cannot keep notes.
-func (s *Store) KnowsAllCreated() bool {
+func (s *Store) KnowsAllCreated() bool { return s.WhyNoPeers() == "" }
+
+// WhyNoPeers returns the last paragraph for a message about something that another provider block may do, or "" if
+// this block would know of that.
+func (s *Store) WhyNoPeers() string {
 	others := s.shared().peers
-	return others == nil || others.areReachable()
+	if others == nil || others.trouble() == "" {
+		return ""
+	}
+	return "\n\nIt is not known what another provider block of this run does. " + others.trouble()
 }
 
 func (p *peers) fact(cluster, subject string) string {

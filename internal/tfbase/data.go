@@ -52,6 +52,11 @@ type ProviderData struct {
 	Facts *runfacts.Store
 }
 
+// MayManage reports whether a VMID is in the range of the guests or in that of the templates.
+func (d *ProviderData) MayManage(vmid int) bool {
+	return d.VMIDRange.Contains(vmid) || d.CloneRange.Contains(vmid) || (d.Templates != nil && d.Templates.VMIDRange.Contains(vmid))
+}
+
 // Fences tracks the fences that this run has read or performed.
 func (d *ProviderData) Fences() *run.Fences { return runfacts.Of[run.Fences](d.Facts) }
 

@@ -143,9 +143,9 @@ func ReportMissing(ctx context.Context, client *proxmox.Client, check forecast.C
 	case client.Facts.KnowsAllCreated():
 		return policy.Report(diags, check.Finds(at, summary, detail+ifProvidedLater))
 	case policy != nil && policy.RisksGuest:
-		return policy.Report(diags, check.Finds(at, summary, detail+" If another provider block creates it, apply that resource first, with -target."))
+		return policy.Report(diags, check.Finds(at, summary, detail+" If another provider block creates it, apply that resource first, with -target."+client.Facts.WhyNoPeers()))
 	}
 	diags.AddAttributeWarning(at, "An object that the plan refers to does not exist yet",
-		summary+". The apply fails unless another provider block creates it. To find that out, the provider needs a directory of its own in TMPDIR (TMP on Windows).")
+		summary+". The apply fails unless another provider block creates it."+client.Facts.WhyNoPeers())
 	return false
 }

@@ -9,40 +9,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
-	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/engine/guestplan"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
-
-// BlockedImages rejects a new guest if the proxmox_image that it uses cannot be created, because a file of that name
-// exists. The CLI destroys old guests before it tries to create the image, so they would be gone without a replacement.
-// That includes guests with other for_each keys, and the clones of an earlier template. If no destroy has been planned
-// so far, the image's own warning is enough: the image resource may have moved to a new address, and the file may belong to the old
-// address, in a module that the CLI loads later.
-func BlockedImages(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	if c.Client == nil || !c.Creates() || c.FollowsDestroy {
-		return
-	}
-	rejectBlockedImage(ctx, c, f, settings.At("template"), c.Config.Values["template"])
-	for slot, disk := range c.Elements("disks") {
-		rejectBlockedImage(ctx, c, f, settings.At("disks").AtMapKey(slot).AtName("import_from"), disk["import_from"])
-	}
-	for slot, drive := range c.Elements("cdrom") {
-		rejectBlockedImage(ctx, c, f, settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), drive["volume_id"])
-	}
-}
-
-func rejectBlockedImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, at path.Path, configured attr.Value) {
-	volid, _ := codec.OVAOf(settings.TextOf(configured))
-	file, exists := clustercheck.ExistingFiles.Get(c.Client.Facts, volid)
-	losesGuest := c.OldVMID() != 0 || c.Data.Run().DestroysAnyGuest()
-	if !exists || !losesGuest || c.Data.Run().Await(ctx, file.MayBeDeleted) {
-		return
-	}
-	cause, remedy := clustercheck.ExplainExistingFile(file.Exists)
-	f.AddAttributeError(at, "Cannot create the image of a new guest: "+cause, remedy+clustercheck.MovedImageAdvice)
-}
 
 // ReplacedImages warns if the run replaces an image that the guest refers to, and the guest's diff does not show
 // what that means for it.
@@ -67,6 +38,7 @@ func warnOfReloadedMedia(c *guestplan.Change, f *guestplan.Findings) {
 		return
 	}
 	media := c.ReloadedMedia()
+	maps.DeleteFunc(media, func(_, volid string) bool { return isBlocked(c, volid) })
 	for _, slot := range slices.Sorted(maps.Keys(media)) {
 		f.AddAttributeWarning(settings.At("cdrom").AtMapKey(slot).AtName("volume_id"), "A running VM gets another image in its drive",
 			fmt.Sprintf("This plan replaces %s under the same name, so %s of %s is empty until the new file is complete.", media[slot], slot, c.Kind.Describe(c.State)))
@@ -91,5 +63,11 @@ func replacedImage(c *guestplan.Change, configured, prior attr.Value) (volid str
 	}
 	volid, _ = codec.OVAOf(settings.TextOf(configured))
 	file, _ := c.Client.View.PlannedFile(c.State.Node(), volid)
-	return file.VolID, file.Replaces
+	return file.VolID, file.Replaces && !isBlocked(c, volid)
+}
+
+// isBlocked reports whether the resource of an image has warned that its file is in the way, so that it may replace nothing.
+func isBlocked(c *guestplan.Change, volid string) bool {
+	_, exists := c.Data.Run().ObstacleTo(run.Need{Name: volid})
+	return exists
 }

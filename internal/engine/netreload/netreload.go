@@ -21,8 +21,6 @@ var (
 	// activated maps a node to the diff of the network changes that somebody else had left pending there, and that this
 	// run has activated by reloading the network.
 	activated runfacts.Map[string, string]
-	// accepted has the nodes for which a plan has announced that it activates all pending changes, whoever made them.
-	accepted runfacts.Set[string]
 )
 
 // Lock waits until this run's other changes of a node's network have finished. So any change that is pending when the
@@ -66,10 +64,3 @@ func Activated(client *proxmox.Client, node string) string {
 	hunks, _ := activated.Get(client.Facts, node)
 	return hunks
 }
-
-// Accept records that a plan has told the user that the apply activates all pending network changes of a node, whoever
-// made them.
-func Accept(client *proxmox.Client, node string) { accepted.Add(client.Facts, node) }
-
-// IsAccepted reports whether [Accept] was called for a node.
-func IsAccepted(client *proxmox.Client, node string) bool { return accepted.Has(client.Facts, node) }

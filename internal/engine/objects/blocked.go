@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Suppose that one edit of the Terraform configuration removes an object, and changes the resources that used it so
@@ -82,10 +84,14 @@ func (k *Kind) updateRemedy(err error) []string {
 }
 
 // Refuse adds the error that the object cannot be deleted or changed because it is in use. cause is PVE's error, or nil.
-func (b *Blocked) Refuse(diags *diag.Diagnostics, cause error) {
+func (b *Blocked) Refuse(ctx context.Context, diags *diag.Diagnostics, cause error) {
+	var lostPromises string
+	if slices.ContainsFunc(b.Users, func(user User) bool { return user.Blocker != nil || user.vmid() != 0 }) {
+		lostPromises = handover.WhyNoPromises(ctx)
+	}
 	if !b.loss.IsEmpty() {
 		diags.AddError(b.summary(), fmt.Sprintf("%sIt is used by %s, so it was not changed. Use two applies: leave it as it is for the one in which its users "+
-			"leave it, and change it in the next. If this apply has moved them meanwhile, apply again.\n\n%s", b.loss.describe(), JoinNames(namesOf(b.Users)), b.Advice))
+			"leave it, and change it in the next. If this apply has moved them meanwhile, apply again.\n\n%s", b.loss.describe(), JoinNames(namesOf(b.Users)), b.Advice)+lostPromises)
 		return
 	}
 	twoApplies := strings.TrimSpace("To remove it, use two applies: keep it in the configuration for the one in which its users leave it, and remove it in the next. " + b.Advice)
@@ -94,7 +100,7 @@ func (b *Blocked) Refuse(diags *diag.Diagnostics, cause error) {
 	if cause != nil {
 		detail += "\n\n" + cause.Error()
 	}
-	diags.AddError(b.summary(), detail)
+	diags.AddError(b.summary(), detail+lostPromises)
 }
 
 func (b *Blocked) summary() string {

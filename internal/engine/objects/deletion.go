@@ -126,7 +126,7 @@ func (a applier) addDeleteError(ctx context.Context, deletion *Change, refusal e
 	if refusal != nil && !apierrors.IsPermission(refusal) && !apierrors.IsLostResponse(refusal) {
 		check := deletionCheck{&Change{Client: a.client, State: state, Diags: new(diag.Diagnostics), Deletes: true, kind: a.Kind, users: deletion.users}}
 		if blocked := check.blockedByPVE(ctx); len(blocked.Users) > 0 {
-			blocked.Refuse(diags, refusal)
+			blocked.Refuse(ctx, diags, refusal)
 			return
 		}
 	}

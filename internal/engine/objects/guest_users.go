@@ -17,8 +17,9 @@ import (
 // PVE deletes or narrows a bridge, VNet, zone, mapping or storage under its guests and backup jobs, so the provider keeps
 // what they need. This rule is the same for a deletion, a replacement and an update, which differ only in their [Loss].
 //
-// The plan fails for an unmanaged guest, and for a dependent whose own plan keeps using the object. It cannot judge any
-// other: the CLI may plan that one later, or it belongs to another provider block or another state. So the apply decides.
+// The plan fails for a guest that the provider cannot manage, and for a dependent whose own plan keeps using the object. It
+// cannot judge any other: the CLI may plan or import that one later, or it belongs to another provider block or another
+// state. So the apply decides.
 // It goes on if the dependent's plan has promised to leave, and otherwise waits for what the apply does with the guests.
 
 // Blocker is a guest or backup job for which an object is kept.
@@ -177,11 +178,11 @@ func AwaitBlockers(ctx context.Context, data *tfbase.ProviderData, users []User)
 // judgeInPlan adds an error if one of [Blocked.Users] is certain to go on using the object, or leaves that error to the
 // dependent's own plan.
 func (b *Blocked) judgeInPlan(ctx context.Context, data *tfbase.ProviderData, diags *diag.Diagnostics) {
-	isUnmanaged := func(user User) bool {
-		return !user.Blocker.IsManaged && data.Run().Guest(user.Blocker.VMID).InState == nil
-	}
-	if !data.Run().Await(ctx, func() bool { return !slices.ContainsFunc(b.Users, isUnmanaged) }) {
-		b.refuseUnmanaged(isUnmanaged, diags)
+	isUnmanaged := func(user User) bool { return user.Blocker.seemsUnmanaged(data) }
+	isOutOfRange := func(user User) bool { return !user.Blocker.IsManaged && !data.MayManage(user.Blocker.VMID) }
+	allAreManaged := func() bool { return !slices.ContainsFunc(b.Users, isUnmanaged) }
+	if slices.ContainsFunc(b.Users, isOutOfRange) || (b.followsGuests(ctx, data) && !data.Run().AwaitBeforeDestroy(ctx, allAreManaged)) {
+		b.refuseUnmanaged(func(user User) bool { return isUnmanaged(user) || isOutOfRange(user) }, diags)
 		return
 	}
 	if data.Command.Destroys { // The refresh of a destroy is an ordinary plan.
@@ -189,10 +190,10 @@ func (b *Blocked) judgeInPlan(ctx context.Context, data *tfbase.ProviderData, di
 	}
 	var staying, undecided []User
 	for _, user := range b.Users {
-		switch {
+		switch isLeaving := user.isDestroyed(data) || user.Blocker.isPlannedToLeave(data); {
 		case b.objectTo(user, data):
 			staying = append(staying, user)
-		case b.needsWarning(user) && !user.isDestroyed(data) && !user.Blocker.isPlannedToLeave(data):
+		case !isLeaving && (b.needsWarning(user) || isUnmanaged(user)):
 			undecided = append(undecided, user)
 		}
 	}
@@ -204,10 +205,54 @@ func (b *Blocked) judgeInPlan(ctx context.Context, data *tfbase.ProviderData, di
 	}
 }
 
+// seemsUnmanaged reports whether a guest has no marker, and the CLI has not shown a state of it so far, as for an import.
+func (b *Blocker) seemsUnmanaged(data *tfbase.ProviderData) bool {
+	return !b.IsManaged && data.Run().Guest(b.VMID).InState == nil
+}
+
+// followsGuests reports whether the apply destroys guests before it comes to the object: all of them in a destroy, and
+// those that are replaced along with the object.
+func (b *Blocked) followsGuests(ctx context.Context, data *tfbase.ProviderData) bool {
+	if b.way == byDeletion && b.isRemoved {
+		return data.PlansDestroy(ctx)
+	}
+	return b.way != byUpdate
+}
+
+// RefuseUnlessDestroyed is for the plan of a change that can work only if the run destroys some dependents. It calls
+// refuse for those that are certain to stay, or leaves that to their own plans, and warns of the others. The apply has
+// to check them again.
+func RefuseUnlessDestroyed(ctx context.Context, data *tfbase.ProviderData, users []User, diags *diag.Diagnostics, refuse func(labels string, diags *diag.Diagnostics)) {
+	var staying, undecided []string
+	for _, user := range users {
+		objection := run.Objection{Tie: run.Tie{LastsUntilDestroy: true}, Report: func(_ context.Context, diags *diag.Diagnostics) { refuse(user.Label, diags) }}
+		switch {
+		case user.isDestroyed(data):
+		case !data.MayManage(user.vmid()) || data.Run().RecordObjection(user.Resource, objection):
+			staying = append(staying, user.Label)
+		default:
+			undecided = append(undecided, user.Label)
+		}
+	}
+	if len(staying) > 0 {
+		refuse(JoinNames(distinct(staying)), diags)
+		return
+	}
+	if len(undecided) == 0 || handover.IsRepeated(ctx) {
+		return
+	}
+	var refusals diag.Diagnostics
+	refuse(JoinNames(distinct(undecided)), &refusals)
+	for _, each := range refusals {
+		diags.AddWarning("The apply fails unless it destroys some guests first",
+			"The plan cannot tell whether it does. Otherwise the apply reports this before it makes the change:\n\n"+each.Summary()+". "+each.Detail())
+	}
+}
+
 // objectTo lets the plan of a dependent fail if it keeps using the object, and reports whether an earlier plan does.
 func (b *Blocked) objectTo(user User, data *tfbase.ProviderData) (isKept bool) {
 	// The CLI may replace a guest along with the object, which the guest's first plan does not show.
-	if b.way == byReplacement && user.Blocker.isGuest() {
+	if b.way == byReplacement && user.Blocker.isGuest() && !user.Blocker.Tie.LastsUntilDestroy {
 		return false
 	}
 	report := func(ctx context.Context, diags *diag.Diagnostics) {

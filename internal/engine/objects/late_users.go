@@ -101,7 +101,7 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 	}
 	switch {
 	case len(blocked.Users) > 0:
-		blocked.Refuse(d.Diags, nil)
+		blocked.Refuse(ctx, d.Diags, nil)
 	case len(late) > 0 && isPlanned:
 		d.Diags.AddError("Cannot delete "+d.kind.describe(d.State)+": it has changed since the plan",
 			"The deletion would affect what the plan did not show: "+JoinNames(slices.Compact(late))+". Nothing was deleted. Plan again to delete it anyway.")

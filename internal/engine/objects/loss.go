@@ -23,12 +23,16 @@ type Loss struct {
 	Nodes []string `json:"nodes,omitempty"`
 	// Content has the content types that the object stops offering.
 	Content []string `json:"content,omitempty"`
+	// Snapshots is set if a storage can no longer handle the snapshots of its disks.
+	Snapshots bool `json:"snapshots,omitempty"`
 	// IsAccepted is set if the configuration gives the dependents up, so that they only cause a warning.
 	IsAccepted bool `json:"accepted,omitempty"`
 }
 
 // IsEmpty reports whether nothing is taken.
-func (l Loss) IsEmpty() bool { return !l.Object && !l.Data && len(l.Nodes)+len(l.Content) == 0 }
+func (l Loss) IsEmpty() bool {
+	return !l.TakesAnywhere("") && len(l.Content) == 0 && !l.Snapshots
+}
 
 // TakesEverywhere reports whether no node has the object's present data of a content type afterwards. The type is ""
 // for an object without such types.
@@ -57,6 +61,9 @@ func (l Loss) describe() string {
 	}
 	if len(l.Nodes) > 0 {
 		parts = append(parts, "removes it from "+JoinNames(l.Nodes))
+	}
+	if l.Snapshots {
+		parts = append(parts, "makes the snapshots of its disks unusable")
 	}
 	if len(parts) == 0 {
 		return ""

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"context"
 	"net/url"
 	"strings"
 
@@ -74,12 +73,6 @@ func (k *Kind) NameOfValue(attributes map[string]tftypes.Value) (name string, is
 		return text
 	})
 	return k.Noun + " " + id, id != ""
-}
-
-// AwaitOtherPlans waits briefly until the function isAllowed returns true, and reports whether it did. Use it if the
-// result depends on other resources, which the CLI may be planning at the same time. See [run.Run.Await].
-func (c *Change) AwaitOtherPlans(ctx context.Context, isAllowed func() bool) bool {
-	return c.data.Run().Await(ctx, isAllowed)
 }
 
 func (k *Kind) recordStagedPlan(c *Change) {

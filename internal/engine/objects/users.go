@@ -34,6 +34,14 @@ func (u User) isDestroyed(data *tfbase.ProviderData) bool {
 	return data.Run().IsDestroyed(u.Resource) || data.Run().IsDestroyed(u.Part)
 }
 
+// vmid returns 0 unless the dependent is a guest.
+func (u User) vmid() int {
+	if vmid, _ := strconv.Atoi(u.Resource.ID); u.Resource == run.GuestID(vmid) {
+		return vmid
+	}
+	return 0
+}
+
 // Users returns a [User] for each dependent object, given their resource type and their import IDs.
 func Users(resourceType, noun string, ids []string) []User {
 	users := make([]User, len(ids))

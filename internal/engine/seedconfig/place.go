@@ -62,15 +62,15 @@ func Users(ctx context.Context, client *proxmox.Client, node, volid string) ([]p
 	return client.Storage.VolumeUsers(ctx, node, shared, volid)
 }
 
-// AddInUse adds the error that an image cannot be deleted because VMs use it.
-func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser) {
+// AddInUse adds the error that an image cannot be deleted because VMs use it. The notes end its detail.
+func AddInUse(diags *diag.Diagnostics, volid string, users []proxmox.VolumeUser, notes ...string) {
 	var names []string
 	for _, user := range users {
 		names = append(names, user.String())
 	}
 	diags.AddError("The seed "+volid+" is in use", "These VMs have it in a drive: "+strings.Join(names, "; ")+
 		". Eject the seed from their CD-ROM drives, or stop the VMs if the ejection is still pending, and apply again. "+
-		`A managed VM ejects it with volume_id = "none", in an apply that keeps the seed.`)
+		`A managed VM ejects it with volume_id = "none", in an apply that keeps the seed.`+strings.Join(notes, ""))
 }
 
 // Lookup returns an image as its storage lists it. If the image or the storage does not exist, the

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/seedconfig"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // Only an ISO image can be in use. Disk images and templates are copied, so no guest refers to them afterwards.
@@ -35,7 +36,7 @@ func (r *Resource) eject(ctx context.Context, state model, diags *diag.Diagnosti
 		explain.AddError(diags, "delete "+medium.VolID, err)
 		return false
 	case len(users) > 0:
-		addInUse(diags, medium.VolID, users)
+		addInUse(ctx, diags, medium.VolID, users)
 		return false
 	}
 	if snapshots, _ := seedconfig.InSnapshots(ctx, r.Data.Client, medium.Node, medium.VolID); snapshots != "" {
@@ -44,9 +45,10 @@ func (r *Resource) eject(ctx context.Context, state model, diags *diag.Diagnosti
 	return true
 }
 
-func addInUse(diags *diag.Diagnostics, volid string, vms []proxmox.VolumeUser) {
+func addInUse(ctx context.Context, diags *diag.Diagnostics, volid string, vms []proxmox.VolumeUser) {
 	remedy := `Remove the drive from cdrom, or set volume_id = "none", which works in the apply that deletes the image. ` +
-		"To give a VM a new version, let volume_id refer to the proxmox_image. Change a VM of another workspace first, in an apply of its own."
+		"To give a VM a new version, let volume_id refer to the proxmox_image. Change a VM of another workspace first, in an apply of its own." +
+		handover.WhyNoPromises(ctx)
 	if slices.ContainsFunc(vms, func(vm proxmox.VolumeUser) bool { return vm.UID == "" }) {
 		remedy = "Eject " + volid + " from the unmanaged VMs in Proxmox VE, and apply again. To keep the file for them, take it out of the state with a removed block."
 	}

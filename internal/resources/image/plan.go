@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // ModifyPlan decides whether the file is created or replaced, and checks that this is possible. An
@@ -312,10 +313,6 @@ func (r *Resource) check(ctx context.Context, d *draft) {
 // keptImages has the images that the run neither replaces nor destroys, by the names of their claims.
 var keptImages runfacts.Set[string]
 
-// startedFiles has the volume IDs that this apply has begun to store on any node. The old guests may be gone by then,
-// so the same file on another node must not stop a new guest.
-var startedFiles runfacts.Set[string]
-
 // checkExisting reports a new image whose file exists, unless the run deletes that file first. The CLI may load an image's
 // old address only after this plan, so that is often only a warning, and the new guests that need the image ask again.
 func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.FileExistsError) {
@@ -328,18 +325,15 @@ func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.
 	if r.Data.Command.Destroys { // It creates nothing.
 		return
 	}
-	mayBeDeleted := func() bool {
-		isReleased := plan.InState(thing) && !keptImages.Has(facts, thing.Name)
-		return isReleased || startedFiles.Has(facts, volid)
+	d.replacedVolume = volid // Otherwise the apply fails.
+	mayBeDeleted := func() bool { return plan.InState(thing) && !keptImages.Has(facts, thing.Name) }
+	cause, remedy := explainExisting(exists)
+	remedy += " If the proxmox_image only has a new address, add a moved block."
+	r.Data.Run().RecordObstacle(run.Need{Name: volid}, run.Obstacle{Summary: "Cannot create the image of a new guest: " + cause, Detail: remedy, IsLifted: mayBeDeleted})
+	if !mayBeDeleted() && !r.Data.Run().IsApplying() {
+		d.diags.AddAttributeWarning(path.Root("file_name"), "The file of a new image already exists",
+			"Unless this plan also destroys that file, the apply fails, because "+cause+". "+remedy)
 	}
-	clustercheck.ExistingFiles.Put(facts, volid, clustercheck.ExistingFile{Exists: exists, MayBeDeleted: mayBeDeleted})
-	if r.Data.Run().Await(ctx, mayBeDeleted) {
-		d.replacedVolume = volid
-		return
-	}
-	cause, remedy := clustercheck.ExplainExistingFile(exists)
-	d.diags.AddAttributeWarning(path.Root("file_name"), "The file of a new image already exists",
-		"Unless this plan also destroys that file, the apply fails, because "+cause+". "+remedy+clustercheck.MovedImageAdvice)
 }
 
 // recordFile lets guests that are planned after the image refer to its volume. If the node, or

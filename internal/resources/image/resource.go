@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"terraform-provider-proxmox/internal/engine/clustercheck"
 	"terraform-provider-proxmox/internal/privileges"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
@@ -49,7 +48,7 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	file.Node = r.nodeToUse(ctx, plan)
 	defer client.View.UnplanFile(file.Node, file.VolID())
 	defer r.refill(ctx, plan, &resp.Diagnostics)
-	startedFiles.Add(client.Facts, file.VolID())
+	r.Data.Run().RecordApplying()
 	var local localFile
 	if !plan.SourceFile.IsNull() {
 		var err error
@@ -278,6 +277,20 @@ func addTransferError(diags *diag.Diagnostics, file proxmox.File, err error) {
 
 // addExists reports that a file of the same name exists, with the remedy.
 func addExists(diags *diag.Diagnostics, exists *proxmox.FileExistsError) {
-	summary, detail := clustercheck.ExplainExistingFile(exists)
+	summary, detail := explainExisting(exists)
 	diags.AddAttributeError(path.Root("file_name"), summary, detail)
+}
+
+// explainExisting returns the error of a new proxmox_image whose file exists.
+func explainExisting(exists *proxmox.FileExistsError) (summary, detail string) {
+	file := exists.File
+	if exists.Found.VolID != "" {
+		detail = fmt.Sprintf("The file has %d bytes and was written at %s. ", int64(exists.Found.Size), exists.Found.Written())
+	}
+	detail += fmt.Sprintf("An existing file is never overwritten or adopted.\n\n"+
+		"If another workspace or resource owns the file, or it is to outlive a destroy, remove the new proxmox_image, and write %[1]q in place of its volume_id.\n\n"+
+		"If it is the right file and has no owner, for instance after an interrupted apply, import it:\n\n"+
+		"  import {\n    to = <address of the proxmox_image>\n    id = \"%[2]s/%[1]s\"\n  }\n\n"+
+		"Otherwise choose a different file_name. With create_before_destroy, the new image needs a different name than the old one.", file.VolID(), file.Node)
+	return fmt.Sprintf("%s already exists on node %s", file.VolID(), file.Node), detail
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/inuse"
 	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/objects"
@@ -36,10 +38,10 @@ func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]obj
 	running.Matches = isRunning
 	if !c.Rechecks && givesSubnetAway(ctx, c, b) {
 		guests, _ := running.Find(ctx, c, "", b.String(), "")
-		if staying := c.Staying(guests); len(staying) > 0 {
-			c.Diags.AddError("Running guests would lose their gateway on a deleted bridge", "Another interface gets the subnet of "+b.String()+
-				", but the node keeps a bridge with its route while a guest runs on it. Stop these guests in an earlier apply: "+objects.JoinNames(staying)+".")
-		}
+		objects.RefuseUnlessDestroyed(ctx, c.Data(), guests, c.Diags, func(labels string, diags *diag.Diagnostics) {
+			diags.AddError("Running guests would lose their gateway on a deleted bridge", "Another interface gets the subnet of "+b.String()+
+				", but the node keeps a bridge with its route while a guest runs on it. Stop these guests in an earlier apply: "+labels+".")
+		})
 	}
 	if !c.Rechecks && givesPortAway(c, b) {
 		running.Warn(ctx, c, "Guests lose their network on a changed bridge", b.String(),

@@ -30,8 +30,11 @@ type networkEdit struct {
 	isUnfinished  bool
 	allowsLockout bool
 	isApplying    bool
-	// isSingle is set for a proxmox_network_interface, and acceptsForeign if it has apply_waiting.
-	isSingle, acceptsForeign bool
+	// isSingle is set for a proxmox_network_interface, and acceptsForeign if it has apply_waiting. If isWaiverUnknown is
+	// set, it only may have that.
+	isSingle, acceptsForeign, isWaiverUnknown bool
+	// followsDeletion is set in the plan of the second half of a replacement, and changesNode if the first is on another node.
+	followsDeletion, changesNode bool
 	// timeout returns the resource's own timeout.
 	timeout tfbase.TimeoutFunc
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"terraform-provider-proxmox/internal/engine/netmodel"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // checkAddresses reports the addresses that stop working, or that keep others from working. The cause may be an
@@ -13,7 +14,7 @@ import (
 func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout, guests []guestDevice) {
 	vitals, _ := netmodel.ReadVitals(ctx, e.data.Client, e.node) // Without allow_lockout, refuseLockout has reported an error.
 	e.refuseConflictsWithSDN(ctx, current, final)
-	e.checkBlockedAddresses(ctx, vitals, current.model(), final.model(), guests)
+	e.checkBlockedAddresses(vitals, current.model(), final.model(), guests)
 	sdn, _, _ := netmodel.ReadSDNWithSubnets(ctx, e.data.Client) // modelOf has reported an error.
 	sdn = sdn.Planned(e.data.Client)
 	cuts := vitals.Diversions(current.model().WithSDN(sdn, e.node), final.model().WithSDN(sdn, e.node))
@@ -31,19 +32,30 @@ func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout,
 }
 
 // refuseConflictsWithSDN rejects an interface that needs the name, a port or the VLAN of a VNet, also with allow_lockout.
+// If that VNet is already applied, the run may yet delete it, so the apply decides.
 func (e *networkEdit) refuseConflictsWithSDN(ctx context.Context, current, final layout) {
-	var conflicts []string
-	isFree := e.data.Run().Await(ctx, func() bool { // The run may delete the VNet.
-		conflicts = e.modelOf(ctx, final).ConflictsSince(e.modelOf(ctx, current))
-		return len(conflicts) == 0
-	})
-	if !isFree {
-		e.diags.AddError(netmodel.ConflictSummary(e.node), conflicts[0])
+	conflicts := e.modelOf(ctx, final).ConflictsSince(e.modelOf(ctx, current))
+	if len(conflicts) == 0 {
+		return
 	}
+	applied, _, _ := netmodel.ReadSDN(ctx, e.data.Client) // modelOf has reported an error.
+	conflictsWith := func(sdn netmodel.SDN) []string {
+		return final.model().WithSDN(sdn, e.node).ConflictsSince(current.model().WithSDN(sdn, e.node))
+	}
+	if e.isApplying || len(conflictsWith(applied)) == 0 {
+		e.diags.AddError(netmodel.ConflictSummary(e.node), conflicts[0])
+		return
+	}
+	obstacle := run.Obstacle{
+		Summary: netmodel.ConflictSummary(e.node), Detail: conflicts[0],
+		IsLifted: func() bool { return len(conflictsWith(applied.Planned(e.data.Client))) == 0 },
+	}
+	e.leaveToApply(ctx, obstacle, e.followsDeletion, "The apply fails unless a VNet is deleted or changed first",
+		"If this plan does that, name its proxmox_sdn_apply in the depends_on of this resource, so that node "+e.node+" has that change first.")
 }
 
 // checkBlockedAddresses reports the addresses whose VLAN no longer arrives.
-func (e *networkEdit) checkBlockedAddresses(ctx context.Context, vitals netmodel.Vitals, before, after netmodel.Network, guests []guestDevice) {
+func (e *networkEdit) checkBlockedAddresses(vitals netmodel.Vitals, before, after netmodel.Network, guests []guestDevice) {
 	all := after.BlockedSince(before)
 	remedy := "Choose another VLAN, or correct the other interface."
 	if len(all) == 0 {
@@ -56,7 +68,7 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, vitals netmodel
 		link, isVital := vitals.LinkOn(after, after[blocked.Name])
 		cause := "No traffic reaches " + blocked.Name + " from the switch, because " + blocked.Obstacle + ". " + remedy
 		switch {
-		case !isVital && e.data.Run().Await(ctx, func() bool { return e.isUnblockedByOthers(after, blocked.Name) }):
+		case !isVital && e.isUnblockedByOthers(after, blocked.Name):
 		case !isVital:
 			e.diags.AddWarning("An address of a node does not reach the switch", "On node "+e.node+": "+cause)
 		case e.allowsLockout:
@@ -67,7 +79,7 @@ func (e *networkEdit) checkBlockedAddresses(ctx context.Context, vitals netmodel
 	}
 }
 
-// isUnblockedByOthers reports whether the run's other resources delete a blocked interface, or let its VLAN through.
+// isUnblockedByOthers reports whether the plans so far delete a blocked interface, or let its VLAN through.
 func (e *networkEdit) isUnblockedByOthers(after netmodel.Network, name string) bool {
 	isDeleted := !e.planned[name].Exists() && e.data.Run().IsDestroyed(e.idOf(name))
 	others := netmodel.Network(e.data.Client.View.PlannedInterfaces(e.node))

@@ -16,6 +16,7 @@ import (
 // apply writes the changes in an order that PVE accepts, reloads once, and confirms the result. A failed check is
 // in the edit's diagnostics. announced is the value of [announcedUsers].
 func (e *networkEdit) apply(ctx context.Context, announced map[string]objects.ShownUsers) error {
+	e.data.Run().RecordApplying()
 	if len(e.edited()) == 0 && !e.acceptsForeign {
 		return nil
 	}
@@ -41,10 +42,11 @@ func (e *networkEdit) writeAndReload(ctx context.Context) error {
 	if e.diags.HasError() {
 		return nil
 	}
-	hasForeign := len(e.foreignChanges(found)) > 0
-	if hasForeign && !e.acceptsForeign {
-		return e.foreignChangesError(found)
+	foreign := e.foreignChanges(found)
+	if err := e.refuseForeign(ctx, found, foreign); err != nil {
+		return err
 	}
+	hasForeign := len(foreign) > 0
 
 	outageLimit, _ := e.timeout(ctx, netreload.DefaultOutageLimit) // The caller has reported an invalid one.
 	s := &staging{client: client, node: e.node, last: found, edited: map[string]bool{}, outageLimit: outageLimit}

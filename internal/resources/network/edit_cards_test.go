@@ -49,7 +49,7 @@ func TestJumboFramesOnACard(t *testing.T) {
 		lab := labWithCards(t)
 		object, config := lab.Manage(t, nodeNetwork), networkOf(o{"vmbr5": o{"mtu": 9000, kind: o{"ports": []any{"eth1"}}}})
 		if kind == "bridge" {
-			wantRefusal(t, object, config, "cannot exceed that of eth1", "ethernet = {}")
+			wantRefusalByApply(t, lab, object, config, "cannot exceed that of eth1", "ethernet = {}")
 		} else {
 			wantRun(t, object, config)
 		}

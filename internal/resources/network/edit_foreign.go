@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // foreignChanges returns the pending changes that an unfinished apply of this resource does not explain. Its own
@@ -38,41 +41,68 @@ func (e *networkEdit) foreignChanges(network proxmox.NetworkConfig) []pendingCha
 	return foreign
 }
 
-func (e *networkEdit) foreignChangesError(network proxmox.NetworkConfig) error {
-	var waiver string
+// describeForeign returns the detail of a message about the pending changes of others.
+func (e *networkEdit) describeForeign(network proxmox.NetworkConfig) string {
+	var outcome, waiver string
+	if e.isApplying {
+		outcome = " Nothing was changed."
+	}
 	if e.isSingle {
 		waiver = " To activate them with this change, set apply_waiting = true; before a destroy, apply that setting first."
 	}
-	return fmt.Errorf("node %s has pending network changes that someone else made, or that the plan does not show, and they would be applied too. "+
-		"Nothing was changed. Revert them in the web interface, under System > Network of the node, and plan again. Apply them there only if they "+
-		"are complete: an interrupted run may have left half of a change.%s The pending changes are:\n%s", e.node, waiver, netreload.Hunks(network))
+	return fmt.Sprintf("node %s has pending network changes that someone else made, or that the plan does not show, and they would be applied too.%s "+
+		"Revert them in the web interface, under System > Network of the node, and plan again. Apply them there only if they "+
+		"are complete: an interrupted run may have left half of a change.%s The pending changes are:\n%s", e.node, outcome, waiver, netreload.Hunks(network))
 }
 
-// checkForeignChanges rejects a plan whose apply would refuse the pending changes of others, or names those that apply_waiting activates.
+func (e *networkEdit) waiting(network proxmox.NetworkConfig) netreload.Waiting {
+	return netreload.Waiting{Node: e.node, Hunks: netreload.Hunks(network)}
+}
+
+// hasForeignChange reports whether somebody else has changed one of the edit's own interfaces.
+func (e *networkEdit) hasForeignChange(foreign []pendingChange) bool {
+	return slices.ContainsFunc(e.names(), func(name string) bool { return isPending(foreign, name) })
+}
+
+// checkForeignChanges reports the pending changes of others, which the apply refuses unless apply_waiting activates them.
 func (e *networkEdit) checkForeignChanges(ctx context.Context, network proxmox.NetworkConfig) {
 	foreign, client := e.foreignChanges(network), e.data.Client
-	if len(foreign) == 0 || e.diags.HasError() {
+	if network.PendingDiff == "" || e.diags.HasError() {
 		return
 	}
-	if e.acceptsForeign {
-		netreload.Accept(client, e.node)
+	obstacle := run.Obstacle{
+		Summary: "Cannot change the network of node " + e.node, Detail: explain.Sentence(e.describeForeign(network)),
+		IsLifted: func() bool { return netreload.IsSettled(client, e.node) },
+	}
+	switch {
+	case len(foreign) == 0:
+		netreload.Settle(client, e.node)
+	case e.acceptsForeign:
+		netreload.Settle(client, e.node)
+		if !e.isWaiverUnknown {
+			netreload.Accept(ctx, e.node, e.waiting(network))
+		}
 		e.diags.AddWarning("The apply activates pending network changes of others",
 			"Because of apply_waiting, the reload of node "+e.node+" also activates the changes below, and the plan has not checked whether they cut the node off. To avoid that, revert them in the web "+
 				"interface under System > Network of the node.\n"+netreload.Hunks(network))
-		return
+	case e.hasForeignChange(foreign):
+		e.diags.AddError(obstacle.Summary, obstacle.Detail)
+	default:
+		e.leaveToApply(ctx, obstacle, e.changesNode, netreload.WaitingSummary, netreload.WaitingAdvice)
 	}
-	// Another resource of the run may activate them before this one.
-	pending := pendingChanges(network)
-	activatesFirst := func(other proxmox.Object) bool {
-		return client.View.ChangesInterface(e.node, other["iface"]) && len(withoutWritesOf(pending, network, []string{other["iface"]})) == 0
+}
+
+// refuseForeign returns an error unless this resource or another one of the plan has accepted the pending changes of others.
+func (e *networkEdit) refuseForeign(ctx context.Context, found proxmox.NetworkConfig, foreign []pendingChange) error {
+	switch {
+	case len(foreign) == 0, e.acceptsForeign:
+		return nil
+	case e.hasForeignChange(foreign):
+		return errors.New(e.describeForeign(found))
+	case e.waiting(found).IsAccepted(ctx):
+		return nil
 	}
-	isLifted := func() bool {
-		return netreload.IsAccepted(client, e.node) || slices.ContainsFunc(network.Interfaces, activatesFirst)
-	}
-	isOfEntry := slices.ContainsFunc(e.names(), func(name string) bool { return isPending(foreign, name) })
-	if isOfEntry || !e.data.Run().Await(ctx, isLifted) {
-		explain.AddError(e.diags, "change the network of node "+e.node, e.foreignChangesError(network))
-	}
+	return errors.New(e.describeForeign(found) + handover.WhyNoPromises(ctx))
 }
 
 // isOnlyStaged reports whether the pending changes add all stanzas of an interface, one for each address family, or all settings of a card.

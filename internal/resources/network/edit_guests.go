@@ -161,17 +161,15 @@ func (e *networkEdit) beginEndOfFiltering(bridge string) (end func()) {
 
 // refuseUntaggedGuests rejects the end of VLAN filtering under a running guest with a VLAN.
 func (e *networkEdit) refuseUntaggedGuests(ctx context.Context, before, after netmodel.Network, devices []guestDevice) {
-	exposed := map[string][]objects.User{}
+	exposed := map[string][]string{}
 	for _, device := range devices {
 		if device.losesVLAN(before, after) && e.isConnected(ctx, device) && !e.mayChangeInRun(device) {
-			exposed[device.bridge] = append(exposed[device.bridge], inuse.UserOf(device.guest))
+			exposed[device.bridge] = append(exposed[device.bridge], inuse.UserOf(device.guest).Label)
 		}
 	}
 	for _, bridge := range slices.Sorted(maps.Keys(exposed)) {
-		if !e.data.Run().Await(ctx, func() bool { return len(e.staying(exposed[bridge])) == 0 }) {
-			summary, detail := guestnet.ExposureError(e.node, bridge, objects.JoinNames(e.staying(exposed[bridge])))
-			e.diags.AddAttributeError(e.pathOf(bridge), summary, detail)
-		}
+		summary, detail := guestnet.ExposureError(e.node, bridge, objects.JoinNames(slices.Compact(exposed[bridge])))
+		e.diags.AddAttributeError(e.pathOf(bridge), summary, detail)
 	}
 }
 

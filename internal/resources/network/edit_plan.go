@@ -8,6 +8,8 @@ import (
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // readInPlan reads the node's network, or adds an error.
@@ -63,25 +65,57 @@ func (e *networkEdit) isKnown() bool {
 
 const changeInOneReload = `manage the interfaces with proxmox_node_network, which reloads once: see "Move the node's address" in the guide "Bridges, VLANs and SDN".`
 
-// checkRules reports a network that PVE would reject. Single interfaces depend on each other, and the CLI may plan
-// the other one too late. So they only get a warning, and their deletion fails in the apply.
+// leaveToApply warns of an obstacle that another resource of the run may yet lift. isTooLate makes it an error, for the
+// half of a replacement that the apply would reject after the old interfaces are gone.
+func (e *networkEdit) leaveToApply(ctx context.Context, obstacle run.Obstacle, isTooLate bool, summary, advice string) {
+	if obstacle.IsLifted() {
+		return
+	}
+	if isTooLate {
+		e.diags.AddError(obstacle.Summary, obstacle.Detail)
+		return
+	}
+	for _, name := range e.planned.names() {
+		e.data.Run().RecordObstacle(run.Need{Node: e.node, Name: name}, obstacle)
+	}
+	if !handover.IsRepeated(ctx) {
+		e.diags.AddWarning(summary, obstacle.Detail+"\n\n"+advice)
+	}
+}
+
+// checkRules reports a network that PVE would reject. If a rule involves an interface that another resource may manage,
+// the CLI may plan that one later, so the apply decides. It alone judges the deletion of a single interface.
 func (e *networkEdit) checkRules(ctx context.Context, current, final layout) {
 	if e.isSingle && e.isRemoved(e.names()[0]) {
 		return
 	}
-	var problems []string
-	for _, broken := range final.violationsSince(current) {
-		if !e.data.Run().Await(ctx, func() bool { return e.mayBeRepaired(final, broken) }) {
-			problems = append(problems, broken.text)
-		}
+	broken := slices.DeleteFunc(final.violationsSince(current), func(each violation) bool { return e.mayBeRepaired(final, each) })
+	if len(broken) == 0 {
+		return
 	}
-	switch text := strings.Join(problems, "\n"); {
-	case text == "":
+	var problems []string
+	for _, each := range broken {
+		problems = append(problems, each.text)
+	}
+	const warning = "The apply fails unless another network interface changes first"
+	own := e.names()
+	isOwn := func(each violation) bool {
+		return slices.Contains(own, each.between[0]) && slices.Contains(own, each.between[1])
+	}
+	obstacle := run.Obstacle{
+		Summary: "Proxmox VE would reject the resulting network of node " + e.node, Detail: strings.Join(problems, "\n"),
+		IsLifted: func() bool {
+			return !slices.ContainsFunc(broken, func(each violation) bool { return !e.mayBeRepaired(final, each) })
+		},
+	}
+	switch {
 	case e.isSingle:
-		e.diags.AddWarning("The apply fails unless another network interface changes first",
-			"On node "+e.node+", "+text+"\n\nMake that change in an earlier apply, or refer to its resource. To change both at once, "+changeInOneReload)
+		e.diags.AddWarning(warning,
+			"On node "+e.node+", "+obstacle.Detail+"\n\nMake that change in an earlier apply, or refer to its resource. To change both at once, "+changeInOneReload)
+	case slices.ContainsFunc(broken, isOwn):
+		e.diags.AddError(obstacle.Summary, obstacle.Detail)
 	default:
-		e.diags.AddError("Proxmox VE would reject the resulting network of node "+e.node, text)
+		e.leaveToApply(ctx, obstacle, e.followsDeletion, warning, "If another resource makes that change on node "+e.node+", refer to it, or name it in depends_on.")
 	}
 }
 

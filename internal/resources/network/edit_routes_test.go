@@ -61,18 +61,18 @@ func applySDN(t *testing.T, lab *protocol.Lab) {
 func TestAddressInTheVLANOfAVNet(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
-		const taken = "conflict on node pve1"
+		const taken = "VNet"
 		m := managementOn(t, objecttest.NewLab(t))
 		saved := m.object.Save(t, protocol.Step{Config: allowed(m.tagged)})
 		applyVNet(t, m.lab, "vmbr0", 10)
-		saved.Apply(t).Errors().Single(t, taken)
-		wantRefusal(t, m.object, allowed(m.tagged), taken, "vmbr0.10 is a port of web, a VNet of SDN zone lan")
+		saved.Apply(t).Errors().Single(t, "conflict on node pve1")
+		wantRefusalByApply(t, m.lab, m.object, allowed(m.tagged), taken, "vmbr0.10 is a port of web, a VNet of SDN zone lan")
 		second := o{"vlan": o{"interface": "eth0", "id": 10}, "ipv4": o{"address": "10.10.0.1/24"}}
-		wantRefusal(t, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named("eth0.10", second), taken, "creates for VNet web")
-		wantRefusal(t, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named("web", o{"vlan": o{"interface": "eth1", "id": 30}}), taken, "the name of both")
+		wantRefusalByApply(t, m.lab, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named("eth0.10", second), taken, "creates for VNet web")
+		wantRefusalByApply(t, m.lab, m.lab.Manage(t, objecttest.NetworkCourse.Kind), named("web", o{"vlan": o{"interface": "eth1", "id": 30}}), taken, "the name of both")
 
 		objecttest.Put(t, m.lab, "/cluster/sdn/vnets/web", byhand.Params{"tag": 20})
-		wantRefusal(t, m.object, allowed(m.tagged), taken) // That change is only pending.
+		wantRefusalByApply(t, m.lab, m.object, allowed(m.tagged), taken) // That change is only pending.
 		applySDN(t, m.lab)
 		wantRun(t, m.object, allowed(m.tagged))
 	})

@@ -34,7 +34,7 @@ func singleEdit(c *objects.Change, state, plan settings.Document) *networkEdit {
 			all[name] = object
 			e.node = object.Text("node")
 			waiver := object.Values["apply_waiting"]
-			e.acceptsForeign = settings.IsTrue(waiver) || waiver.IsUnknown() // The apply repeats the plan with its value.
+			e.acceptsForeign, e.isWaiverUnknown = settings.IsTrue(waiver) || waiver.IsUnknown(), waiver.IsUnknown() // The apply repeats the plan with its value.
 		}
 	}
 	add(e.prior, state)
@@ -57,7 +57,9 @@ func checkInterface(ctx context.Context, c *objects.Change) {
 		state = settings.Document{}
 	}
 	if c.Plan.Exists() {
-		singleEdit(c, state, c.Plan).checkSingle(ctx)
+		e := singleEdit(c, state, c.Plan)
+		e.followsDeletion, e.changesNode = c.Deletes, c.Deletes && c.State.Text("node") != e.node
+		e.checkSingle(ctx)
 	}
 }
 

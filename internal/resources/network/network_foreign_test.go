@@ -71,8 +71,7 @@ func TestPendingChangeOfALowerInterfaceIsRefused(t *testing.T) {
 				lab.Elsewhere(t)
 				writes := writesDuring(lab, func() {
 					saved.Apply(t).Errors().Single(t, "someone else made", each.line)
-					run := object.Run(t, protocol.Step{Config: config})
-					run.Planning.Errors().Single(t, "someone else made", each.line)
+					wantRefusalByApply(t, lab, object, config, "someone else made", each.line)
 				})
 				if writes != 0 {
 					t.Errorf("%v: the refusals made %d changes", config, writes)
@@ -154,7 +153,7 @@ func TestApplyWaitingBeforeADestroy(t *testing.T) {
 	if writes := writesDuring(lab, func() { wantRun(t, object, config.With(t, "allow_lockout", true)) }); writes != 0 {
 		t.Errorf("a setting of the provider made %d changes", writes)
 	}
-	object.Run(t, protocol.Step{}).Planning.Single(t, "someone else made", "before a destroy, apply that setting first")
+	wantRefusalByApply(t, lab, object, nil, "someone else made", "before a destroy, apply that setting first")
 	object.Run(t, protocol.Step{Config: config.With(t, "apply_waiting", true)}).Planning.Single(t, "activates pending network changes of others", "vmbr9")
 	wantRun(t, object, nil)
 }

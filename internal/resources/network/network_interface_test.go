@@ -84,7 +84,7 @@ func TestPendingChangesOfOthersBlockApply(t *testing.T) {
 	lab := objecttest.NewLab(t)
 	objecttest.PendingManualBridge.Send(t, lab)
 	object := lab.Manage(t, objecttest.NetworkCourse.Kind)
-	object.Apply(t, objecttest.NetworkCourse.Config).Single(t, "node pve1 has pending network changes that someone else made", "vmbr9", "apply_waiting = true")
+	object.Apply(t, objecttest.NetworkCourse.Config).Errors().Single(t, "pve1 has pending network changes that someone else made", "vmbr9", "apply_waiting = true")
 	if object.State != nil {
 		t.Errorf("the state is %v, want none", object.State)
 	}

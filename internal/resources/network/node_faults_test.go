@@ -213,7 +213,7 @@ func TestNodeNetworkLeavesAnOperatorsChange(t *testing.T) {
 			if op.afterWrite(writes, theirs); writes == 0 {
 				theirs()
 			}
-			reloads := reloadsDuring(op.lab, func() { saved.Apply(t).Single(t, "someone else", "vmbr9") })
+			reloads := reloadsDuring(op.lab, func() { saved.Apply(t).Errors().Single(t, "someone else", "vmbr9") })
 			now := settingsOf(t, op.lab)
 			if now["vmbr9"] == nil || reloads != 0 {
 				t.Fatalf("after %d writes: want vmbr9 pending, got %v and %d reloads", writes, now, reloads)
@@ -221,7 +221,7 @@ func TestNodeNetworkLeavesAnOperatorsChange(t *testing.T) {
 			if delete(now, "vmbr9"); !reflect.DeepEqual(now, before) {
 				t.Errorf("after %d writes, the operator would activate %v, want %v", writes, now, before)
 			}
-			wantRefusal(t, op.object, op.to, "pending network changes that someone else made", "vmbr9")
+			wantRefusalByApply(t, op.lab, op.object, op.to, "pending network changes that someone else made", "vmbr9")
 			discardPending.Send(t, op.lab)
 			wantReloads(t, op.lab, op.object, op.to, 1)
 		})
@@ -234,7 +234,7 @@ func TestNodeNetworkLeavesAnOperatorsChangeOfACard(t *testing.T) {
 		lab := labWithCards(t)
 		protocol.Must(t, lab.Faults().PlugNIC("pve1", "eth2"))
 		editing("eth2", byhand.Params{"type": "eth", "mtu": 9000}).Send(t, lab)
-		wantRefusal(t, lab.Manage(t, nodeNetwork), allowed(networkOf(o{"vmbr5": bridgeOn("eth1")})), "pending network changes that someone else made", "mtu 9000")
+		wantRefusalByApply(t, lab, lab.Manage(t, nodeNetwork), allowed(networkOf(o{"vmbr5": bridgeOn("eth1")})), "pending network changes that someone else made", "mtu 9000")
 	})
 }
 
@@ -282,7 +282,7 @@ func TestNodeNetworkAfterAKill(t *testing.T) {
 		"an operator adds an interface": func(t *testing.T, op *operation) {
 			op.killAfterWrite(t, 2)
 			objecttest.PendingManualBridge.Send(t, op.lab)
-			wantRefusal(t, op.object, op.to, "someone else made", "vmbr9")
+			wantRefusalByApply(t, op.lab, op.object, op.to, "someone else made", "vmbr9")
 		},
 		"an operator edits the new interface": func(t *testing.T, op *operation) {
 			op.killAfterWrite(t, 2)

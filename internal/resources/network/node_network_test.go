@@ -8,7 +8,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/acctest/tier"
 )
 
 const nodeNetwork = "proxmox_node_network"
@@ -76,6 +75,17 @@ func wantRefusal(t *testing.T, object *protocol.Resource, config o, words ...str
 		t.Fatalf("%v is planned as %s: %s", config, run.Verb, run.Diagnostics())
 	}
 	run.Planning.Single(t, words...)
+}
+
+// wantRefusalByApply expects a warning of the plan, and an error of the apply before any write.
+func wantRefusalByApply(t *testing.T, lab *protocol.Lab, object *protocol.Resource, config o, words ...string) {
+	t.Helper()
+	var run *protocol.Saved
+	if writes := writesDuring(lab, func() { run = object.Run(t, protocol.Step{Config: config}) }); writes != 0 || run.Verb == protocol.Refused {
+		t.Fatalf("%v is planned as %s, and sends %d writes: %s", config, run.Verb, writes, run.Diagnostics())
+	}
+	run.Planning.WantContains(t, append(words, "The apply fails")...)
+	run.Applying.Errors().Single(t, words...)
 }
 
 // settingsOf returns the node's interfaces without what PVE derives, and without the cards, whose autostart a bond sets for good.
@@ -200,24 +210,23 @@ func TestNodeNetworkOrdersItsWrites(t *testing.T) {
 }
 
 func TestNodeNetworkJudgesTheFinalNetwork(t *testing.T) {
-	tier.Long(t) // Each refusal waits for other plans.
 	t.Parallel()
 	m := managementOn(t, objecttest.NewLab(t))
 	with := func(name string, entry o) o { return allowed(m.installed.With(t, `interfaces["`+name+`"]`, entry)) }
 	for want, config := range map[string]o{
-		"bond0 and vmbr0 both have the port eth0":         with("bond0", bondOf("eth0")),
-		"vmbr5 needs the interface eth7":                  with("vmbr5", bridgeOn("eth7")),
-		"vmbr0 and vmbr5 both have a default gateway":     with("vmbr5", o{"bridge": o{}, "ipv4": o{"address": "10.5.0.1/24", "gateway": "10.5.0.2"}}),
-		"vmbr0 is a port of vmbr5, so it cannot have":     with("vmbr5", bridgeOn("vmbr0")),
-		"MTU of vmbr5 is 9000, and cannot exceed that of": with("vmbr5", objecttest.With(bridgeOn("eth1"), o{"mtu": 9000})),
-		"vmbr0 cannot be a port or member of bond0":       with("bond0", bondOf("vmbr0")),
-		"inner cannot be on vmbr0":                        with("inner", o{"ovs_port": o{"bridge": "vmbr0"}}),
-		"recognizes a bond by its name":                   with("uplink", bondOf("eth1")),
-		"needs exactly one type":                          with("vmbr5", o{}),
-		"Cannot change the type, parent or VLAN id":       with("vmbr0", o{"ovs_bridge": o{}}),
+		"bond0 and vmbr0 both have the port eth0":     with("bond0", bondOf("eth0")),
+		"vmbr0 and vmbr5 both have a default gateway": with("vmbr5", o{"bridge": o{}, "ipv4": o{"address": "10.5.0.1/24", "gateway": "10.5.0.2"}}),
+		"vmbr0 is a port of vmbr5, so it cannot have": with("vmbr5", bridgeOn("vmbr0")),
+		"vmbr0 cannot be a port or member of bond0":   with("bond0", bondOf("vmbr0")),
+		"inner cannot be on vmbr0":                    with("inner", o{"ovs_port": o{"bridge": "vmbr0"}}),
+		"recognizes a bond by its name":               with("uplink", bondOf("eth1")),
+		"needs exactly one type":                      with("vmbr5", o{}),
+		"Cannot change the type, parent or VLAN id":   with("vmbr0", o{"ovs_bridge": o{}}),
 	} {
 		wantRefusal(t, m.object, config, want)
 	}
+	wantRefusalByApply(t, m.lab, m.object, with("vmbr5", bridgeOn("eth7")), "vmbr5 needs the interface eth7")
+	wantRefusalByApply(t, m.lab, m.object, with("vmbr5", objecttest.With(bridgeOn("eth1"), o{"mtu": 9000})), "MTU of vmbr5 is 9000, and cannot exceed that of")
 	for _, template := range []int{9000, 9001} { // They would keep vmbr0 from being deleted.
 		protocol.Must(t, m.lab.Hand.Destroy(t.Context(), template))
 	}

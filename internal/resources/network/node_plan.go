@@ -138,6 +138,8 @@ func (e *networkEdit) checkPlan(ctx context.Context, isCreation bool) map[string
 	if isCreation && e.checkForcedReplacement(ctx, network) {
 		return e.announceDeletions(ctx, true)
 	}
+	e.changesNode = isCreation && handover.PlanOf(ctx).IsSecond
+	e.followsDeletion = e.changesNode
 	e.refuseTakeovers(network)
 	e.checkNetwork(ctx, network)
 	if e.diags.HasError() {

@@ -62,14 +62,11 @@ func warnOfMissingInterfaces(ctx context.Context, c *objects.Change, node string
 	exists := func(name string) bool {
 		return slices.Contains(listed, name) || slices.Contains(alternative, name) || c.Client.View.ChangesInterface(node, name)
 	}
-	allExist := c.AwaitOtherPlans(ctx, func() bool {
-		missing = slices.DeleteFunc(missing, func(name string) bool {
-			parent, _, _ := strings.Cut(name, ".") // The fabric's own stanza creates a VLAN such as eth1.20.
-			return exists(name) || exists(parent)
-		})
-		return len(missing) == 0
+	missing = slices.DeleteFunc(missing, func(name string) bool {
+		parent, _, _ := strings.Cut(name, ".") // The fabric's own stanza creates a VLAN such as eth1.20.
+		return exists(name) || exists(parent)
 	})
-	if slices.Sort(listed); !allExist {
+	if slices.Sort(listed); len(missing) > 0 {
 		c.Diags.AddAttributeWarning(path.Root("interfaces"), "An SDN fabric uses an interface that its node lacks",
 			"Node "+node+" has no interface "+strings.Join(missing, ", ")+", so the fabric finds no neighbor there. Correct the name, or create the interface "+
 				"and refer to its resource. Proxmox VE lists "+objects.JoinNames(listed)+".")

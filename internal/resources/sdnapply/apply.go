@@ -39,6 +39,7 @@ type operation struct {
 // apply applies this configuration's pending changes, if there are any, and reports whether PVE may have
 // them now. It records their objects, because a deleted one has no resource that could tell the next run.
 func (r *Resource) apply(ctx context.Context, m model, op operation, private tfbase.PrivateWriter, diags *diag.Diagnostics) bool {
+	r.Data.Run().RecordApplying()
 	known := privateObjects.Get(ctx, handover.PlannedPrivate(ctx), diags)
 	a := &activation{
 		owner: r.ownerOf(ctx, known, m.Triggers), diags: diags, shown: privateShown.Get(ctx, handover.PlannedPrivate(ctx), diags),
@@ -80,7 +81,7 @@ func (a *activation) run(ctx context.Context) error {
 	if !a.isNeeded(now, others) && (a.isDestroy || !hasFailedReload) {
 		return nil
 	}
-	if a.refuseOthers(now.pending, others); a.diags.HasError() {
+	if a.refuseOthers(ctx, now.pending, others); a.diags.HasError() {
 		return nil
 	}
 	if a.diags.Append(lockouts.Errors()...); a.diags.HasError() {
@@ -111,17 +112,23 @@ func (a *activation) isNeeded(now status, others []change) bool {
 	return now.hasUnloadedNode() || slices.ContainsFunc(wanted, func(each change) bool { return !a.isDestroy || each.is(deleted) })
 }
 
-// refuseOthers fails for a change that somebody has made since the plan, and without apply_waiting for any of others.
-func (a *activation) refuseOthers(pending, others []change) {
+// refuseOthers fails for a change that somebody has made since the plan, and for any of others that no apply_waiting
+// has accepted.
+func (a *activation) refuseOthers(ctx context.Context, pending, others []change) {
 	isLate := func(each change) bool { return !each.isOfRun(a.client) && !slices.Contains(a.shown, each) }
 	late := slices.DeleteFunc(slices.Clone(pending), func(each change) bool { return !isLate(each) })
 	switch {
 	case len(late) > 0:
 		a.diags.AddError("Cannot apply the SDN configuration: it has pending changes that the plan did not show",
 			"Nothing was activated, and the SDN changes of this run stay pending. Take back these changes, or wait until their author has applied them. "+
-				"Then plan again, without -refresh=false or -minimal-refresh.\n  "+strings.Join(textsOf(late), "\n  "))
-	case len(others) > 0 && !a.acceptsOthers:
-		refuseOthers(others, a.diags)
+				"Then plan again, without -refresh=false or -minimal-refresh.\n  "+strings.Join(textsOf(late), "\n  ")+a.client.Facts.WhyNoPeers())
+	case !a.acceptsOthers:
+		refused := slices.DeleteFunc(slices.Clone(others), func(each change) bool { return each.isOfNode() && each.waiting().IsAccepted(ctx) })
+		note := a.client.Facts.WhyNoPeers()
+		if slices.ContainsFunc(refused, change.isOfNode) {
+			note = handover.WhyNoPromises(ctx)
+		}
+		refuseOthers(refused, note, a.diags)
 	}
 }
 

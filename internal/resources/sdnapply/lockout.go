@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
@@ -29,6 +30,8 @@ type lockoutCheck struct {
 	allowsLockout bool
 	// isPlan is set if the changes that the run has planned are still to come.
 	isPlan bool
+	// data is set if the plans of guests are to fail for the result.
+	data *tfbase.ProviderData
 }
 
 // run reports the first node that would be cut off, or would cut guests off. The other nodes usually have the same cause.
@@ -97,17 +100,30 @@ func (c lockoutCheck) checkGuests(ctx context.Context, node string, before, afte
 	use.OnNode = func(other string) bool { return other == node }
 	guests, err := use.Configs(ctx, c.client)
 	explain.AddWarningAs(c.diags, explain.UsersUnknown, "check which guests use the bridges of node "+node, err)
-	cutOff := map[string][]string{}
+	cutOff := map[string][]objects.User{}
 	for _, guest := range guests {
 		isGone := guest.Current["template"] == "1" || run.Of(c.client.Facts).Guest(guest.VMID).IsDestroyed
 		listed, _, _ := c.client.View.Guest(ctx, guest.VMID) // The list has just been read.
 		if obstacle := newObstacle(guest, listed.IsUp(), before, after); obstacle != "" && !isGone {
-			cutOff[obstacle] = append(cutOff[obstacle], inuse.UserOf(guest).Label)
+			cutOff[obstacle] = append(cutOff[obstacle], inuse.UserOf(guest))
 		}
 	}
 	for _, obstacle := range slices.Sorted(maps.Keys(cutOff)) {
-		c.report("The SDN would cut guests of node "+node+" off from their network",
-			fmt.Sprintf("These guests lose their network, because %s: %s. Correct the zone or the VNet, or move or stop these guests in an earlier apply.", obstacle, objects.JoinNames(cutOff[obstacle])))
+		report := func(labels string, diags *diag.Diagnostics) {
+			to := c
+			to.diags = diags
+			to.report("The SDN would cut guests of node "+node+" off from their network",
+				fmt.Sprintf("These guests lose their network, because %s: %s. Correct the zone or the VNet, or move or stop these guests in an earlier apply.", obstacle, labels))
+		}
+		if c.data != nil && !c.allowsLockout {
+			objects.RefuseUnlessDestroyed(ctx, c.data, cutOff[obstacle], c.diags, report)
+			continue
+		}
+		var labels []string
+		for _, guest := range cutOff[obstacle] {
+			labels = append(labels, guest.Label)
+		}
+		report(objects.JoinNames(labels), c.diags)
 	}
 }
 

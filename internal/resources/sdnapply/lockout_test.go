@@ -169,6 +169,18 @@ func TestZoneOnAMissingBridgeUnderItsGuests(t *testing.T) {
 	w.settleQuietly(example().with(zone, o{"vlan": o{"bridge": "vmbr1"}}))
 }
 
+func TestRemovedBlocksOfAVNetThatSharesItsVLAN(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		w := newWorkspace(t)
+		protocol.Must(t, w.Hand.CreateVM(t.Context(), "pve1", 101, byhand.Params{"name": "db", "net0": "virtio,bridge=vmbr0,tag=20"}))
+		w.settleQuietly(example())
+		protocol.Must(t, w.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/status/start", nil))
+		time.Sleep(time.Minute)
+		w.wantStop(configuration{}, "the devices for VLAN 20 on vmbr0", "101")
+	})
+}
+
 func TestVNetThatSharesItsVLANWithARunningGuest(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
@@ -180,7 +192,9 @@ func TestVNetThatSharesItsVLANWithARunningGuest(t *testing.T) {
 		w.settleQuietly(example())
 		protocol.Must(t, w.Hand.Task(t.Context(), http.MethodPost, "/nodes/pve1/qemu/101/status/start", nil))
 		time.Sleep(time.Minute)
+		w.Destroys = true
 		w.wantRefusal(configuration{}, "the devices for VLAN 20 on vmbr0", "101")
+		w.Destroys = false
 		w.wantRefusal(retagged, "the devices for VLAN 20 on vmbr0", "101")
 		w.settle(retagged.allowingLockout())
 		if _, isConnected := w.SwitchVLAN(101, "net0"); isConnected {

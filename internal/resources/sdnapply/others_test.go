@@ -190,12 +190,27 @@ func (w *workspace) wantRefusal(config configuration, words ...string) protocol.
 	return planning
 }
 
+// wantStop expects that the plan names a problem, and that it or its apply fails before the SDN is applied.
+func (w *workspace) wantStop(config configuration, words ...string) protocol.Diagnostics {
+	w.t.Helper()
+	before := w.applies()
+	planning, apply := w.plan(config)
+	failed := planning.Errors()
+	if planning.WantContains(w.t, words...); len(failed) == 0 {
+		failed = apply().Errors()
+	}
+	if failed.WantContains(w.t, words...); w.applies() != before {
+		w.t.Error("the SDN was applied")
+	}
+	return failed
+}
+
 func (w *workspace) applyByHand() {
 	w.t.Helper()
 	protocol.Must(w.t, w.Hand.Task(w.t.Context(), http.MethodPut, "/cluster/sdn", nil))
 }
 
-func TestChangesOfOthersFailThePlan(t *testing.T) {
+func TestChangesOfOthersAreNotActivated(t *testing.T) {
 	t.Parallel()
 	for words, theirs := range theirChanges {
 		for verb, each := range map[string]struct{ from, to configuration }{
@@ -215,7 +230,7 @@ func TestChangesOfOthersFailThePlan(t *testing.T) {
 					if w.settleQuietly(each.from); w.applies() != before {
 						t.Error("an unchanged configuration has applied the SDN")
 					}
-					if refusal := w.wantRefusal(each.to, words, "apply_waiting = true"); refusal.Contains("VNet web") {
+					if refusal := w.wantStop(each.to, words, "apply_waiting = true"); refusal.Contains("VNet web") {
 						t.Errorf("the plan names its own change: %s", refusal)
 					}
 					if verb == "destroy" {
@@ -274,7 +289,7 @@ func TestChangeAfterThePlanIsRefused(t *testing.T) {
 				if apply().Errors().Single(t, "that the plan did not show", words); w.applies() != before {
 					t.Error("the SDN was applied")
 				}
-				w.wantRefusal(config, words)
+				w.wantStop(config, words)
 				w.applyByHand()
 				w.settleQuietly(config)
 			})
@@ -395,6 +410,7 @@ func TestDestroyWithAPendingChangeOfItsVNet(t *testing.T) {
 	w.settleQuietly(configuration{zone: example()[zone], vnet: example()[vnet], networks: {}})
 	objecttest.Put(t, w.Lab, "/cluster/sdn/vnets/web", byhand.Params{"tag": 30})
 	before := w.applies()
+	w.Destroys = true
 	if w.settleQuietly(configuration{}); w.applies() != before {
 		t.Error("the destroy has activated the change")
 	}

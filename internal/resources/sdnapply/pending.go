@@ -51,6 +51,14 @@ func (c change) is(state string) bool { return c.Key == "" && c.Value == state }
 
 func (c change) isOfNode() bool { return c.Node != "" }
 
+// waiting returns the change of a node.
+func (c change) waiting() netreload.Waiting { return netreload.Waiting{Node: c.Node, Hunks: c.Value} }
+
+// isSettled reports whether the plan of an interface has taken care of the change of a node.
+func (c change) isSettled(client *proxmox.Client) bool {
+	return c.isOfNode() && netreload.IsSettled(client, c.Node)
+}
+
 // isOfRun reports whether a resource of this run makes the change.
 func (c change) isOfRun(client *proxmox.Client) bool {
 	return !c.isOfNode() && objects.IsOwnChange(client, c.Object, c.Key)

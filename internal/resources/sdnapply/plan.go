@@ -14,6 +14,8 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 // ModifyPlan plans an update if this configuration has pending changes, and checks what that activates.
@@ -96,57 +98,99 @@ func (r *Resource) planDestroy(ctx context.Context, req resource.ModifyPlanReque
 	diags, client := &resp.Diagnostics, r.Data.Client
 	state := tfbase.Get[model](ctx, req.State, diags)
 	own, others := r.ownerOf(ctx, privateObjects.Get(ctx, req.Private, diags), state.Triggers).split(r.recordPending(ctx, resp))
-	activates := func() bool {
-		return objects.PlansStagedChanges(client) || state.ApplyWaiting.ValueBool() || slices.ContainsFunc(own, func(each change) bool { return each.is(deleted) })
-	}
-	// The CLI plans the resources of removed blocks at the same time.
-	if activates() || (len(others) > 0 && r.Data.Run().Await(ctx, activates)) {
+	isCertain := state.ApplyWaiting.ValueBool() || slices.ContainsFunc(own, func(each change) bool { return each.is(deleted) })
+	switch followsObjects := r.Data.PlansDestroy(ctx); {
+	case isCertain, followsObjects && objects.PlansStagedChanges(client):
 		r.checkActivation(ctx, state, others, diags)
+	case !followsObjects && !handover.IsRepeated(ctx):
+		r.warnOfActivation(ctx, state, others, diags)
 	}
+}
+
+// warnOfActivation is for a removed block. The CLI plans the other removed blocks before or after it, so the apply decides.
+func (r *Resource) warnOfActivation(ctx context.Context, m model, others []change, diags *diag.Diagnostics) {
+	client := r.Data.Client
+	var found diag.Diagnostics
+	refuseOthers(slices.DeleteFunc(others, func(each change) bool { return each.isSettled(client) }), "", &found)
+	if objects.PlansStagedChanges(client) {
+		nodes, _ := onlineNodes(ctx, client) // Reading the pending changes has reported an error.
+		lockoutCheck{client: client, diags: &found, allowsLockout: m.AllowLockout.ValueBool(), isPlan: true}.run(ctx, nodes)
+	}
+	for _, each := range found.Errors() {
+		diags.AddWarning("The apply fails if it has to activate a deletion in the SDN", each.Summary()+". "+each.Detail())
+	}
+	diags.Append(found.Warnings()...)
 }
 
 // checkActivation rejects a plan whose apply would activate the changes of others, or cut something off.
 func (r *Resource) checkActivation(ctx context.Context, m model, others []change, diags *diag.Diagnostics) {
 	client := r.Data.Client
-	if mayBeSet(m.ApplyWaiting) {
-		warnOfOthers(client, others, diags)
-	} else {
-		// The plan of an interface decides on the pending changes of its node, and its apply may come first.
-		isLeftToInterface := func(each change) bool {
-			return each.isOfNode() && r.Data.Run().Await(ctx, func() bool {
-				return netreload.IsAccepted(client, each.Node) || len(client.View.PlannedInterfaces(each.Node)) > 0
-			})
-		}
-		refuseOthers(slices.DeleteFunc(slices.Clone(others), isLeftToInterface), diags)
+	ofObjects := slices.DeleteFunc(slices.Clone(others), change.isOfNode)
+	switch {
+	case mayBeSet(m.ApplyWaiting):
+		warnOfOthers(ctx, client, m, others, diags)
+	case len(ofObjects) > 0:
+		refuseOthers(others, "", diags)
+	default:
+		r.leaveNodesToApply(ctx, others, diags)
 	}
 	if diags.HasError() {
 		return
 	}
 	nodes, err := onlineNodes(ctx, client)
 	explain.AddError(diags, "list the nodes", err)
-	lockoutCheck{client: client, diags: diags, allowsLockout: mayBeSet(m.AllowLockout), isPlan: true}.run(ctx, nodes)
+	lockoutCheck{client: client, data: r.Data, diags: diags, allowsLockout: mayBeSet(m.AllowLockout), isPlan: true}.run(ctx, nodes)
 }
 
-func refuseOthers(others []change, diags *diag.Diagnostics) {
-	if len(others) == 0 {
+// leaveNodesToApply warns of the pending changes of nodes, which the resource of an interface may yet activate.
+func (r *Resource) leaveNodesToApply(ctx context.Context, changes []change, diags *diag.Diagnostics) {
+	client := r.Data.Client
+	unsettled := func() []change {
+		return slices.DeleteFunc(slices.Clone(changes), func(each change) bool { return each.isSettled(client) })
+	}
+	left := unsettled()
+	if len(left) == 0 {
 		return
 	}
-	diags.AddError("Cannot apply the SDN configuration: it would activate pending changes of others",
-		"Proxmox VE applies all pending changes of the SDN and of the nodes' interfaces at once. Nothing was activated. Apply or take back the changes below in "+
-			"the web interface, under Datacenter > SDN or under System > Network of the node, and plan again. If this configuration manages one of these "+
-			"objects, add its resource to triggers. To activate them too, or if that resource depends on this one, set apply_waiting = true; before a destroy, apply that setting first.\n  "+
-			strings.Join(textsOf(others), "\n  "))
+	obstacle := run.Obstacle{Summary: othersSummary, Detail: describeOthers(left), IsLifted: func() bool { return len(unsettled()) == 0 }}
+	for vnet := range client.Facts.Objects(string(proxmox.VNetsPath)) {
+		r.Data.Run().RecordObstacle(run.Need{Name: vnet}, obstacle)
+	}
+	if !handover.IsRepeated(ctx) {
+		diags.AddWarning(netreload.WaitingSummary, obstacle.Detail+"\n\n"+netreload.WaitingAdvice)
+	}
+}
+
+const othersSummary = "Cannot apply the SDN configuration: it would activate pending changes of others"
+
+// refuseOthers adds an error if there are changes. The note ends its detail.
+func refuseOthers(others []change, note string, diags *diag.Diagnostics) {
+	if len(others) > 0 {
+		diags.AddError(othersSummary, describeOthers(others)+note)
+	}
+}
+
+func describeOthers(others []change) string {
+	return "Proxmox VE applies all pending changes of the SDN and of the nodes' interfaces at once. Nothing was activated. Apply or take back the changes below in " +
+		"the web interface, under Datacenter > SDN or under System > Network of the node, and plan again. If this configuration manages one of these " +
+		"objects, add its resource to triggers. To activate them too, or if that resource depends on this one, set apply_waiting = true; before a destroy, apply that setting first.\n  " +
+		strings.Join(textsOf(others), "\n  ")
 }
 
 // warnOfOthers names the changes of others that apply_waiting activates.
-func warnOfOthers(client *proxmox.Client, others []change, diags *diag.Diagnostics) {
+func warnOfOthers(ctx context.Context, client *proxmox.Client, m model, others []change, diags *diag.Diagnostics) {
 	if len(others) == 0 {
 		return
 	}
+	var ofNodes []netreload.Waiting
 	for _, each := range others {
 		if each.isOfNode() {
-			netreload.Accept(client, each.Node)
+			netreload.Settle(client, each.Node)
+			ofNodes = append(ofNodes, each.waiting())
 		}
+	}
+	if len(ofNodes) > 0 && m.ApplyWaiting.ValueBool() {
+		netreload.Accept(ctx, netreload.AllNodes, ofNodes...)
 	}
 	diags.AddWarning("Applying the SDN activates pending changes of others",
 		"Because of apply_waiting, the changes below are activated too. The plan has not checked whether those of interfaces cut a node off. To avoid that, "+

@@ -53,7 +53,7 @@ func (r *Resource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *r
 		MarkdownDescription: "Applies this configuration's pending SDN changes in one step, after the resources in `triggers` are created or " +
 			"updated.\n\nProxmox VE keeps changes of zones, VNets, subnets, controllers and fabrics pending until they are applied. It " +
 			"applies all of them at once, whoever made them, and reloads the network of every node, including pending " +
-			"interface changes. So the plan fails if somebody else has left a change pending, or if the result would cut a node off. " +
+			"interface changes. So this resource fails if somebody else has left a change pending, or if the result would cut a node off. " +
 			"A pending change of this configuration shows as a diff, and so does an online node that has not loaded the applied changes.\n\nIn a destroy, this resource is destroyed before " +
 			"those in `triggers`, so their deletion would stay pending. To apply the deletion too, add a second `proxmox_sdn_apply` and list it in " +
 			"`depends_on` of those resources, so that it is destroyed last.",

@@ -15,6 +15,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/records"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 )
 
 // compose builds the configured image and fills in the plan's computed values.
@@ -151,7 +152,7 @@ func (k imageStore) remove(ctx context.Context, data *tfbase.ProviderData, forme
 	switch {
 	case err != nil:
 	case len(users) > 0:
-		seedconfig.AddInUse(k.diags, former.VolID, users)
+		seedconfig.AddInUse(k.diags, former.VolID, users, handover.WhyNoPromises(ctx))
 		return
 	default:
 		err = k.client.Storage.Delete(ctx, former.Node, former.VolID)

@@ -245,7 +245,7 @@ func TestCephFSPlanChecks(t *testing.T) {
 		}
 		said.Single(t, want)
 	}
-	lab.Manage(t, mdsKind).Save(t, protocol.Step{Config: protocol.Object{"node": "pve1", "name": "b"}}).Planning.Single(t, "node pve2 has a metadata server b")
+	lab.Manage(t, mdsKind).Save(t, protocol.Step{Config: protocol.Object{"node": "pve1", "name": "b"}}).Planning.Single(t, "The apply fails unless", "pve2 has a metadata server b")
 }
 
 func TestRecreatedCephFSIsLeftAlone(t *testing.T) {

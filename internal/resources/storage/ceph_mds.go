@@ -20,6 +20,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/handover"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -103,14 +104,18 @@ func awaitServers(ctx context.Context, client *proxmox.Client, node string, lack
 // leavingServers has the import IDs of the servers that the plans so far destroy or replace.
 var leavingServers runfacts.Set[string]
 
-// namesakeError returns an error if a server of another node has a name, unless the run destroys that first.
-func namesakeError(client *proxmox.Client, servers []proxmox.Object, node, name string) error {
+// namesakeOf returns the other node that has a server of a name, or "".
+func namesakeOf(servers []proxmox.Object, node, name string) string {
 	for _, each := range servers {
-		if each["name"] == name && each["host"] != node && !leavingServers.Has(client.Facts, each["host"]+"/"+name) {
-			return fmt.Errorf("node %s has a metadata server %s, and the name must be unique in the cluster: choose another name", each["host"], name)
+		if each["name"] == name && each["host"] != node {
+			return each["host"]
 		}
 	}
-	return nil
+	return ""
+}
+
+func namesakeError(node, name string) error {
+	return fmt.Errorf("node %s has a metadata server %s, and the name must be unique in the cluster: choose another name, or destroy that server first", node, name)
 }
 
 func checkServer(ctx context.Context, c *objects.Change) {
@@ -126,8 +131,14 @@ func checkServer(ctx context.Context, c *objects.Change) {
 		explain.AddError(c.Diags, "list the Ceph metadata servers on node "+node, err, "The node needs Ceph (`pveceph install`).")
 		return
 	}
-	if !c.AwaitOtherPlans(ctx, func() bool { return namesakeError(c.Client, servers, node, name) == nil }) {
-		explain.AddAttributeError(c.Diags, path.Root("name"), "create Ceph metadata server "+node+"/"+name, namesakeError(c.Client, servers, node, name))
+	other := namesakeOf(servers, node, name)
+	isOwn := c.State.Text("node") == other && c.State.Text("name") == name
+	switch {
+	case other == "", isOwn:
+	case c.Deletes: // The apply would fail after it has destroyed the old server.
+		explain.AddAttributeError(c.Diags, path.Root("name"), "create Ceph metadata server "+node+"/"+name, namesakeError(other, name))
+	case !leavingServers.Has(c.Client.Facts, other+"/"+name) && !handover.IsRepeated(ctx):
+		c.Diags.AddAttributeWarning(path.Root("name"), "The apply fails unless it destroys another Ceph metadata server first", explain.Sentence(namesakeError(other, name).Error()))
 	}
 }
 
@@ -142,6 +153,13 @@ func createServer(ctx context.Context, client *proxmox.Client, plan settings.Doc
 	}
 	defer unlock()
 	node, name := plan.Text("node"), plan.Text("name")
+	servers, err := listServers(ctx, client, node, false)
+	if err != nil {
+		return err
+	}
+	if other := namesakeOf(servers, node, name); other != "" {
+		return namesakeError(other, name)
+	}
 	_, err = client.Objects.Change(ctx, http.MethodPost, cephServerPath, map[string]string{"node": node, "name": name}, nil)
 	if err != nil {
 		return err

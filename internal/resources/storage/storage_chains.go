@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
 const (
@@ -54,32 +55,34 @@ func checkVolumeChainsOff(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// refuseOtherSnapshots rejects a replacement under the same name that handles the snapshots of existing disks in the
-// other way, or may. The apply would learn an unknown value only after the deletion.
-func refuseOtherSnapshots(ctx context.Context, c *objects.Change) {
-	if !c.IsRecreated() {
-		return
-	}
+// changesVolumeChains reports whether a replacement handles snapshots in the other way, or may. The apply would learn an
+// unknown value only after the deletion.
+func changesVolumeChains(ctx context.Context, c *objects.Change) bool {
 	planned := volumeChainsIn(c.Config)
-	found, err := c.Current(ctx)
-	current := found[volumeChainsKey] == "1"
-	isSame := !planned.IsUnknown() && current == planned.ValueBool()
-	if err != nil || isSame { // The check of the storage's options reports the error.
-		return
+	found, err := c.Current(ctx) // The check of the storage's options reports the error.
+	return err == nil && (planned.IsUnknown() || planned.ValueBool() != (found[volumeChainsKey] == "1"))
+}
+
+// ownersOfSnapshots returns the guests whose disks keep a storage from being replaced with [objects.Loss.Snapshots].
+func ownersOfSnapshots(ctx context.Context, c *objects.Change) (owners []objects.User, _ objects.Effect) {
+	if !c.Loss().Snapshots {
+		return nil, objects.Effect{}
 	}
-	var disks []objects.User
+	found, _ := c.Current(ctx) // It has just been read.
 	for _, disk := range qcow2Disks(ctx, c) {
-		if found["type"] == "lvm" || mayHaveSnapshots(ctx, c.Client, disk) { // Without the option, LVM has no qcow2 disks at all.
-			owner := ownerOf(disk)
-			owner.Label = disk.VolID
-			disks = append(disks, owner)
+		if found["type"] != "lvm" && !mayHaveSnapshots(ctx, c.Client, disk) { // Without the option, LVM has no qcow2 disks at all.
+			continue
 		}
+		owner := ownerOf(disk)
+		owner.Label, owner.Blocker = disk.VolID, &objects.Blocker{VMID: int(disk.VMID), Tie: run.Tie{LastsUntilDestroy: true}}
+		if config := configOfOwner(ctx, c.Client, disk); config != nil {
+			owner.Blocker.IsManaged = volumeUse(c).BlockerOf(config).IsManaged
+		}
+		owners = append(owners, owner)
 	}
-	if !c.AwaitOtherPlans(ctx, func() bool { return len(c.Staying(disks)) == 0 }) {
-		c.Diags.AddError("Cannot replace storage "+c.State.Text("name")+": its snapshots would become unusable", fmt.Sprintf("It has %s = %t, and its replacement does not. "+
-			"Proxmox VE could then neither roll back nor delete the snapshots of these disks: %s. Set %[1]s = %[2]t. "+
-			"To change the option, delete the snapshots or move the disks in an earlier apply. On LVM, the disks have to move.", volumeChainsName, current, objects.JoinNames(c.Staying(disks))))
-	}
+	return owners, objects.Effect{IfBlocked: fmt.Sprintf("It has %s = %t, and its replacement does not. "+
+		"Proxmox VE could then neither roll back nor delete the snapshots of these guests. Set %[1]s = %[2]t. "+
+		"To change the option, delete the snapshots or move the disks in an earlier apply. On LVM, the disks have to move.", volumeChainsName, found[volumeChainsKey] == "1")}
 }
 
 // mayHaveSnapshots reports whether a snapshot of its owner has a disk, or whether that cannot be read.

@@ -90,7 +90,7 @@ func TestReplacementThatMakesSnapshotsUnusable(t *testing.T) {
 			remedy := fmt.Sprintf("Set snapshot_as_volume_chain = %t", current)
 			for _, unknown := range [][]string{nil, {"nfs.snapshot_as_volume_chain"}} {
 				failed := object.Run(t, protocol.Step{Config: nas(!current), Unknown: unknown}).Diagnostics().Errors()
-				failed.Single(t, "would become unusable", "disks: nas:101/vm-101-disk-0.qcow2. ", remedy)
+				failed.Single(t, "snapshots of its disks unusable", ": nas:101/vm-101-disk-0.qcow2. ", remedy)
 			}
 			if failed := object.Run(t, protocol.Step{Config: nas(current), Replace: true}).Diagnostics().Errors(); len(failed) > 0 {
 				t.Fatal(failed)

@@ -236,6 +236,7 @@ var storageDeletion = objects.Deletion{
 	Refuse: prepareDeletion, AllowedBy: allowKeyDeletion, Options: storageOptions, Loss: lossOfStorage,
 	Users: []objects.Use{
 		{Find: ownersOfVolumes, FollowsLoss: true},
+		{Find: ownersOfSnapshots},
 		{Find: usersOfISOImages, FollowsLoss: true},
 		{Find: borrowersOfFiles, FollowsLoss: true},
 		{Find: aclEntriesOfStorage},
@@ -246,7 +247,6 @@ var storageDeletion = objects.Deletion{
 	Warn: func(ctx context.Context, c *objects.Change) {
 		warnOfErasedSecret(c)
 		warnOfErasedKey(ctx, c)
-		refuseOtherSnapshots(ctx, c)
 	},
 	Remedy: "Proxmox VE cannot rename a storage, so use two applies: add a second storage and move the volumes there, then remove this one. " +
 		"If it is the base of an LVM storage, replace the LVM storage in the same run (add replace_triggered_by to it).",

@@ -23,6 +23,7 @@ func lossOfStorage(ctx context.Context, c *objects.Change) objects.Loss {
 	return objects.Loss{
 		Object: isEnabled(c.State) && settings.IsFalse(enabled), Data: isRelocated(c), Content: removedContent(ctx, c),
 		Nodes:      c.RemovedNodes(ctx, c.State.List("nodes"), c.Plan.List("nodes")),
+		Snapshots:  c.Deletes && changesVolumeChains(ctx, c),
 		IsAccepted: settings.IsFalse(enabled) || mayBeDisabledLater || !isEnabled(c.State),
 	}
 }

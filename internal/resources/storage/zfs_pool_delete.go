@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/url"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/rows"
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -51,7 +53,11 @@ func refuseZpoolDeletion(ctx context.Context, c *objects.Change) {
 	if err == nil {
 		err = checkZpoolUnused(ctx, c)
 	}
-	explain.AddError(c.Diags, "destroy ZFS pool "+c.State.Text("name")+" on "+c.State.Text("node"), err)
+	addZpoolRefusal(c, err, c.Diags)
+}
+
+func addZpoolRefusal(c *objects.Change, err error, diags *diag.Diagnostics) {
+	explain.AddError(diags, "destroy ZFS pool "+c.State.Text("name")+" on "+c.State.Text("node"), err)
 }
 
 // checkZpoolReplacement rejects a replacement that would destroy a pool which is to be kept, or could not create the new one.
@@ -97,15 +103,17 @@ func checkZpoolUnused(ctx context.Context, c *objects.Change) error {
 		}
 		users, names = append(users, user), append(names, volume.VolID)
 	}
-	if !c.Rechecks {
-		c.AwaitOtherPlans(ctx, func() bool { return len(c.Staying(users)) == 0 })
-		names = c.Staying(users)
-	}
-	if len(names) > 0 {
+	inUse := func(labels string) error {
 		return fmt.Errorf("these volumes are on it: %s. Move or delete them in an earlier apply. "+
-			"If this plan destroys their guests, let those refer to the pool's storage, or destroy them first with -target. %s", objects.JoinNames(names), forgetInstead)
+			"If this plan destroys their guests, let those refer to the pool's storage, or destroy them first with -target. %s", labels, forgetInstead)
 	}
-	if isKept || len(volumes) > 0 {
+	switch {
+	case len(volumes) > 0 && c.Rechecks:
+		return inUse(objects.JoinNames(names))
+	case len(volumes) > 0:
+		objects.RefuseUnlessDestroyed(ctx, c.Data(), users, c.Diags, func(labels string, diags *diag.Diagnostics) { addZpoolRefusal(c, inUse(labels), diags) })
+		return nil
+	case isKept:
 		return nil
 	}
 	// No list has the volumes of a deleted storage. ZFS frees the space of deleted volumes in the background.

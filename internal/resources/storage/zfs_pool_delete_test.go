@@ -1,7 +1,6 @@
 package storage_test
 
 import (
-	"sync"
 	"testing"
 	"time"
 
@@ -51,8 +50,7 @@ func TestZFSPoolDestroyWaitsForFreedSpace(t *testing.T) {
 	})
 }
 
-// TestZFSPoolWaitsForThePlanOfItsGuest lets the CLI plan the guest's destroy a moment after the pool's. The guest's backup would stay.
-func TestZFSPoolWaitsForThePlanOfItsGuest(t *testing.T) {
+func TestZFSPoolStaysForTheBackupOfADestroyedGuest(t *testing.T) {
 	t.Parallel()
 	protocol.OnFakeClock(t, func(t *testing.T) {
 		lab := diskLab(t)
@@ -62,12 +60,7 @@ func TestZFSPoolWaitsForThePlanOfItsGuest(t *testing.T) {
 		protocol.Must(t, lab.Faults().WriteToZFSPool("pve1", "tank", 2<<30))
 		planBoth := func() protocol.Diagnostics {
 			lab.NextRun(t)
-			var guest sync.WaitGroup
-			defer guest.Wait()
-			guest.Go(func() {
-				time.Sleep(500 * time.Millisecond)
-				vm.Save(t, protocol.Step{})
-			})
+			vm.Save(t, protocol.Step{})
 			return pool.Save(t, protocol.Step{}).Planning
 		}
 		if said := planBoth(); len(said) != 0 {

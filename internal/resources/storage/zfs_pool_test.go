@@ -162,7 +162,8 @@ func TestZFSPoolIsDestroyedWithItsGuests(t *testing.T) {
 	objecttest.Post(t, lab, "/storage", byhand.Params{"storage": "data", "type": "zfspool", "pool": "tank"})
 	vm := lab.Manage(t, "proxmox_vm")
 	vm.Run(t, protocol.Step{Config: o{"name": "web", "template": 9000, "storage": "data", "power": "stopped"}})
-	pool.Run(t, protocol.Step{}).Planning.Errors().Single(t, "vm-20000-disk-0")
+	pool.Run(t, protocol.Step{}).Applying.Errors().Single(t, "vm-20000-disk-0")
+	lab.Restart(t)
 	for _, saved := range []*protocol.Saved{vm.Save(t, protocol.Step{}), pool.Save(t, protocol.Step{})} {
 		if saved.Verb != protocol.Delete || len(saved.Apply(t).Errors()) != 0 {
 			t.Fatal(saved.Diagnostics())

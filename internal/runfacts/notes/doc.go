@@ -1,7 +1,7 @@
 // Package notes passes facts between processes of the provider on one machine, as files, most of them empty. A
 // saved plan may be applied on another machine, and a discarded one leaves its notes behind. So a
-// change must not need a note to succeed, and a plan must not fail because of one. A note serves only the
-// command or the state that wrote it.
+// missing note never causes harm, and a plan must not fail because of one. An error that a missing note may have caused
+// ends with [Store.Trouble]. A note serves only the command or the state that wrote it.
 //
 // No planned value depends on a note, except to stop an apply that would repeat a command.
 //

@@ -73,6 +73,16 @@ func (k Kind) file(directory string, state State, fact string) string {
 // Add records a fact. It returns an error if no directory has the note afterward.
 func (s Store) Add(kind Kind, fact string) error { return s.Put(kind, fact, nil) }
 
+// Trouble returns why the temporary directory keeps no notes, with the way out, or "" if it does.
+func (s Store) Trouble() string {
+	err := s.Add(Planned, s.Command)
+	if err == nil {
+		return ""
+	}
+	return fmt.Sprintf("The provider cannot use the directory for its notes: %v. Remove that directory, or set TMPDIR (TMP on Windows) "+
+		"to a writable directory of your own, and run the command again.", err)
+}
+
 // Put is like [Store.Add] for a note with content, which must have no secret.
 func (s Store) Put(kind Kind, fact string, content []byte) error {
 	return s.write(kind, fact, content, os.O_TRUNC)

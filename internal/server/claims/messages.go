@@ -13,9 +13,11 @@ const (
 	removedBlock = "\n\n  removed {\n    from = <old address>\n    lifecycle { destroy = false }\n  }"
 )
 
-// unreadablePlan precedes the error of a create that may lack the destroy of its saved plan.
-const unreadablePlan = "If this plan also destroys it at another address, first plan and apply with `-target=<old address>`, or apply without a saved plan. " +
-	"The provider cannot put that destroy first, because it cannot read the plan file, which may be encrypted.\n\n"
+const unreadablePlan = "The provider cannot read the plan file, which may be encrypted. Apply without a saved plan, " +
+	"or change the other resources in an earlier apply."
+
+// destroyFirst precedes the error of a create that may lack the destroy of its plan.
+const destroyFirst = "If this plan also destroys it at another address, first plan and apply with `-target=<old address>`.\n\n"
 
 // conflictError explains a destroy of parts that another resource imports, keeps or creates.
 func conflictError(thing claim.Thing, parts []string, by verb) *tfprotov6.Diagnostic {

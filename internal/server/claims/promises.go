@@ -42,10 +42,24 @@ func (n *planNotes) withPromises(ctx context.Context) context.Context {
 	if n == nil {
 		return ctx
 	}
-	return handover.WithPromises(ctx, func(thing claim.Thing) []byte {
-		if n.appliesOwnPlan() {
-			return n.store.Content(notes.Promised, n.promiseNote(thing))
-		}
-		return n.saved[savedKey(n.promiseFact(thing))]
-	})
+	return handover.WithPromises(ctx, n)
+}
+
+// Content implements [handover.Promises].
+func (n *planNotes) Content(thing claim.Thing) []byte {
+	if n.appliesOwnPlan() {
+		return n.store.Content(notes.Promised, n.promiseNote(thing))
+	}
+	return n.saved[savedKey(n.promiseFact(thing))]
+}
+
+// Trouble implements [handover.Promises]. The destroys of recreated things are lost along with them.
+func (n *planNotes) Trouble() string {
+	switch {
+	case n.appliesOwnPlan():
+		return n.store.Trouble()
+	case n.saved == nil:
+		return unreadablePlan
+	}
+	return ""
 }

@@ -185,9 +185,9 @@ func (s *server) recreate(ctx context.Context, req *tfprotov6.ApplyResourceChang
 	}
 	if isInTheWay && hasError(resp.Diagnostics) {
 		e.set(&e.blockedCreate)
-		if n := s.notes.Load(); n.command.PlanFile != "" && n.saved == nil {
+		if cause := handover.WhyNoPromises(ctx); cause != "" {
 			failure := resp.Diagnostics[slices.IndexFunc(resp.Diagnostics, isError)]
-			failure.Detail = unreadablePlan + failure.Detail
+			failure.Detail = destroyFirst + failure.Detail + cause
 		}
 	}
 	resp.Diagnostics = append(before, resp.Diagnostics...)

@@ -74,7 +74,7 @@ func (s *server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanReso
 		}
 	case planUnfinished(req, resp), !undecided.IsPossible:
 	case undecided.Is:
-		current.recordUndecided(req)
+		current.recordUndecided(req, resp)
 	case !undecided.Was(), len(resp.RequiresReplace) == 0:
 	case undecided.LosesData:
 		resp.Diagnostics = append(resp.Diagnostics, unplannedReplacement(forcingIn(resp)))
@@ -92,10 +92,14 @@ func (r *run) noteOf(req *tfprotov6.PlanResourceChangeRequest) string {
 	return fmt.Sprintf("%s %s %s", r.scope, req.TypeName, []byte(rawvalue.Of(req.PriorState)))
 }
 
-func (r *run) recordUndecided(req *tfprotov6.PlanResourceChangeRequest) {
-	if !r.command.OnlyPlans {
-		_ = r.store.Add(notes.Undecided, r.noteOf(req))
+func (r *run) recordUndecided(req *tfprotov6.PlanResourceChangeRequest, resp *tfprotov6.PlanResourceChangeResponse) {
+	if r.command.OnlyPlans || r.store.Add(notes.Undecided, r.noteOf(req)) == nil {
+		return
 	}
+	resp.Diagnostics = append(resp.Diagnostics, &tfprotov6.Diagnostic{
+		Severity: tfprotov6.DiagnosticSeverityWarning, Summary: "The apply fails if an unknown value forces replacement",
+		Detail: `Terraform then reports "Provider produced inconsistent final plan", and the resource stays as it is. ` + r.store.Trouble(),
+	})
 }
 
 // wasUndecided implements [handover.Undecided.Was].

@@ -2,11 +2,14 @@ package together
 
 import (
 	"fmt"
+	"net/http"
+	"os"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
 )
 
 func nodeBridges(names ...string) string {
@@ -22,14 +25,11 @@ func vmOn(bridge string) string { return vm("network = { net0 = { bridge = " + b
 // TestAccBridgeInUse runs the provider as the CLI's own process, which reads a saved plan instead of its notes.
 func TestAccBridgeInUse(t *testing.T) {
 	t.Parallel()
-	single := func(name string) string {
-		return block("network_interface", name, `node = "pve1"`, fmt.Sprintf("name = %q", name), "bridge = {}")
-	}
 	for name, each := range map[string]struct {
 		bridge    func(name string) string
 		reference string
 	}{
-		"interface":    {single, "proxmox_network_interface.NAME.name"},
+		"interface":    {func(name string) string { return singleBridge(name) }, "proxmox_network_interface.NAME.name"},
 		"node network": {func(name string) string { return nodeBridges(name) }, `proxmox_node_network.all.interfaces["NAME"].name`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -102,4 +102,36 @@ func TestAccReplacedSeedUnderItsVM(t *testing.T) {
 	e.settle(false, p.object, p.user)
 	acctest.MustRun(t, e.workspace, "apply", "-auto-approve", "-replace=proxmox_seed_iso.NAME")
 	acctest.EmptyPlan(t, e.workspace)
+}
+
+func singleBridge(name string, lines ...string) string {
+	return block("network_interface", name, append(lines, `node = "pve1"`, fmt.Sprintf("name = %q", name), "bridge = {}")...)
+}
+
+// TestAccOneBridgeAcceptsAPendingChange lets the CLI choose the order of two bridges.
+func TestAccOneBridgeAcceptsAPendingChange(t *testing.T) {
+	t.Parallel()
+	e := newEditor(t, "")
+	e.workspace.Setenv("TF_IN_AUTOMATION", "1")
+	acctest.Must(t, e.target.Hand.Call(t.Context(), http.MethodPost, objecttest.NetworkPath, objecttest.PendingManualBridge.Params, nil))
+	e.write(false, singleBridge("vmbr7"), singleBridge("vmbr8", "apply_waiting = true"))
+	for range 10 {
+		acctest.MustRun(t, e.workspace, "plan", "-parallelism=1", "-out=saved")
+	}
+	acctest.MustRun(t, e.workspace, "apply", "-parallelism=1", "saved")
+	acctest.EmptyPlan(t, e.workspace)
+}
+
+func TestAccErrorNamesTheDirectoryOfNotes(t *testing.T) {
+	t.Parallel()
+	e, temporary := newEditor(t, ""), t.TempDir()
+	e.workspace.Setenv("TMPDIR", temporary)
+	e.workspace.Setenv("PLUGIN_UNIX_SOCKET_DIR", os.TempDir()) // Socket paths must be short.
+	used := func(name string) string { return singleBridge(name) + vmOn("proxmox_network_interface."+name+".name") }
+	e.settle(false, used("vmbr7"))
+	directory := shareNotesIn(t, temporary)
+	e.write(false, used("vmbr8"))
+	e.wantFailure([]string{"apply", "-auto-approve"}, "it is in use", "others can write to it", "TMPDIR")
+	acctest.Must(t, os.RemoveAll(directory))
+	e.settle(false, used("vmbr8"))
 }

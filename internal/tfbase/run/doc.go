@@ -36,18 +36,19 @@
 //
 // So a field that is set is certain, unless its name begins with May, but an empty one proves nothing. A warning about an
 // empty field has to be true either way, or guard against a loss. If the apply would only fail, leave that to its error.
-// A refusal calls [Run.Await] first. A test plans the other guest first, and the checked one in the same run of
-// internal/acctest/protocol.
+// A plan must pass or fail in every order, so it neither waits for a field nor fails for an empty one. It warns, and the
+// apply decides. If the other guest's plan can prove the failure, record an [Objection], with which the later of the two
+// plans fails. Add the case to internal/suites/together/orders_test.go.
 //
 // # A new fact
 //
-// Add a field to [Guest], and write it in record.go. Only that file and outlook.go change a record. What only one
+// Add a field to [Guest], and write it in record.go. Only that file, outlook.go and waits.go change a record. What only one
 // check writes and reads, such as the addresses in use, stays a run fact in that check's file: see package runfacts.
 //
 // # Rejected designs
 //
-// A plan does not write its record once, at its end. Other plans wait only briefly for a record, while a plan's checks can
-// take seconds, and the check of a new guest's privileges reads that guest's own record.
+// A plan does not write its record once, at its end. A plan's checks can take seconds, in which other plans would warn
+// needlessly, and the check of a new guest's privileges reads that guest's own record.
 //
 // The records are not in the client, whose view has the planned objects. The client needs none of them, and
 // could not import the types that they contain.

@@ -20,6 +20,8 @@ type Tie struct {
 	IsOfNode bool
 	// OnNodes is set if a job's use matters only on these nodes.
 	OnNodes []string
+	// LastsUntilDestroy is set if nothing else ends the use. The other fields are then empty.
+	LastsUntilDestroy bool
 }
 
 // Outlook is what the plan of an existing guest or backup job does to its references. The zero value keeps them all.
@@ -59,7 +61,7 @@ func (o Outlook) Keeps(tie Tie) bool {
 	if o.Ends(tie) || (tie.IsOfNode && o.MayLeaveNode) {
 		return false
 	}
-	return slices.ContainsFunc(tie.References, func(each Reference) bool {
+	return tie.LastsUntilDestroy || slices.ContainsFunc(tie.References, func(each Reference) bool {
 		return !slices.Contains(o.Dropped, each) && !slices.Contains(o.Undecided, each)
 	})
 }

@@ -153,7 +153,7 @@ func (r *Run) RecordFailover(guest failover.Guest) {
 	r.change(guest.VMID, func(g *Guest) { g.Failover = &guest })
 }
 
-// RecordApplying records that this process applies a change of a VM, or runs a command.
+// RecordApplying records that this process applies a change of a VM or of what can have an [Obstacle], or runs a command.
 func (r *Run) RecordApplying() { r.isApplying.Store(true) }
 
 // RecordTemplateApplied ends [Template.AwaitsChange], because the clones are planned after their template's apply.

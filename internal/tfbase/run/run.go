@@ -1,13 +1,11 @@
 package run
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -21,9 +19,11 @@ type Run struct {
 	guests map[int]*Guest
 	named  map[Name]Named
 	others map[ResourceID]*Fate
+	// obstacles is only appended to.
+	obstacles map[Need][]Obstacle
 	// isApplying is set once this process is known to apply. Nothing else tells it from a plan.
 	isApplying atomic.Bool
-	// hasTimedOut ends [Run.Await] for the rest of the run, so that a large plan is delayed only once.
+	// hasTimedOut ends [Run.AwaitBeforeDestroy] for the rest of the run, so that a large plan is delayed only once.
 	hasTimedOut atomic.Bool
 	// working counts the guests that the apply is changing or destroying.
 	working atomic.Int64
@@ -38,7 +38,7 @@ var current runfacts.Map[struct{}, *Run]
 func Of(facts *runfacts.Store) *Run {
 	r, exists := current.Get(facts, struct{}{})
 	if !exists {
-		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, named: map[Name]Named{}, others: map[ResourceID]*Fate{}})
+		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, named: map[Name]Named{}, others: map[ResourceID]*Fate{}, obstacles: map[Need][]Obstacle{}})
 	}
 	return r
 }
@@ -59,7 +59,10 @@ func (r *Run) Named(name Name) (_ Named, isPlanned bool) {
 }
 
 // IsChanging is [Guest.IsChanged] in a plan, and false during the apply.
-func (r *Run) IsChanging(vmid int) bool { return r.Guest(vmid).IsChanged && !r.isApplying.Load() }
+func (r *Run) IsChanging(vmid int) bool { return r.Guest(vmid).IsChanged && !r.IsApplying() }
+
+// IsApplying reports whether [Run.RecordApplying] was called.
+func (r *Run) IsApplying() bool { return r.isApplying.Load() }
 
 // DestroysAnyGuest reports whether the plans so far destroy or replace a VM, container or template.
 func (r *Run) DestroysAnyGuest() bool {
@@ -120,50 +123,6 @@ func (r *Run) IsDestroyed(id ResourceID) bool {
 // Managed has the volumes that a resource has read or planned in this run. Unlike InState of a plan's
 // handover, it lacks what is merely in the state, as in `terraform destroy`.
 var Managed runfacts.Set[string]
-
-// A plan waits for those that the CLI makes beside it in steps that add up to a second.
-const (
-	waitSteps = 50
-	waitStep  = 20 * time.Millisecond
-)
-
-// Await gives the plans that the CLI makes beside this one the time to lift a refusal, and reports whether
-// they have. They may come too late, so use it only where the change is otherwise prevented.
-func (r *Run) Await(ctx context.Context, isAllowed func() bool) bool {
-	for step := 0; !isAllowed(); step++ {
-		if step == waitSteps {
-			r.hasTimedOut.Store(true)
-		}
-		if r.hasTimedOut.Load() || ctx.Err() != nil {
-			return false
-		}
-		time.Sleep(waitStep)
-	}
-	return true
-}
-
-// RecordReading records that a guest is being refreshed or planned, until the context ends.
-func (r *Run) RecordReading(ctx context.Context) {
-	r.reading.Add(1)
-	context.AfterFunc(ctx, func() { r.reading.Add(-1) })
-}
-
-// AwaitPlan waits until isPlanned reports true. It gives up once no guest has been refreshed or planned for a second,
-// so a slow refresh does not end the wait. Only the plan of a destroy may call it: any other plan counts as such work,
-// and would keep its own wait going.
-func (r *Run) AwaitPlan(ctx context.Context, isPlanned func() bool) {
-	awaitWhileBusy(ctx, &r.reading, isPlanned)
-}
-
-// awaitWhileBusy waits until isDone, or until busy has been 0 for a second.
-func awaitWhileBusy(ctx context.Context, busy *atomic.Int64, isDone func() bool) {
-	for idle := 0; !isDone() && idle < waitSteps && ctx.Err() == nil; idle++ {
-		if busy.Load() > 0 {
-			idle = 0
-		}
-		time.Sleep(waitStep)
-	}
-}
 
 // Deferred has the warnings that wait for the plan of a later resource. With -replace and replace_triggered_by,
 // only a guest's second plan shows that it is replaced, and the CLI drops that plan's warnings.

@@ -176,7 +176,7 @@ func checkTemplate(ctx context.Context, c *guestplan.Change, f *guestplan.Findin
 	case err != nil:
 		f.Forecast(forecast.File.CannotRead(here, "look up the template", err))
 	case !exists:
-		f.Forecast(forecast.File.Finds(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam."))
+		f.Forecast(forecast.File.Finds(here, "There is no template "+volid, "Node "+c.Node+" does not have it. Download it with proxmox_image or pveam."+c.Client.Facts.WhyNoPeers()))
 	}
 }
 

@@ -28,7 +28,7 @@ var checks = guestplan.Checks{
 	Settings: []guestplan.Check{
 		guestcheck.ProviderSettings,
 		guestcheck.Texts,
-		guestcheck.BlockedImages,
+		guestcheck.BlockedNeeds,
 		guestcheck.Dropped,
 		checkCloned,
 		checkAsTemplate,

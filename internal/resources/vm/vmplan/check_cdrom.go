@@ -170,7 +170,7 @@ func checkImage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings,
 	if slices.ContainsFunc(images, func(v proxmox.Volume) bool { return v.VolID == volid }) {
 		return
 	}
-	rejectMissingImage(f, here, volid, c.Node, bool(found.Shared))
+	rejectMissingImage(c, f, here, volid, bool(found.Shared))
 }
 
 // checkInheritedImages reports the ISO images of a new VM's source that its node lacks. The apply ejects a seed that is gone.

@@ -36,7 +36,7 @@ func (p vmPlanner) Checks() guestplan.Checks {
 			guestcheck.ProviderSettings,
 			checkLinkedStorage,
 			guestcheck.Texts,
-			guestcheck.BlockedImages,
+			guestcheck.BlockedNeeds,
 			guestcheck.Dropped,
 			checkMovedFrom,
 			v.checkSlotMoves,
@@ -148,7 +148,7 @@ func (p templatePlanner) Checks() guestplan.Checks {
 		},
 		Settings: []guestplan.Check{
 			guestcheck.Texts,
-			guestcheck.BlockedImages,
+			guestcheck.BlockedNeeds,
 			checkMovedFrom,
 			v.checkSlotMoves,
 			checkMedia,

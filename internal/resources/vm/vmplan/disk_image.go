@@ -125,7 +125,7 @@ func checkImport(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 	case err != nil:
 		f.Forecast(forecast.File.CannotRead(here, fmt.Sprintf("look up %s on node %s", image, c.Node), err))
 	case !exists:
-		rejectMissingImage(f, here, image, c.Node, bool(found.Shared))
+		rejectMissingImage(c, f, here, image, bool(found.Shared))
 	case volume.Size > 0:
 		checkGrowth(c, f, at, slot, size, codec.Size(volume.Size), "of the image is")
 	}
@@ -154,7 +154,7 @@ func checkOVA(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, a
 	case err != nil:
 		f.Forecast(forecast.File.CannotRead(at, fmt.Sprintf("look up %s on node %s", archive, c.Node), err))
 	case !exists:
-		rejectMissingImage(f, at, archive, c.Node, bool(storage.Shared))
+		rejectMissingImage(c, f, at, archive, bool(storage.Shared))
 	case storage.Type != "" && !storage.Allows(vmmodel.Kind.Content):
 		f.Forecast(forecast.Storage.Finds(at, fmt.Sprintf("Cannot extract a disk from %s", archive),
 			fmt.Sprintf("Proxmox VE extracts the disk on the OVA's storage, and %s does not allow the content type images. "+
@@ -189,13 +189,13 @@ func findStorage(ctx context.Context, c *guestplan.Change, f *guestplan.Findings
 }
 
 // rejectMissingImage reports an image that is missing on the VM's node.
-func rejectMissingImage(f *guestplan.Findings, at path.Path, volid, node string, shared bool) {
+func rejectMissingImage(c *guestplan.Change, f *guestplan.Findings, at path.Path, volid string, shared bool) {
 	storage, _, _ := strings.Cut(volid, ":")
 	detail := "Upload the image, or choose another image."
 	if !shared {
 		detail = fmt.Sprintf("Storage %q is not shared: an image has to be on the VM's own node. Put it on %s, or on a shared storage. "+
-			"For VMs on several nodes, give proxmox_image a for_each over those nodes.", storage, node)
+			"For VMs on several nodes, give proxmox_image a for_each over those nodes.", storage, c.Node)
 	}
-	detail += " If a proxmox_image creates the image, refer to its volume_id."
-	f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no image %s on node %s", volid, node), detail))
+	detail += " If a proxmox_image creates the image, refer to its volume_id." + c.Client.Facts.WhyNoPeers()
+	f.Forecast(forecast.File.Finds(at, fmt.Sprintf("There is no image %s on node %s", volid, c.Node), detail))
 }

@@ -1,0 +1,354 @@
+package together
+
+import (
+	"iter"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/protocol"
+)
+
+// change is one resource of a run. A nil config destroys it.
+type change struct {
+	resource *protocol.Resource
+	config   o
+}
+
+// unordered is a run whose resources the CLI may plan in any order.
+type unordered struct {
+	// changes are applied in this order. dependents are planned and applied after them.
+	changes, dependents []change
+	// planFails or applyFails has words of the error, if the run has one.
+	planFails, applyFails string
+}
+
+const (
+	bridgeKind, sdnApplyKind = "proxmox_network_interface", "proxmox_sdn_apply"
+	ofSomeoneElse            = "pending network changes that someone else made"
+)
+
+func bridge(name string, ports ...any) o {
+	if len(ports) == 0 {
+		return o{"node": "pve1", "name": name, "bridge": o{}}
+	}
+	return o{"node": "pve1", "name": name, "bridge": o{"ports": ports}}
+}
+
+func waiting(config o) o { return objecttest.With(config, o{"apply_waiting": true}) }
+
+func stoppedVM(config o) o { return objecttest.With(o{"name": "user", "power": "stopped"}, config) }
+
+func onBridge(name string) o { return stoppedVM(o{"network": o{"net0": o{"bridge": name}}}) }
+
+// scene builds the cluster and the state of a run.
+type scene struct {
+	*protocol.Lab
+	t *testing.T
+}
+
+func (s scene) new(kind string, config o) change { return change{s.Manage(s.t, kind), config} }
+
+// existing returns a resource that the run leaves as it is.
+func (s scene) existing(kind string, config o) change {
+	s.t.Helper()
+	kept := s.new(kind, config)
+	mustApply(s.t, s.Lab, kept.resource, protocol.Step{Config: config})
+	return kept
+}
+
+func (c change) to(config o) change { return change{c.resource, config} }
+
+func (s scene) withForeignBridge() { objecttest.PendingManualBridge.Send(s.t, s.Lab) }
+
+// vnetOnVLAN returns a VNet that has taken eth0.20.
+func (s scene) vnetOnVLAN() change {
+	objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "lan", "type": "vlan", "bridge": "vmbr0"})
+	vnet := s.existing("proxmox_sdn_vnet", o{"name": "web", "zone": "lan", "tag": 20})
+	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPut, "/cluster/sdn", nil))
+	return vnet
+}
+
+// poolWithVM returns the destroy of a ZFS pool, and a VM with a disk on it.
+func (s scene) poolWithVM() (pool, vm change) {
+	objecttest.AddDisks(s.t, s.Lab)
+	pool = s.existing("proxmox_zfs_pool", o{"node": "pve1", "name": "tank", "raid_level": "mirror", "disks": []any{"/dev/sdb", "S2"}, "on_destroy": "wipe"})
+	objecttest.Post(s.t, s.Lab, "/storage", byhand.Params{"storage": "data", "type": "dir", "path": "/tank/data", "content": "images"})
+	return pool.to(nil), s.existing("proxmox_vm", stoppedVM(o{"disks": o{"scsi0": volume("data")}}))
+}
+
+// chainsUnderVM returns the replacement of a storage that turns volume chains on, and a VM with a snapshot on it.
+func (s scene) chainsUnderVM() (storage, vm change) {
+	nas := o{"name": "nas", "content": []any{"images"}, "nfs": o{"server": "192.0.2.1", "export": "/a", "snapshot_as_volume_chain": false}}
+	storage = s.existing("proxmox_storage", nas)
+	vm = s.existing("proxmox_vm", stoppedVM(o{"disks": o{"scsi0": o{"storage": "nas", "size_gib": 1, "format": "qcow2"}}}))
+	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/snapshot", byhand.Params{"snapname": "first"}))
+	return storage.to(nas.With(s.t, "nfs.snapshot_as_volume_chain", true)), vm
+}
+
+// bridgeUnderUnmarkedVM returns the destroy of a bridge, on which VM 20050 is.
+func (s scene) bridgeUnderUnmarkedVM() change {
+	removed := s.existing(bridgeKind, bridge("vmbr7")).to(nil)
+	protocol.Must(s.t, s.Hand.CreateVM(s.t.Context(), "pve1", 20050, byhand.Params{"name": "user", "net0": "virtio,bridge=vmbr7"}))
+	return removed
+}
+
+func (s scene) importedVM(config o) change {
+	s.NextRun(s.t)
+	vm, said := s.Import(s.t, "proxmox_vm", "adopt:20050", nil)
+	if len(said.Errors()) > 0 {
+		s.t.Fatal(said)
+	}
+	return change{vm, config}
+}
+
+// vnetUnderVM returns the activation of a deleted VNet, which takes the devices of its VLAN along, and a VM in that VLAN.
+func (s scene) vnetUnderVM() (apply, vm change) {
+	objecttest.Port.Send(s.t, s.Lab)
+	objecttest.Reload.Send(s.t, s.Lab)
+	s.existing(bridgeKind, bridge("vmbr5", "eth1"))
+	vm = s.existing("proxmox_vm", o{"name": "user", "template": 9000, "network": o{"net0": o{"bridge": "vmbr5", "vlan": 20}}})
+	objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "lan", "type": "vlan", "bridge": "vmbr5"})
+	objecttest.Post(s.t, s.Lab, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lan", "tag": 20})
+	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPut, "/cluster/sdn", nil))
+	objecttest.Call{Method: http.MethodDelete, Path: "/cluster/sdn/vnets/web"}.Send(s.t, s.Lab)
+	return s.new(sdnApplyKind, waiting(o{})), vm
+}
+
+var unorderedRuns = map[string]func(scene) unordered{
+	"a bridge beside one that activates a pending change": func(s scene) unordered {
+		s.withForeignBridge()
+		return unordered{changes: []change{s.new(bridgeKind, bridge("vmbr7")), s.new(bridgeKind, waiting(bridge("vmbr8")))}}
+	},
+	"a bridge beside an SDN that activates a pending change": func(s scene) unordered {
+		s.withForeignBridge()
+		return unordered{changes: []change{s.new(bridgeKind, bridge("vmbr7")), s.new(sdnApplyKind, waiting(o{}))}}
+	},
+	"two bridges and a pending change": func(s scene) unordered {
+		s.withForeignBridge()
+		return unordered{changes: []change{s.new(bridgeKind, bridge("vmbr7")), s.new(bridgeKind, bridge("vmbr8"))}, applyFails: ofSomeoneElse}
+	},
+	"a replaced VM that needs a bridge with a pending change": func(s scene) unordered {
+		vm := s.existing("proxmox_vm", onBridge("vmbr0"))
+		vm.resource.Tainted = true
+		s.withForeignBridge()
+		return unordered{
+			changes:    []change{s.new(bridgeKind, bridge("vmbr7")), s.new(bridgeKind, bridge("vmbr8"))},
+			dependents: []change{vm.to(onBridge("vmbr7"))}, planFails: ofSomeoneElse,
+		}
+	},
+	"the SDN beside a bridge that activates a pending change": func(s scene) unordered {
+		s.withForeignBridge()
+		return unordered{changes: []change{s.new("proxmox_sdn_zone", o{"name": "lab", "simple": o{}}), s.new(sdnApplyKind, o{}), s.new(bridgeKind, waiting(bridge("vmbr8")))}}
+	},
+	"the SDN and a pending change of a node": func(s scene) unordered {
+		s.withForeignBridge()
+		return unordered{changes: []change{s.new("proxmox_sdn_zone", o{"name": "lab", "simple": o{}}), s.new(sdnApplyKind, o{})}, applyFails: "pending changes of others"}
+	},
+	"the removal of the SDN and a pending zone": func(s scene) unordered {
+		zone, apply := s.existing("proxmox_sdn_zone", o{"name": "lab", "simple": o{}}), s.existing(sdnApplyKind, waiting(o{}))
+		mustApply(s.t, s.Lab, apply.resource, protocol.Step{Config: o{}})
+		objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "theirs", "type": "simple"})
+		return unordered{changes: []change{zone.to(nil), apply.to(nil)}, applyFails: "pending changes of others"}
+	},
+	"a node's network on the bond of another resource": func(s scene) unordered {
+		objecttest.Port.Send(s.t, s.Lab)
+		objecttest.Reload.Send(s.t, s.Lab)
+		return unordered{changes: []change{
+			s.new(bridgeKind, o{"node": "pve1", "name": "bond0", "bond": o{"slaves": []any{"eth1"}}}),
+			s.new("proxmox_node_network", o{"node": "pve1", "interfaces": o{"vmbr7": o{"bridge": o{"ports": []any{"bond0"}}}}}),
+		}}
+	},
+	"a node's network on a bond that nothing creates": func(s scene) unordered {
+		network := s.new("proxmox_node_network", o{"node": "pve1", "interfaces": o{"vmbr7": o{"bridge": o{"ports": []any{"bond0"}}}}})
+		return unordered{changes: []change{network, s.new(bridgeKind, bridge("vmbr8"))}, applyFails: "vmbr7 needs the interface bond0"}
+	},
+	"a bridge on the VLAN of a removed VNet": func(s scene) unordered {
+		return unordered{changes: []change{s.vnetOnVLAN().to(nil), s.new(sdnApplyKind, o{}), s.new(bridgeKind, bridge("vmbr7", "eth0.20"))}}
+	},
+	"a bridge on the VLAN of a VNet that stays": func(s scene) unordered {
+		return unordered{changes: []change{s.vnetOnVLAN(), s.new(bridgeKind, bridge("vmbr7", "eth0.20"))}, applyFails: "both need eth0.20"}
+	},
+	"an SDN that cuts off a removed VM": func(s scene) unordered {
+		apply, vm := s.vnetUnderVM()
+		return unordered{changes: []change{vm.to(nil), apply}}
+	},
+	"an SDN that cuts off a VM that stays": func(s scene) unordered {
+		apply, vm := s.vnetUnderVM()
+		return unordered{changes: []change{vm, apply}, planFails: "would cut guests"}
+	},
+	"an SDN that cuts off the VM of another state": func(s scene) unordered {
+		apply, _ := s.vnetUnderVM()
+		return unordered{changes: []change{apply}, applyFails: "would cut guests"}
+	},
+	"a metadata server with the name of a removed one": func(s scene) unordered {
+		old := s.existing("proxmox_ceph_mds", o{"node": "pve1", "name": "a"})
+		return unordered{changes: []change{old.to(nil), s.new("proxmox_ceph_mds", o{"node": "pve2", "name": "a"})}}
+	},
+	"a metadata server with the name of one that stays": func(s scene) unordered {
+		old := s.existing("proxmox_ceph_mds", o{"node": "pve1", "name": "a"})
+		return unordered{changes: []change{old, s.new("proxmox_ceph_mds", o{"node": "pve2", "name": "a"})}, applyFails: "must be unique"}
+	},
+	"a metadata server that is renamed to one that stays": func(s scene) unordered {
+		old, renamed := s.existing("proxmox_ceph_mds", o{"node": "pve1", "name": "a"}), s.existing("proxmox_ceph_mds", o{"node": "pve2", "name": "b"})
+		return unordered{changes: []change{old, renamed.to(o{"node": "pve2", "name": "a"})}, planFails: "must be unique"}
+	},
+	"a ZFS pool and its removed VM": func(s scene) unordered {
+		pool, vm := s.poolWithVM()
+		return unordered{changes: []change{vm.to(nil), pool}}
+	},
+	"a ZFS pool and its VM that stays": func(s scene) unordered {
+		pool, vm := s.poolWithVM()
+		return unordered{changes: []change{vm, pool}, planFails: "these volumes are on it"}
+	},
+	"a ZFS pool and the VM of another state": func(s scene) unordered {
+		pool, _ := s.poolWithVM()
+		return unordered{changes: []change{pool}, applyFails: "these volumes are on it"}
+	},
+	"volume chains and a removed VM": func(s scene) unordered {
+		storage, vm := s.chainsUnderVM()
+		return unordered{changes: []change{storage, vm.to(nil)}}
+	},
+	"volume chains and a VM that stays": func(s scene) unordered {
+		storage, vm := s.chainsUnderVM()
+		return unordered{changes: []change{storage, vm}, planFails: "neither roll back nor delete"}
+	},
+	"volume chains and the VM of another state": func(s scene) unordered {
+		storage, _ := s.chainsUnderVM()
+		return unordered{changes: []change{storage}, applyFails: "neither roll back nor delete"}
+	},
+	"a removed bridge that an imported VM leaves": func(s scene) unordered {
+		return unordered{changes: []change{s.bridgeUnderUnmarkedVM(), s.importedVM(onBridge("vmbr0"))}}
+	},
+	"a removed bridge on which an imported VM stays": func(s scene) unordered {
+		return unordered{changes: []change{s.bridgeUnderUnmarkedVM(), s.importedVM(onBridge("vmbr7"))}, planFails: "leaves guests on it"}
+	},
+	"a removed bridge under an unmanaged VM in the range": func(s scene) unordered {
+		return unordered{changes: []change{s.bridgeUnderUnmarkedVM()}, applyFails: "it is in use"}
+	},
+	"an ISO image in a drive that gets another address": func(s scene) unordered {
+		source := filepath.Join(s.t.TempDir(), "a.iso")
+		protocol.Must(s.t, os.WriteFile(source, make([]byte, 1<<16), 0o600))
+		config := o{"node": "pve1", "storage": "local", "content": "iso", "source_file": source}
+		old := s.existing("proxmox_image", config)
+		vm := s.existing("proxmox_vm", stoppedVM(o{"cdrom": o{"ide0": o{"volume_id": "local:iso/a.iso"}}}))
+		return unordered{changes: []change{old.to(nil), s.new("proxmox_image", config)}, dependents: []change{vm}}
+	},
+}
+
+// orders yields every order of the numbers below n.
+func orders(n int) iter.Seq[[]int] {
+	return func(yield func([]int) bool) {
+		if n == 0 {
+			yield(nil)
+			return
+		}
+		for rest := range orders(n - 1) {
+			for at := range n {
+				if !yield(slices.Insert(slices.Clone(rest), at, n-1)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// plan plans one resource at a time, as -parallelism=1 does, and returns the plans in the order of the apply.
+func (u unordered) plan(s scene, order []int) (plans []*protocol.Saved, said protocol.Diagnostics) {
+	s.Elsewhere(s.t)
+	plans = make([]*protocol.Saved, len(u.changes))
+	for _, i := range order {
+		plans[i] = u.changes[i].resource.Save(s.t, protocol.Step{Config: u.changes[i].config})
+	}
+	for _, each := range u.dependents {
+		plans = append(plans, each.resource.Save(s.t, protocol.Step{Config: each.config}))
+	}
+	for _, each := range plans {
+		said = append(said, each.Planning...)
+	}
+	return plans, said
+}
+
+// apply returns the first errors, and the number of writes that their resource has sent.
+func (s scene) apply(plans []*protocol.Saved) (failed protocol.Diagnostics, writes int) {
+	s.Restart(s.t)
+	for _, each := range plans {
+		if each.Verb == protocol.NoOp {
+			continue
+		}
+		before := s.Counters().Snapshot()
+		if failed = each.Apply(s.t).Errors(); len(failed) == 0 {
+			continue
+		}
+		for request, count := range s.Counters().Snapshot().Sub(before).Requests {
+			if !strings.HasPrefix(request, http.MethodGet) {
+				writes += count
+			}
+		}
+		break
+	}
+	return failed, writes
+}
+
+func hasVerdict(failed protocol.Diagnostics, words string) bool {
+	return (len(failed) == 0) == (words == "") && failed.Contains(words)
+}
+
+func TestEveryOrderHasTheSameVerdict(t *testing.T) {
+	t.Parallel()
+	for name, arrange := range unorderedRuns {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				s := scene{objecttest.GuestLab(t), t}
+				run := arrange(s)
+				var plans []*protocol.Saved
+				for order := range orders(len(run.changes)) {
+					var said protocol.Diagnostics
+					if plans, said = run.plan(s, order); !hasVerdict(said.Errors(), run.planFails) {
+						t.Fatalf("in the order %v, want the error %q, got: %s", order, run.planFails, said)
+					}
+					if run.applyFails != "" && !said.Contains("apply fails") {
+						t.Errorf("in the order %v, the plan does not warn: %s", order, said)
+					}
+				}
+				if run.planFails != "" {
+					return
+				}
+				if failed, writes := s.apply(plans); !hasVerdict(failed, run.applyFails) || writes > 0 {
+					t.Errorf("want the error %q before any write, got after %d: %s", run.applyFails, writes, failed)
+				}
+			})
+		})
+	}
+}
+
+// TestKnownAnswerNeedsNoWarning plans each run in the order in which the CLI would with depends_on.
+func TestKnownAnswerNeedsNoWarning(t *testing.T) {
+	t.Parallel()
+	for name, order := range map[string][]int{
+		"a bridge beside one that activates a pending change":     {1, 0},
+		"the SDN beside a bridge that activates a pending change": {2, 0, 1},
+		"a node's network on the bond of another resource":        {0, 1},
+		"a bridge on the VLAN of a removed VNet":                  {0, 1, 2},
+		"a metadata server with the name of a removed one":        {0, 1},
+		"a ZFS pool and its removed VM":                           {0, 1},
+		"volume chains and a removed VM":                          {1, 0},
+		"a removed bridge that an imported VM leaves":             {1, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			protocol.OnFakeClock(t, func(t *testing.T) {
+				s := scene{objecttest.GuestLab(t), t}
+				if _, said := unorderedRuns[name](s).plan(s, order); said.Contains("apply fails") {
+					t.Error(said)
+				}
+			})
+		})
+	}
+}
