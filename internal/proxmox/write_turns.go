@@ -46,3 +46,12 @@ func (c *Client) callInTurn(ctx context.Context, method string, path wire.Route,
 	}
 	return c.call(ctx, method, path, params, out)
 }
+
+// AwaitWrites returns once this run's changes that wait for the same lock as one at a path have ended, or ctx has.
+func (s *ObjectService) AwaitWrites(ctx context.Context, path ObjectPath) {
+	if lock := clusterLockOf(string(path)); lock != "" {
+		if end, err := writeTurns.Take(ctx, s.c.Facts, lock); err == nil {
+			end()
+		}
+	}
+}

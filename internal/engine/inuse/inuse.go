@@ -110,6 +110,7 @@ func (u GuestUse) BlockerOf(config *guestconfig.Config) *objects.Blocker {
 
 // users returns the guests that use the object, which block its deletion if blocks is set.
 func (u GuestUse) users(ctx context.Context, c *objects.Change, object string, blocks bool) []objects.User {
+	c.AwaitWrites(ctx)
 	configs, err := u.Configs(ctx, c.Client)
 	explain.AddWarningAs(c.Diags, explain.UsersUnknown, "check which guests use "+object, err)
 	users := make([]objects.User, len(configs))

@@ -108,6 +108,14 @@ func (d deletionCheck) compareUsers(ctx context.Context, shown ShownUsers) {
 	}
 }
 
+// AwaitWrites lets a deletion wait with its scan for the writes that its own would follow anyway. Those end one by one, so
+// each would otherwise make room for a deletion that scans alone.
+func (c *Change) AwaitWrites(ctx context.Context) {
+	if c.Rechecks && c.Deletes {
+		c.Client.Objects.AwaitWrites(ctx, c.kind.Item)
+	}
+}
+
 // findAgain returns the dependents that block the change now, and the names of the dependents that the plan did not find.
 func (d deletionCheck) findAgain(ctx context.Context, shown ShownUsers) (blocked Blocked, late []string) {
 	ctx = d.Client.View.ForDeletion(ctx)
