@@ -72,6 +72,8 @@ type Cluster struct {
 	replicas *Replicas
 	// isRefresh is set if the guests are as they were read, so that their files must exist.
 	isRefresh bool
+	// latest is the last result of [Cluster.managerOf].
+	latest manager
 }
 
 // ForPlan returns a Cluster that judges configurations, and counts what the run creates as existing, also in a refresh.

@@ -77,7 +77,7 @@ func (m manager) adviseRecovery(listed proxmox.Resource) string {
 
 // AdviseRecovery returns the remedy for a guest in HA's recovery state.
 func AdviseRecovery(ctx context.Context, client *proxmox.Client, listed proxmox.Resource) string {
-	m, _ := plannedManager(ctx, client) // Without Sys.Audit, the remedy names no rule.
+	m, _ := plannedManager(ctx, client, listed.VMID) // Without Sys.Audit, the remedy names no rule.
 	return m.adviseRecovery(listed)
 }
 

@@ -7,14 +7,25 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 )
 
-// plannedManager returns the manager with the cluster's rules, as far as the run has planned changes to them.
-func plannedManager(ctx context.Context, client *proxmox.Client) (manager, error) {
+// plannedManager returns the manager with the rules that concern a guest, as far as the run has planned changes to them.
+func plannedManager(ctx context.Context, client *proxmox.Client, vmid int) (manager, error) {
 	status, err := client.View.HA(ctx)
 	if err != nil {
 		return manager{}, err
 	}
-	rules, err := client.View.Planned().HARules(ctx)
-	return manager{status, rules.InEffect()}, err
+	rules, err := client.View.HARulesAround(ctx, proxmox.HARule{Guests: []int{vmid}})
+	return manager{status, rules.Planned().InEffect()}, err
+}
+
+// managerOf is [plannedManager], which the guests of a rule share.
+func (c *Cluster) managerOf(ctx context.Context, vmid int) (m manager, err error) {
+	if slices.ContainsFunc(c.latest.rules, func(rule proxmox.HARule) bool { return slices.Contains(rule.Guests, vmid) }) {
+		return c.latest, nil
+	}
+	if m, err = plannedManager(ctx, c.client, vmid); err == nil {
+		c.latest = m
+	}
+	return m, err
 }
 
 // Risk is why a guest may stay down after the failure of its node. The zero value is none.
@@ -42,7 +53,7 @@ func (c *Cluster) Judge(ctx context.Context, g Guest) Risk {
 	if len(others) == 0 {
 		return Risk{}
 	}
-	m, err := plannedManager(ctx, c.client)
+	m, err := c.managerOf(ctx, g.VMID)
 	knowsRules := err == nil && (g.Group == "" || m.rules.NodeRuleOf(g.VMID, g.Group).Name != "")
 	chosen := others
 	if knowsRules {

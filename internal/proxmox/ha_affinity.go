@@ -12,20 +12,23 @@ func (rules HARules) InEffect() HARules {
 	return slices.DeleteFunc(slices.Clone(rules), func(rule HARule) bool { return rule.Disabled || rule.Conflicts })
 }
 
-// With returns the rules with a new or changed one, which comes first.
-func (rules HARules) With(changed HARule) HARules {
-	return append(HARules{changed}, slices.DeleteFunc(slices.Clone(rules), func(rule HARule) bool { return rule.Name == changed.Name })...)
-}
-
 // TiedTo returns a guest, and after it those that positive rules tie to it, also through others.
 func (rules HARules) TiedTo(vmid int) []int {
 	tied := []int{vmid}
+	var unused HARules
+	for _, rule := range rules {
+		if rule.Affinity == HAPositive {
+			unused = append(unused, rule)
+		}
+	}
 	for i := 0; i < len(tied); i++ {
-		for _, rule := range rules {
-			if rule.Affinity == HAPositive && slices.Contains(rule.Guests, tied[i]) {
+		unused = slices.DeleteFunc(unused, func(rule HARule) bool {
+			ties := slices.Contains(rule.Guests, tied[i])
+			if ties {
 				tied = append(tied, rule.guestsExcept(tied)...)
 			}
-		}
+			return ties
+		})
 	}
 	return tied
 }

@@ -62,8 +62,8 @@ func (s *HAService) Rules(ctx context.Context) ([]HARule, error) {
 
 // HARules is the cached form of [HAService.Rules].
 func (v *View) HARules(ctx context.Context) (HARules, error) {
-	rules, err := shared(ctx, v, viewKey[[]HARule]{viewID{what: objectsRead, id: "ha rules"}}, v.c.HA.Rules)
-	return HARules(rules).after(v.HARuleChanges()), err
+	saved, err := v.savedRules(ctx)
+	return saved.all.after(v.haRuleChanges()), err
 }
 
 func (s *HAService) groupsAsRules(ctx context.Context) ([]HARule, error) {

@@ -172,7 +172,12 @@ type NetworkConfig struct {
 	Interfaces []Object
 	// PendingDiff is the diff of the staged changes, or "" if there are none.
 	PendingDiff string
+
+	listing *Listing
 }
+
+// Listing returns the interfaces for [Derive], so that all checks of one read share what they derive from it.
+func (c NetworkConfig) Listing() *Listing { return cmp.Or(c.listing, &Listing{Objects: c.Interfaces}) }
 
 // Interface returns the named interface, or nil if it does not exist.
 func (c NetworkConfig) Interface(name string) Object {
@@ -193,7 +198,7 @@ func (s *NodeService) NetworkConfig(ctx context.Context, node string) (NetworkCo
 		return NetworkConfig{}, err
 	}
 	all, err := objects(response)
-	return NetworkConfig{Interfaces: all, PendingDiff: waiting}, err
+	return NetworkConfig{Interfaces: all, PendingDiff: waiting, listing: &Listing{Objects: all}}, err
 }
 
 // NetworkConfig is the cached form of [NodeService.NetworkConfig]. The result is shared and must

@@ -214,7 +214,7 @@ func NestedObjects(value string) []Object {
 // which no setting reads, remains JSON.
 func objectText(value json.RawMessage) string {
 	var items []json.RawMessage
-	if json.Unmarshal(value, &items) == nil && items != nil {
+	if bytes.HasPrefix(value, []byte("[")) && json.Unmarshal(value, &items) == nil {
 		lines := make([]string, len(items))
 		for i, item := range items {
 			lines[i] = objectText(item)

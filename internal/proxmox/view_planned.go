@@ -46,6 +46,9 @@ func (c *Client) Planned() *Client {
 // PlanObject records that the run creates or changes an object. A key that it lacks keeps its value.
 func (v *View) PlanObject(list ObjectPath, id string, values Object) {
 	v.c.Facts.PlanObject(string(list), id, values)
+	if list == HARulesPath || list == haGroupsPath {
+		v.plannedRules().record(id, values, list == haGroupsPath)
+	}
 }
 
 // IsPlanned reports whether the command creates or changes an object.

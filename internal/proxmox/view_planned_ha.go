@@ -19,31 +19,44 @@ func (o Object) Params() url.Values {
 	return params
 }
 
-// HARuleChanges returns the parameters that this process has planned for rules and groups, by name. Only the planned view has any.
-func (v *View) HARuleChanges() map[string]url.Values {
-	changes := map[string]url.Values{}
-	for _, planned := range slices.Concat(v.planned(HARulesPath), v.planned(haGroupsPath)) {
-		if planned.IsOwn && len(planned.Values) > 0 {
-			changes[planned.ID] = Object(planned.Values).Params()
-		}
+// haRuleChanges returns the parameters that this process has planned for rules and groups, by name. Only the planned view has any.
+func (v *View) haRuleChanges() map[string]url.Values {
+	if !v.isPlanned {
+		return nil
 	}
-	return changes
+	planned := v.plannedRules()
+	planned.mu.Lock()
+	defer planned.mu.Unlock()
+	return maps.Clone(planned.changes)
 }
 
-// savedHARules is like [View.HARuleChanges] without the deletions, which must not decide on a refusal.
+// savedHARules is like [View.haRuleChanges] without the deletions, which must not decide on a refusal.
 func (v *View) savedHARules() map[string]url.Values {
-	changes := v.HARuleChanges()
+	changes := v.haRuleChanges()
 	maps.DeleteFunc(changes, func(_ string, params url.Values) bool { return params.Has("deleted") })
 	return changes
 }
 
-// after returns the rules with planned changes.
+// after returns the rules with planned changes. The changed ones come first, in descending order of their names.
 func (rules HARules) after(changes map[string]url.Values) HARules {
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		rule, _ := rules.Named(name)
-		rules = rules.With(rule.After(changes[name]))
+	if len(changes) == 0 {
+		return rules
 	}
-	return rules
+	var changed, others HARules
+	saved := map[string]HARule{}
+	for _, rule := range rules {
+		if changes[rule.Name] == nil {
+			others = append(others, rule)
+		} else {
+			saved[rule.Name] = rule
+		}
+	}
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(changes))) {
+		rule := saved[name]
+		rule.Name = name
+		changed = append(changed, rule.After(changes[name]))
+	}
+	return append(changed, others...)
 }
 
 // Named returns a rule or group, or else an empty one of that name.

@@ -26,6 +26,9 @@ func SuffersFromMigration(guest proxmox.Resource) bool {
 // OutagesOf returns the groups, sorted by name, that lose members if HA migrates the guests. A
 // container restarts for that, and a VM keeps running. It uses cached lists.
 func OutagesOf(ctx context.Context, client *proxmox.Client, migrated []int) ([]Outage, error) {
+	if len(migrated) == 0 {
+		return nil, nil
+	}
 	resources, err := client.View.Guests(ctx)
 	if err != nil {
 		return nil, err

@@ -24,9 +24,9 @@ type Job struct {
 	// Pool is the pool whose guests the job backs up, or "".
 	Pool           string
 	All, Protected bool
-	// Guests are the VMIDs that the job lists for backup. A VMID that is not known yet is 0.
+	// Guests are the sorted VMIDs that the job lists for backup. A VMID that is not known yet is 0.
 	Guests []int
-	// Excluded are the VMIDs that a job for all guests leaves out.
+	// Excluded are the sorted VMIDs that a job for all guests leaves out.
 	Excluded []int
 	// Retention is "" if the job uses the retention of its storage.
 	Retention proxmox.Retention
@@ -34,35 +34,38 @@ type Job struct {
 	NeedsConsent bool
 	// isListed is set if the job was read from the cluster rather than planned. The run may still plan a change of it.
 	isListed bool
+	// isDisabled and keepsAll are set only for such a job, if it does not run or does not prune.
+	isDisabled, keepsAll bool
 }
 
 // covers reports whether the job backs up a guest. If the guest's VMID is unknown and the job lists an unknown VMID,
 // the two are assumed to be the same.
 func (j Job) covers(guest proxmox.Resource) bool {
-	isAmongAll := j.All && !slices.Contains(j.Excluded, guest.VMID)
+	isAmongAll := j.All && !has(j.Excluded, guest.VMID)
 	isInPool := j.Pool != "" && j.Pool == guest.Pool
-	isSelected := isAmongAll || isInPool || slices.Contains(j.Guests, guest.VMID)
+	isSelected := isAmongAll || isInPool || has(j.Guests, guest.VMID)
 	mayBeOnNode := j.Node == "" || guest.Node == "" || j.Node == guest.Node
 	return isSelected && mayBeOnNode
 }
 
-// sharesGuests reports whether some guest is backed up by both jobs. It considers the existing guests, which the
-// argument guests lists, and guests that may be created later.
-func (j Job) sharesGuests(other Job, guests []proxmox.Resource) bool {
-	node := cmp.Or(j.Node, other.Node)
+// sharesGuests reports whether some guest is backed up by both jobs. It considers the existing guests, and guests
+// that may be created later.
+func (j Job) sharesGuests(other Job, inventory proxmox.Inventory) bool {
+	node, guests := cmp.Or(j.Node, other.Node), inventory.Guests
 	const laterVMID = -1
 	var later []proxmox.Resource
 	for _, vmid := range slices.Concat(j.Guests, other.Guests) {
-		isNew := !slices.ContainsFunc(guests, func(guest proxmox.Resource) bool { return guest.VMID == vmid })
+		_, exists := inventory.Guest(vmid)
 		eitherSelectsAll := j.All || other.All
-		if isNew && (vmid != 0 || eitherSelectsAll) {
+		if !exists && (vmid != 0 || eitherSelectsAll) {
 			later = append(later, proxmox.Resource{VMID: vmid, Node: node})
 		}
 	}
 	if len(j.Excluded)+len(other.Excluded) == 0 || !slices.ContainsFunc(guests, j.covers) || !slices.ContainsFunc(guests, other.covers) {
 		later = append(later, proxmox.Resource{VMID: laterVMID, Node: node, Pool: cmp.Or(j.Pool, other.Pool)})
 	}
-	return slices.ContainsFunc(slices.Concat(guests, later), func(guest proxmox.Resource) bool { return j.covers(guest) && other.covers(guest) })
+	isShared := func(guest proxmox.Resource) bool { return j.covers(guest) && other.covers(guest) }
+	return slices.ContainsFunc(later, isShared) || slices.ContainsFunc(guests, isShared)
 }
 
 // prunes reports whether the job j deletes backups that the other job is meant to keep. The argument inherited is the
@@ -88,7 +91,12 @@ func (j Job) isWithin(other Job) bool {
 }
 
 func containsAll(vmids, wanted []int) bool {
-	return !slices.ContainsFunc(wanted, func(vmid int) bool { return !slices.Contains(vmids, vmid) })
+	return !slices.ContainsFunc(wanted, func(vmid int) bool { return !has(vmids, vmid) })
+}
+
+func has(sorted []int, vmid int) bool {
+	_, isFound := slices.BinarySearch(sorted, vmid)
+	return isFound
 }
 
 // plans has the backup jobs and HA guests that the run has planned so far. If two of them conflict, the warning comes
@@ -96,7 +104,8 @@ func containsAll(vmids, wanted []int) bool {
 type plans struct {
 	mu sync.Mutex
 	// jobs has the planned jobs by ID. The entry is nil for a job that is disabled or destroyed.
-	jobs map[string]*Job
+	jobs  map[string]*Job
+	index index
 	// started lists the planned guests that HA will keep running.
 	started []proxmox.KnownGuest
 }
@@ -107,22 +116,36 @@ func recordJob(client *proxmox.Client, id string, job *Job) []proxmox.KnownGuest
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if run.jobs == nil {
-		run.jobs = map[string]*Job{}
+		run.jobs, run.index = map[string]*Job{}, index{}
 	}
-	run.jobs[id] = job
+	if run.jobs[id] = job; job != nil {
+		run.index.add(*job)
+	}
 	return slices.Clone(run.started)
 }
 
 // PlanEnd records that a job is disabled or destroyed.
 func PlanEnd(client *proxmox.Client, id string) { recordJob(client, id, nil) }
 
+// listing has the cluster's backup jobs by ID.
+type listing struct {
+	jobs  map[string]Job
+	index index
+}
+
 // listJobs returns the backup jobs that the cluster had at the first call of the run.
-func listJobs(ctx context.Context, client *proxmox.Client) []proxmox.Object {
-	listed, _ := proxmox.Remember(ctx, client.View, "backup jobs", func(ctx context.Context) ([]proxmox.Object, error) {
+func listJobs(ctx context.Context, client *proxmox.Client) listing {
+	listed, _ := proxmox.Remember(ctx, client.View, "backup jobs", func(ctx context.Context) (listing, error) {
 		// The error is dropped so that the empty result is cached. A token without Sys.Audit would otherwise repeat the
 		// call for each guest.
 		all, _ := client.View.List(ctx, "/cluster/backup", nil, nil)
-		return all, nil
+		listed := listing{map[string]Job{}, index{}}
+		for _, each := range all {
+			job := parse(each)
+			listed.jobs[job.ID] = job
+			listed.index.add(job)
+		}
+		return listed, nil
 	})
 	return listed
 }
@@ -130,10 +153,8 @@ func listJobs(ctx context.Context, client *proxmox.Client) []proxmox.Object {
 // predecessor returns the cluster's job with the same ID, if it already applies the retention of the same storage. It is
 // the zero value otherwise.
 func (j Job) predecessor(ctx context.Context, client *proxmox.Client) Job {
-	for _, listed := range listJobs(ctx, client) {
-		if job := parse(listed); job.ID == j.ID && job.Storage == j.Storage && job.Retention == "" && listed["remove"] != "0" {
-			return job
-		}
+	if job := listJobs(ctx, client).jobs[j.ID]; job.Storage == j.Storage && job.Retention == "" && !job.keepsAll {
+		return job
 	}
 	return Job{}
 }
@@ -153,16 +174,33 @@ func plannedJobs(client *proxmox.Client) (jobs []Job) {
 
 // enabled returns the enabled backup jobs, sorted by ID, with the changes that the run has planned so far.
 func enabled(ctx context.Context, client *proxmox.Client) []Job {
-	listed, jobs := listJobs(ctx, client), plannedJobs(client)
+	listed := listJobs(ctx, client)
 	run := runfacts.Of[plans](client.Facts)
 	run.mu.Lock()
 	defer run.mu.Unlock()
-	for _, each := range listed {
-		if _, isPlanned := run.jobs[each["id"]]; !isPlanned && each["enabled"] != "0" {
-			jobs = append(jobs, parse(each))
+	return run.enabledAmong(slices.AppendSeq(slices.Collect(maps.Keys(listed.jobs)), maps.Keys(run.jobs)), listed)
+}
+
+// conflicting is like [enabled] for the jobs that [index.conflicts] finds.
+func (j Job) conflicting(ctx context.Context, client *proxmox.Client, inherited proxmox.Retention, inventory proxmox.Inventory) []Job {
+	listed := listJobs(ctx, client)
+	run := runfacts.Of[plans](client.Facts)
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	return run.enabledAmong(append(listed.index.conflicts(j, inherited, inventory), run.index.conflicts(j, inherited, inventory)...), listed)
+}
+
+// enabledAmong returns the enabled jobs with some IDs, sorted. The caller holds the lock.
+func (p *plans) enabledAmong(ids []string, listed listing) (jobs []Job) {
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		switch planned, isPlanned := p.jobs[id]; {
+		case planned != nil:
+			jobs = append(jobs, *planned)
+		case !isPlanned && !listed.jobs[id].isDisabled:
+			jobs = append(jobs, listed.jobs[id])
 		}
 	}
-	slices.SortFunc(jobs, func(a, b Job) int { return cmp.Compare(a.ID, b.ID) })
 	return jobs
 }
 
@@ -188,7 +226,7 @@ func parse(listed proxmox.Object) Job {
 	return Job{
 		ID: listed["id"], Storage: listed["storage"], Mode: listed["mode"], Node: listed["node"], Pool: listed["pool"], All: listed["all"] == "1", Protected: listed["protected"] == "1",
 		Guests: vmidsIn(listed["vmid"]), Excluded: vmidsIn(listed["exclude"]), Retention: proxmox.Retention(listed["prune-backups"]),
-		isListed: true,
+		isListed: true, isDisabled: listed["enabled"] == "0", keepsAll: listed["remove"] == "0",
 	}
 }
 
@@ -198,5 +236,6 @@ func vmidsIn(list string) (vmids []int) {
 			vmids = append(vmids, vmid)
 		}
 	}
+	slices.Sort(vmids)
 	return vmids
 }

@@ -22,11 +22,14 @@ const StopMode = "stop"
 // change keeps the retention and adds no guest, because CI pipelines stop at that warning.
 func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *diag.Diagnostics) {
 	started := recordJob(client, job.ID, &job)
-	guests, _ := client.View.Guests(ctx)
-	for _, other := range enabled(ctx, client) {
-		sharesStorage := other.ID != job.ID && other.Storage == job.Storage && job.Storage != ""
-		if sharesStorage && !job.isWithin(prior) && job.sharesGuests(other, guests) {
-			checkPruning(ctx, client, job, other, diags)
+	inventory, _ := client.View.Inventory(ctx)
+	if job.Storage != "" && !job.isWithin(prior) {
+		storage, _, _ := client.View.Planned().StorageConfig(ctx, job.Storage)
+		inherited := cmp.Or(storage.Retention, proxmox.KeepAll)
+		for _, other := range job.conflicting(ctx, client, inherited, inventory) {
+			if other.ID != job.ID && other.Storage == job.Storage && job.sharesGuests(other, inventory) {
+				checkPruning(job, other, inherited, diags)
+			}
 		}
 	}
 	if job.Mode != StopMode {
@@ -38,7 +41,7 @@ func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *di
 			failing = append(failing, describe(guest))
 		}
 	}
-	for _, guest := range guests {
+	for _, guest := range inventory.Guests {
 		if job.covers(guest) && IsStartedByHA(ctx, client, guest) {
 			failing = append(failing, describeListed(guest))
 		}
@@ -49,9 +52,7 @@ func Plan(ctx context.Context, client *proxmox.Client, job, prior Job, diags *di
 }
 
 // checkPruning reports two jobs of which one prunes the backups of the other. Either of them may be planned first.
-func checkPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags *diag.Diagnostics) {
-	storage, _, _ := client.View.Planned().StorageConfig(ctx, a.Storage)
-	inherited := cmp.Or(storage.Retention, proxmox.KeepAll)
+func checkPruning(a, b Job, inherited proxmox.Retention, diags *diag.Diagnostics) {
 	switch {
 	case a.NeedsConsent && a.prunes(b, inherited):
 		rejectPruningOfJob(a, b, inherited, diags)
@@ -59,7 +60,7 @@ func checkPruning(ctx context.Context, client *proxmox.Client, a, b Job, diags *
 	case b.NeedsConsent && b.prunes(a, inherited):
 		rejectPruningOfJob(b, a, inherited, diags)
 		return
-	case !a.prunes(b, inherited) && !b.prunes(a, inherited):
+	case !a.conflictsWith(b, inherited):
 		return
 	}
 	detail := fmt.Sprintf("The jobs %s (%s) and %s (%s) back up some of the same guests to storage %s. Proxmox VE applies a job's retention to all of a guest's backups there, whichever job created them.\n\n"+

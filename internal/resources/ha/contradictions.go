@@ -28,9 +28,11 @@ type configuredRule struct {
 type configuredRules struct {
 	mu     sync.Mutex
 	byName map[string]configuredRule
+	index  proxmox.HARuleIndex
 }
 
-// replace forgets the rule of the prior state, records the planned one, if any, and returns all by their names.
+// replace forgets the rule of the prior state, records the planned one, if any, and returns those that may be
+// linked to it by their names.
 func (r *configuredRules) replace(prior string, planned *configuredRule) map[string]configuredRule {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -42,7 +44,21 @@ func (r *configuredRules) replace(prior string, planned *configuredRule) map[str
 		return nil
 	}
 	r.byName[planned.Name] = *planned
-	return maps.Clone(r.byName)
+	r.index.Add(planned.Name, planned.Guests)
+	linked := map[string]configuredRule{}
+	for _, name := range proxmox.LinkedHARules(planned.HARule, &r.index) {
+		if rule, isConfigured := r.byName[name]; isConfigured {
+			linked[name] = rule
+		}
+	}
+	return linked
+}
+
+func (r *configuredRules) has(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, isConfigured := r.byName[name]
+	return isConfigured
 }
 
 // forgetRule keeps the rule of the prior state from contradicting another.
@@ -82,7 +98,7 @@ func rejectContradictions(ctx context.Context, c *objects.Change) {
 	for _, each := range all {
 		found := contradictionsOf(each, all)
 		if each.Affinity == proxmox.HANegative && !configured[each.Name].hasUnknownGuests && len(nodes) > 0 {
-			if lack := lackOfNodes(each, all, nodes); len(lack) > 0 && !mayGetMoreNodes(ctx, c, each, all, configured) {
+			if lack := lackOfNodes(each, all, nodes); len(lack) > 0 && !mayGetMoreNodes(ctx, c, each, all) {
 				found = append(found, lack...)
 			}
 		}
@@ -147,12 +163,11 @@ func lackOfNodes(rule proxmox.HARule, all proxmox.HARules, nodes []string) []con
 
 // mayGetMoreNodes reports whether a rule that the run has not planned yet, or does not manage, selects nodes for another
 // guest of a negative rule. PVE counts the nodes of all its guests together, so that rule may end a lack of nodes.
-func mayGetMoreNodes(ctx context.Context, c *objects.Change, rule proxmox.HARule, all proxmox.HARules, configured map[string]configuredRule) bool {
+func mayGetMoreNodes(ctx context.Context, c *objects.Change, rule proxmox.HARule, all proxmox.HARules) bool {
 	unplaced := slices.DeleteFunc(slices.Clone(rule.Guests), func(vmid int) bool { return len(nodeRulesFor([]int{vmid}, all)) > 0 })
-	saved, _ := c.Client.View.HARules(ctx) // checkMoves reports the error.
-	return slices.ContainsFunc(nodeRulesFor(unplaced, saved), func(other proxmox.HARule) bool {
-		_, isPlanned := configured[other.Name]
-		return !isPlanned && !other.Disabled
+	linked, _ := c.Client.View.HARulesAround(ctx, rule) // checkMoves reports the error.
+	return slices.ContainsFunc(nodeRulesFor(unplaced, linked.Saved), func(other proxmox.HARule) bool {
+		return !runfacts.Of[configuredRules](c.Client.Facts).has(other.Name) && !other.Disabled
 	})
 }
 

@@ -17,13 +17,16 @@ var ruleDeletion = objects.Deletion{Refuse: refuseDeletion, AllowedInDestroy: tr
 var asDeleted = proxmox.DeletedHARule.Params()
 
 func refuseDeletion(ctx context.Context, change *objects.Change) {
-	name := change.State.Text("name")
-	rules, err := readRules(ctx, change.Client, change.Rechecks)
-	if err != nil || len(linkedTo(name, rules)) == 0 {
+	name, of := change.State.Text("name"), linkedGuests
+	if change.Rechecks {
+		of = freshGuests
+	}
+	rules, err := readRules(ctx, change.Client, name, asDeleted, of)
+	if err != nil || len(linkedTo(name, rules.Saved)) == 0 {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
 	}
-	c, err := readCluster(ctx, change.Client, name, asDeleted, change.Rechecks)
+	c, err := readCluster(ctx, change.Client, name, asDeleted, of)
 	if err != nil {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
@@ -36,20 +39,19 @@ func warnOfDeletion(ctx context.Context, change *objects.Change) {
 		return
 	}
 	name := change.State.Text("name")
-	c, err := readCluster(ctx, change.Client, name, asDeleted, false)
-	if err != nil {
-		explain.AddError(change.Diags, checkingMoves, err)
-		return
-	}
 	if !change.Plan.Exists() {
 		forgetRule(change)
 	}
 	if !change.IsRecreated() {
 		change.Client.View.PlanObject(proxmox.HARulesPath, name, proxmox.DeletedHARule)
 	}
-	planned := change.Client.View.Planned().HARuleChanges()
-	planned[name] = asDeleted
-	c.warnOfMoves(change.Diags, "deleted", planned)
+	c, err := readCluster(ctx, change.Client, name, asDeleted, linkedGuests)
+	if err != nil {
+		explain.AddError(change.Diags, checkingMoves, err)
+		return
+	}
+	c.planned[name] = asDeleted
+	c.warnOfMoves(change.Diags, "deleted", c.planned)
 	if !change.Plan.Exists() && !change.IsInDestroy() {
 		c.warnOfFailover(ctx, change.Diags)
 	}

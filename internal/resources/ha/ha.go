@@ -209,14 +209,16 @@ func encodeRule(ctx context.Context, req objects.Request) error {
 	if err := omitDefaultAffinity(ctx, req); err != nil || !req.Params.Has("resources") {
 		return err
 	}
-	guests := strings.Split(req.Params.Get("resources"), ",")
+	guests, kinds := strings.Split(req.Params.Get("resources"), ","), make(map[int]string, len(listed))
+	for i := range listed {
+		kinds[listed[i].VMID] = listed[i].Type
+	}
 	for i, id := range guests {
 		vmid, _ := strconv.Atoi(id)
-		at := slices.IndexFunc(listed, func(guest proxmox.Resource) bool { return guest.VMID == vmid })
-		if at < 0 {
+		if kinds[vmid] == "" {
 			return fmt.Errorf("guest %d does not exist, or the token lacks VM.Audit on it", vmid)
 		}
-		guests[i] = proxmox.HASID(guestconfig.Kind(listed[at].Type), vmid)
+		guests[i] = proxmox.HASID(guestconfig.Kind(kinds[vmid]), vmid)
 	}
 	req.Params.Set("resources", strings.Join(guests, ","))
 	return nil

@@ -30,50 +30,95 @@ type cluster struct {
 	client *proxmox.Client
 	// before and after are the rules without and with the change, which is the first of after.
 	before, after []proxmox.HARule
-	online        []string
-	status        proxmox.HAStatus
-	listed        map[int]proxmox.Resource
+	// planned has the parameters that the run has planned for those rules, by name. It is nil in a guard of the apply.
+	planned map[string]url.Values
+	online  []string
+	status  proxmox.HAStatus
+	listed  map[int]proxmox.Resource
 	// afterUpdates is set in a plan, which expects the guests' own updates to come first.
 	afterUpdates bool
 }
 
-// readRules returns the saved rules. A plan shares them with the other plans, and a guard of the apply sets isFresh.
-func readRules(ctx context.Context, client *proxmox.Client, isFresh bool) ([]proxmox.HARule, error) {
-	if isFresh {
-		return client.HA.Rules(ctx)
+// extent is how much of the cluster a check reads.
+type extent int
+
+const (
+	// linkedGuests are those of the rules that are linked to the changed one. A plan shares its reads with the other plans.
+	linkedGuests extent = iota
+	// allGuests is for a group, and for a rule whose guests are unknown.
+	allGuests
+	// freshGuests is for a guard of the apply, which may have moved guests.
+	freshGuests
+)
+
+// extentOf returns what the plan of a rule or a group reads.
+func extentOf(plan settings.Document) extent {
+	if settings.IsKnown(plan.Values["guests"]) {
+		return linkedGuests
 	}
-	return client.View.HARules(ctx)
+	return allGuests
 }
 
-// readCluster reads the cluster, and changes the named rule as a request with the parameters would. isFresh is set in
-// an apply, which may have moved guests.
-func readCluster(ctx context.Context, client *proxmox.Client, name string, params url.Values, isFresh bool) (*cluster, error) {
-	if isFresh {
+// readRules returns the saved rules, of which a plan gets only those that the change of the named one concerns.
+func readRules(ctx context.Context, client *proxmox.Client, name string, params url.Values, of extent) (proxmox.LinkedRules, error) {
+	if of == freshGuests {
+		rules, err := client.HA.Rules(ctx)
+		return proxmox.LinkedRules{Saved: rules}, err
+	}
+	return client.View.HARulesAround(ctx, proxmox.HARule{Name: name}.After(params))
+}
+
+// readCluster reads the cluster, and changes the named rule as a request with the parameters would.
+func readCluster(ctx context.Context, client *proxmox.Client, name string, params url.Values, of extent) (*cluster, error) {
+	if of == freshGuests {
 		client.View.Drop("")
 	}
 	var (
 		reads                          sync.WaitGroup
 		status                         proxmox.HAStatus
 		nodes                          []proxmox.Node
-		guests                         []proxmox.Resource
+		inventory                      proxmox.Inventory
 		statusErr, nodesErr, guestsErr error
 	)
 	reads.Go(func() { status, statusErr = client.View.HA(ctx) })
 	reads.Go(func() { nodes, nodesErr = client.View.Nodes(ctx) })
-	reads.Go(func() { guests, guestsErr = client.View.Guests(ctx) })
-	rules, rulesErr := readRules(ctx, client, isFresh)
+	reads.Go(func() { inventory, guestsErr = client.View.Inventory(ctx) })
+	rules, rulesErr := readRules(ctx, client, name, params, of)
 	reads.Wait()
-	c := &cluster{client: client, before: rules, after: changed(rules, name, params), status: status, listed: map[int]proxmox.Resource{}}
+	c := &cluster{client: client, before: rules.Saved, after: changed(rules.Saved, name, params), planned: rules.Changes, status: status, listed: map[int]proxmox.Resource{}}
 	for _, node := range nodes {
 		if node.Online() {
 			c.online = append(c.online, node.Node)
 		}
 	}
 	slices.Sort(c.online)
-	for _, guest := range guests {
-		c.listed[guest.VMID] = guest
+	if of == linkedGuests {
+		c.keepGuestsOf(slices.Concat(c.before, c.after[:1], rules.Planned()), inventory)
+	} else {
+		for _, guest := range inventory.Guests {
+			c.listed[guest.VMID] = guest
+		}
 	}
 	return c, cmp.Or(rulesErr, statusErr, nodesErr, guestsErr)
+}
+
+// keepGuestsOf limits the cluster's guests to those of some rules.
+func (c *cluster) keepGuestsOf(rules []proxmox.HARule, inventory proxmox.Inventory) {
+	services := map[string]proxmox.HAResource{}
+	for _, rule := range rules {
+		for _, vmid := range rule.Guests {
+			if guest, isListed := inventory.Guest(vmid); isListed {
+				c.listed[vmid] = guest
+			}
+			for _, kind := range []guestconfig.Kind{guestconfig.KindVM, guestconfig.KindContainer} {
+				sid := proxmox.HASID(kind, vmid)
+				if service, isManaged := c.status.Services[sid]; isManaged {
+					services[sid] = service
+				}
+			}
+		}
+	}
+	c.status.Services = services
 }
 
 // changed returns the rules after a request for the named one, which comes first. If the manager has
@@ -259,7 +304,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 		return
 	}
 	name := change.Plan.Text("name")
-	c, err := readCluster(ctx, change.Client, name, params, false)
+	c, err := readCluster(ctx, change.Client, name, params, extentOf(change.Plan))
 	if err != nil {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return
@@ -267,7 +312,7 @@ func checkMoves(ctx context.Context, change *objects.Change, rows []settings.Set
 	c.afterUpdates = true
 	c.rejectLateRelease(change.Diags)
 	if c.rejectOutages(ctx, change.Diags, "change"); !change.Diags.HasError() {
-		c.warnOfMoves(change.Diags, "saved", change.Client.View.Planned().HARuleChanges())
+		c.warnOfMoves(change.Diags, "saved", c.planned)
 		c.warnOfFailover(ctx, change.Diags)
 	}
 }
@@ -335,7 +380,7 @@ func guardRequest(ctx context.Context, req objects.Request, name string) ([]prox
 
 // guardMoves is the part of [guardRequest] that needs the rules and HA's status.
 func guardMoves(ctx context.Context, req objects.Request, name string) error {
-	c, err := readCluster(ctx, req.Client, name, req.Params, true)
+	c, err := readCluster(ctx, req.Client, name, req.Params, freshGuests)
 	if err != nil {
 		return err
 	}

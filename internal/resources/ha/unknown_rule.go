@@ -37,7 +37,7 @@ func checkUnknownRule(ctx context.Context, change *objects.Change, rows []settin
 			params.Set(rows[row].Key, rows[row].Form.Print(plan.Values["guests"]))
 		}
 	}
-	c, err := readCluster(ctx, change.Client, plan.Text("name"), params, false)
+	c, err := readCluster(ctx, change.Client, plan.Text("name"), params, extentOf(plan))
 	if err != nil {
 		explain.AddError(change.Diags, checkingMoves, err)
 		return

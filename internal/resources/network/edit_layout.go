@@ -22,12 +22,15 @@ import (
 // layout has interfaces by name, as [decodeInterface] returns them. In a set of changes, nil is a deletion.
 type layout map[string]proxmox.Object
 
+// layoutOf returns the interfaces of a read. The result is shared and must not be modified.
 func layoutOf(network proxmox.NetworkConfig) layout {
-	all, pending := layout{}, pendingChanges(network)
-	for _, each := range network.Interfaces {
-		all[each["iface"]] = decodeInterface(network, pending, each)
-	}
-	return all
+	return proxmox.Derive(network.Listing(), "layout", func(interfaces []proxmox.Object) layout {
+		all, pending := make(layout, len(interfaces)), pendingChanges(network)
+		for _, each := range interfaces {
+			all[each["iface"]] = decodeInterface(network, pending, each)
+		}
+		return all
+	})
 }
 
 func (l layout) names() []string { return slices.Sorted(maps.Keys(l)) }

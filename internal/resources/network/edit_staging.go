@@ -58,6 +58,9 @@ func (s *staging) read(ctx context.Context) error {
 	}
 	members := slices.Concat(was.startedByOwners(), is.startedByOwners())
 	for _, name := range was.with(is).names() {
+		if maps.Equal(was[name], is[name]) {
+			continue
+		}
 		before, after := was.storedSettings(name), is.storedSettings(name)
 		if slices.Contains(members, name) {
 			delete(before, "autostart")

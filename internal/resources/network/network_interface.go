@@ -277,7 +277,7 @@ func pveTypeName(known string) string {
 	return known
 }
 
-// readInterfaces lists the interfaces of a node, or of all online nodes.
+// readInterfaces lists the named interface, or those of all online nodes.
 func readInterfaces(ctx context.Context, client *proxmox.Client, names map[string]string, refresh bool) ([]proxmox.Object, error) {
 	return objects.OfNodes(ctx, client, names, func(node string) ([]proxmox.Object, error) {
 		read := client.Nodes.NetworkConfig
@@ -292,6 +292,9 @@ func readInterfaces(ctx context.Context, client *proxmox.Client, names map[strin
 		var all []proxmox.Object
 		pending := pendingChanges(network)
 		for _, each := range network.Interfaces {
+			if names["iface"] != "" && each["iface"] != names["iface"] {
+				continue
+			}
 			seen := decodeInterface(network, pending, each)
 			seen[reloadProblemKey] = problem
 			all = append(all, seen)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -94,6 +95,7 @@ func refreshedNetwork(state settings.Document, network proxmox.NetworkConfig, re
 		case found == nil:
 			delete(all, name)
 		default:
+			found = maps.Clone(found)
 			found["node"], found[reloadProblemKey] = state.Text("node"), reloadProblem
 			all[name] = networkInterface.Refreshed(entry, found, diags)
 			isApplied = isApplied && settings.IsTrue(all[name].Values["applied"])
