@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/action"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -42,9 +43,9 @@ import (
 )
 
 // Resources returns the resource constructors, including the packed variants of resources with many
-// attributes.
+// attributes or large sets.
 func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource {
-	return append(objectResources(),
+	return append(slices.Concat(objectResources(), packedObjects()),
 		connection.New,
 		fenceaction.New,
 		func() resource.Resource { return container.New() },
@@ -58,7 +59,7 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 		vm.NewTemplate,
 		func() resource.Resource { return vm.New() },
 		func() resource.Resource { return volume.New() },
-		packedContainer, packedFirewall, packedVM, packedTemplate,
+		packedContainer, packedFirewall, packedNetwork, packedVM, packedTemplate,
 	)
 }
 
@@ -66,13 +67,18 @@ func (p *proxmoxProvider) Resources(context.Context) []func() resource.Resource 
 var (
 	packedContainer = packed.Of(func() packed.Resource { return container.New() })
 	packedFirewall  = packed.Of(func() packed.Resource { return firewall.New() })
+	packedNetwork   = packed.Of(func() packed.Resource { return network.NewNodeNetwork().(packed.Resource) })
 	packedVM        = packed.Of(func() packed.Resource { return vm.New() })
 	packedTemplate  = packed.Of(func() packed.Resource { return vm.NewTemplate().(packed.Resource) })
 )
 
-// DataSources returns the data source constructors.
+var packedDataSources = []func() datasource.DataSource{
+	packed.OfDataSource(container.NewDataSource), packed.OfDataSource(guests.NewDataSource), packed.OfDataSource(vm.NewDataSource),
+}
+
+// DataSources returns the data source constructors, including the packed variants.
 func (p *proxmoxProvider) DataSources(context.Context) []func() datasource.DataSource {
-	return append(objectDataSources(),
+	return append(slices.Concat(objectDataSources(), packedObjectDataSources(), packedDataSources),
 		backups.NewDataSource,
 		container.NewDataSource,
 		firewalllog.NewDataSource,

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/list"
@@ -16,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/resources/node"
 	"terraform-provider-proxmox/internal/resources/sdn"
 	"terraform-provider-proxmox/internal/resources/storage"
+	"terraform-provider-proxmox/internal/server/packed"
 )
 
 // ObjectKinds returns the kinds of cluster and node objects, which [objects] turns into resources.
@@ -54,6 +56,22 @@ func objectDataSources() []func() datasource.DataSource {
 	}
 	return all
 }
+
+// packedObjects returns the packed variants of [objectResources].
+var packedObjects = sync.OnceValue(func() (all []func() resource.Resource) {
+	for _, kind := range ObjectKinds() {
+		all = append(all, packed.Of(func() packed.Resource { return objects.NewResource(kind) }))
+	}
+	return all
+})
+
+// packedObjectDataSources returns the packed variants of [objectDataSources].
+var packedObjectDataSources = sync.OnceValue(func() (all []func() datasource.DataSource) {
+	for _, constructor := range objectDataSources() {
+		all = append(all, packed.OfDataSource(constructor))
+	}
+	return all
+})
 
 // objectListResources returns the list resource constructors for the object kinds.
 func objectListResources() []func() list.ListResource {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
-	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
@@ -181,9 +180,9 @@ func rangeAttribute(description string) schema.Attribute {
 				Required: true, Validators: []validator.Int64{validators.VMID()},
 				MarkdownDescription: "The highest VMID.",
 			},
-			"except": schema.SetAttribute{
+			"except": schema.ListAttribute{ // The framework takes quadratic time for a set.
 				Optional: true, ElementType: types.Int64Type,
-				Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(validators.VMID())},
+				Validators: []validator.List{listvalidator.NoNullValues(), listvalidator.ValueInt64sAre(validators.VMID())},
 				MarkdownDescription: "VMIDs between `first` and `last` to exclude from the range, such as those of guests and templates that were " +
 					"created outside Terraform. They are never allocated, adopted, listed or changed. In `PROXMOX_VMID_RANGE` or `PROXMOX_TEMPLATE_RANGE`, write them as in `100-9199 except 9000,9001`.",
 			},

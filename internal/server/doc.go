@@ -18,7 +18,7 @@
 //     block.
 //   - moves turns a moved block from another provider into an import.
 //   - nullargs lets OpenTofu pass null to a function.
-//   - packed hands the framework a guest or firewall as one value, to save CPU time.
+//   - packed hands the framework a guest, firewall or object as one value, to save CPU time.
 //   - contexts frees a call's context. A goroutine that outlives its call loses the logger and the
 //     values of the other wrappers.
 //

@@ -11,6 +11,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/run"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // base stores the data from the provider's Configure.
@@ -110,7 +111,12 @@ func (b *DataSourceBase) ReadModel(
 		explain.AddError(diags, action, err)
 		return
 	}
-	diags.Append(resp.State.Set(ctx, model)...)
+	state, err := values.ModelToTerraform(ctx, req.Config.Raw.Type(), model)
+	if err != nil {
+		diags.AddError("Cannot encode the data source's result", "This is a bug in the provider: "+err.Error())
+		return
+	}
+	resp.State.Raw = state
 }
 
 // EphemeralBase is embedded by every ephemeral resource.

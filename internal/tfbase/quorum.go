@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // KeepsState reports whether a Read must leave the state unchanged because no reachable node has
@@ -59,7 +60,7 @@ func (d *ProviderData) RequireQuorum(ctx context.Context, diags *diag.Diagnostic
 // MayChange calls [ProviderData.RequireQuorum] for any plan with changes, including a destroy. It
 // makes no request if nothing changes or the client is not available yet.
 func (b *ResourceBase) MayChange(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) bool {
-	if !b.Ready() || resp.Plan.Raw.Equal(req.State.Raw) {
+	if !b.Ready() || values.EqualRaw(resp.Plan.Raw, req.State.Raw) {
 		return true
 	}
 	ctx, cancel := b.WithReadTimeout(ctx)

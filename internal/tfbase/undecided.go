@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // The CLI destroys an object before it learns whether the unknown values that force its replacement have changed. So such
@@ -106,7 +107,7 @@ func mayEqual(planned, prior tftypes.Value) bool {
 	case !planned.IsKnown():
 		return true
 	case planned.IsFullyKnown(), prior.IsNull():
-		return planned.Equal(prior)
+		return values.EqualRaw(planned, prior)
 	}
 	var after, before []tftypes.Value
 	if planned.As(&after) != nil || prior.As(&before) != nil {
@@ -118,7 +119,7 @@ func mayEqual(planned, prior tftypes.Value) bool {
 	isNew := func(element tftypes.Value) bool {
 		return !slices.ContainsFunc(before, func(old tftypes.Value) bool { return mayEqual(element, old) })
 	}
-	return len(after) >= len(before) && !slices.ContainsFunc(after, isNew)
+	return len(after) >= len(before) && !slices.ContainsFunc(values.Beyond(after, before), isNew)
 }
 
 // plannedAsNew returns a plan that agrees with that of any new object: the configuration, with unknown computed values.

@@ -125,10 +125,24 @@ func same(t testing.TB, a, b tftypes.Value) bool {
 	if a.IsNull() || b.IsNull() || !a.IsKnown() || !b.IsKnown() {
 		return a.IsNull() == b.IsNull() && a.IsKnown() == b.IsKnown()
 	}
+	if a.Type().Is(tftypes.Set{}) && a.Type().Equal(b.Type()) && slices.EqualFunc(sortedElements(t, a), sortedElements(t, b), tftypes.Value.Equal) {
+		return true // Equal would compare each element with every other.
+	}
 	if !isObject(a) || !isObject(b) {
 		return a.Equal(b)
 	}
 	return maps.EqualFunc(members(t, a), members(t, b), func(a, b tftypes.Value) bool { return same(t, a, b) })
+}
+
+func sortedElements(t testing.TB, set tftypes.Value) (sorted []tftypes.Value) {
+	byText := map[string][]tftypes.Value{}
+	for _, each := range elements(t, set) {
+		byText[each.String()] = append(byText[each.String()], each)
+	}
+	for _, text := range slices.Sorted(maps.Keys(byText)) {
+		sorted = append(sorted, byText[text]...)
+	}
+	return sorted
 }
 
 func mismatch(t testing.TB, at, first string, a tftypes.Value, second string, b tftypes.Value) string {

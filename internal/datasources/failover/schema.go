@@ -3,7 +3,7 @@ package failover
 import (
 	"context"
 
-	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
+	"github.com/hashicorp/terraform-plugin-framework-validators/listvalidator"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
@@ -21,8 +21,8 @@ func (d *dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp 
 			"snippets, bridges and resource mappings. It does not check free memory or CPUs, and counts one vote for each node. " +
 			"A guest that HA keeps stopped is judged like the others, and stays stopped after its recovery. See [When a node fails or is retired](../guides/node-failure.md).",
 		Attributes: map[string]schema.Attribute{
-			"vmids": schema.SetAttribute{
-				Optional: true, ElementType: types.Int64Type, Validators: []validator.Set{setvalidator.NoNullValues(), setvalidator.ValueInt64sAre(validators.VMID())},
+			"vmids": schema.ListAttribute{ // The framework takes quadratic time for a set.
+				Optional: true, ElementType: types.Int64Type, Validators: []validator.List{listvalidator.NoNullValues(), listvalidator.ValueInt64sAre(validators.VMID())},
 				MarkdownDescription: "The VMIDs of the guests to check. Defaults to all guests that HA manages.",
 			},
 			"max_lag": schema.StringAttribute{

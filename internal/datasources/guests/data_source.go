@@ -38,14 +38,19 @@ func (d *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 
 // read lists the guests. Their configurations take one call each for all data sources, and are read only if needed.
 func (m *model) read(ctx context.Context, client *proxmox.Client) error {
-	listed, err := client.View.Guests(ctx)
+	guests, err := client.View.Guests(ctx)
 	if err != nil {
 		return err
 	}
 	if err := client.View.CheckPoolFilter(ctx, m.Pool.ValueString()); err != nil {
 		return err
 	}
-	listed = slices.DeleteFunc(slices.Clone(listed), func(r proxmox.Resource) bool { return !m.matches(r) })
+	var listed []proxmox.Resource
+	for i := range guests {
+		if m.matches(&guests[i]) {
+			listed = append(listed, guests[i])
+		}
+	}
 	slices.SortFunc(listed, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
 	found := make([]*guest, len(listed))
 	var all errgroup.Group
@@ -172,17 +177,17 @@ func (m *model) readGuest(ctx context.Context, client *proxmox.Client, listed pr
 }
 
 // matches applies the filters that do not need the guest's node.
-func (m *model) matches(r proxmox.Resource) bool {
-	isOfKind := m.Kind.IsNull() || m.Kind.ValueString() == kindWord(r)
+func (m *model) matches(r *proxmox.Resource) bool {
+	isOfKind := m.Kind.IsNull() || m.Kind.ValueString() == kindWord(*r)
 	isOnNode := m.Node.IsNull() || m.Node.ValueString() == r.Node
 	isInPool := m.Pool.IsNull() || m.Pool.ValueString() == r.Pool
-	return isOfKind && isOnNode && isInPool && m.hasTags(r)
+	return isOfKind && isOnNode && isInPool && m.hasTags(r.Tags)
 }
 
-func (m *model) hasTags(r proxmox.Resource) bool {
-	tags := codec.SplitList(r.Tags)
+// hasTags splits only the tags of a guest that may match, because each block filters all guests.
+func (m *model) hasTags(tags string) bool {
 	for _, wanted := range m.Tags {
-		if !slices.Contains(tags, wanted) {
+		if !strings.Contains(tags, wanted) || !slices.Contains(codec.SplitList(tags), wanted) {
 			return false
 		}
 	}

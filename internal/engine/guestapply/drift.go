@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // drift is the part of an apply that finds what has changed in a guest since its plan.
@@ -164,7 +165,7 @@ func (d *drift) movesVolume() bool {
 
 // changesTags reports whether the update writes the list of tags.
 func (d *drift) changesTags() bool {
-	return !d.State.Values[guests.TagsName].Equal(d.Plan.Values[guests.TagsName])
+	return !values.Equal(d.State.Values[guests.TagsName], d.Plan.Values[guests.TagsName])
 }
 
 // unshownTags returns the tags of a guest that the update would remove although the plan did not show them.

@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // This file has the steps of an apply that need several parts, in the order of an update. Those that start or stop a
@@ -251,7 +252,7 @@ func (a *Apply) ConfigUpdate(w *settings.Writer, config *guestconfig.Config, mar
 		return proxmox.ConfigUpdate{}, err
 	}
 	hasItsTags := a.State.Exists() && !a.Unprovisioned && !a.Decided.Rebuild.Restores()
-	if hasItsTags && a.State.Values[guests.TagsName].Equal(a.Plan.Values[guests.TagsName]) {
+	if hasItsTags && values.Equal(a.State.Values[guests.TagsName], a.Plan.Values[guests.TagsName]) {
 		w.Desired[guests.TagsName] = w.Actual[guests.TagsName] // PVE may have converted the tags to lower case.
 	}
 	w.Desired["description"], w.Actual["description"] = description, strings.TrimRight(config.Description(), "\n")

@@ -16,6 +16,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/gueststate"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/forecast"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // Change is what a plan knows about one guest: its Terraform configuration, state and planned values, the decisions for
@@ -214,7 +215,7 @@ func (c *Change) Unfinished() bool { return c.State.Exists() && !c.State.Provisi
 // Differs reports whether any of the attributes is planned to change.
 func (c *Change) Differs(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
-		return !c.Plan.Values[name].Equal(c.State.Values[name])
+		return !values.Equal(c.Plan.Values[name], c.State.Values[name])
 	})
 }
 

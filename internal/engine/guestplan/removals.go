@@ -17,6 +17,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // Removal is a device that an earlier apply has written, and that is no longer in the Terraform configuration.
@@ -246,7 +247,7 @@ func (c *Change) TouchedSlots() []string {
 			getsNewVolumes := c.Decided.Rebuild.Exchanges() && g.Volume != nil
 			writesAll := c.Unfinished() || getsNewVolumes
 			after, before := settings.Entries(planned), settings.Entries(prior)
-			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !writesAll && device.Equal(before[slot]) })
+			maps.DeleteFunc(after, func(slot string, device attr.Value) bool { return !writesAll && values.Equal(device, before[slot]) })
 			slots = slices.AppendSeq(slots, maps.Keys(after))
 		case g.Device != "" && (c.Differs(g.Name) || c.Decided.Removed.Has(settings.At(g.Name))):
 			slots = append(slots, g.Device)

@@ -11,6 +11,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // keepNullEntries keeps a device whose entry in a map such as network is null. Null now means that there is no device,
@@ -44,7 +45,7 @@ func (d *Draft) listedPlan(ctx context.Context) settings.Document {
 		return d.Plan
 	default:
 		for _, at := range d.keptNullEntries {
-			if in := at.ParentPath(); !d.Plan.At(in).Equal(d.State.At(in)) {
+			if in := at.ParentPath(); !values.Equal(d.Plan.At(in), d.State.At(in)) {
 				d.Diags.AddAttributeError(at, "Cannot change a map in which a null entry stands for an existing device",
 					fmt.Sprintf("OpenTofu cannot plan that. To keep %s, set it to {}. To remove it, delete the entry.", at))
 			}

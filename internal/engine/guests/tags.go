@@ -9,6 +9,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // TagsName is both the attribute name and PVE's key for a guest's tags.
@@ -20,7 +21,7 @@ func SameTags(ctx context.Context, client *proxmox.Client, a, b attr.Value) bool
 	if client == nil || !settings.IsKnown(a) || !settings.IsKnown(b) {
 		return false
 	}
-	differOnlyInCase := !a.Equal(b) && slices.Equal(InLowerCase(a), InLowerCase(b))
+	differOnlyInCase := !values.Equal(a, b) && slices.Equal(InLowerCase(a), InLowerCase(b))
 	if !differOnlyInCase {
 		return false
 	}

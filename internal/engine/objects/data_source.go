@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/datasource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/settings"
@@ -121,6 +120,7 @@ func (d *DataSource) Read(ctx context.Context, _ datasource.ReadRequest, resp *d
 		listed[d.kind.id(settings.Document{Values: settings.Fields(object)})] = object
 	}
 	if !resp.Diagnostics.HasError() {
-		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(d.kind.Plural), types.MapValueMust(d.table().ObjectType(), listed))...)
+		state := settings.Document{Values: map[string]attr.Value{d.kind.Plural: types.MapValueMust(d.table().ObjectType(), listed)}}
+		state.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	}
 }

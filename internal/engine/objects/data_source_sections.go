@@ -63,6 +63,6 @@ func (d *SectionsDataSource) Read(ctx context.Context, req datasource.ReadReques
 	}
 	object, err := d.object(found)
 	if explain.AddError(&resp.Diagnostics, action, err); err == nil {
-		resp.Diagnostics.Append(resp.State.Set(ctx, object)...)
+		settings.Document{Values: settings.Fields(object)}.Save(ctx, &resp.State.Raw, &resp.Diagnostics)
 	}
 }

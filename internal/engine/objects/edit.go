@@ -8,6 +8,7 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // edit holds the inputs for applying one create, update or delete of an object.
@@ -71,7 +72,7 @@ func withoutUnchanged(g *settings.Group, at path.Path, managed, state attr.Value
 	changes := make(map[string]attr.Value, len(given))
 	for i := range g.Settings {
 		s := &g.Settings[i]
-		if changes[s.Name] = given[s.Name]; given[s.Name].Equal(prior[s.Name]) {
+		if changes[s.Name] = given[s.Name]; values.Equal(given[s.Name], prior[s.Name]) {
 			changes[s.Name] = s.Form.Null()
 			delete(applied, at.AtName(s.Name).String())
 		}

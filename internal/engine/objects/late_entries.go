@@ -57,14 +57,16 @@ func (e edit) lateEntries(g *settings.Group, at path.Path, state, plan, actual a
 // entriesBeyond returns the names of the elements that a list, set or map setting has in PVE, except those that are
 // known to be in one of the values in others.
 func entriesBeyond(s *settings.Setting, actual attr.Value, others ...attr.Value) (names []string) {
-	var shown []entry
+	shown := map[string]bool{}
 	for _, other := range others {
-		shown = append(shown, entriesOf(s, other)...)
+		for _, each := range entriesOf(s, other) {
+			if settings.IsFullyKnown(each.alone) {
+				shown[settings.Folded(s.Form, each.alone)] = true
+			}
+		}
 	}
 	for _, each := range entriesOf(s, actual) {
-		if !slices.ContainsFunc(shown, func(other entry) bool {
-			return settings.IsFullyKnown(other.alone) && s.Form.Same(other.alone, each.alone)
-		}) {
+		if !shown[settings.Folded(s.Form, each.alone)] {
 			names = append(names, each.name)
 		}
 	}

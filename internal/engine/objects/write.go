@@ -18,6 +18,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // applier sends the changes for one type of object to PVE.
@@ -264,7 +265,7 @@ func (k *Kind) shrinksByItself(name string) bool {
 func hasNewElement(before, after attr.Value) bool {
 	had, _ := before.(types.Set)
 	has, _ := after.(types.Set)
-	return slices.ContainsFunc(has.Elements(), func(item attr.Value) bool { return !slices.ContainsFunc(had.Elements(), item.Equal) })
+	return len(values.Beyond(has.Elements(), had.Elements())) > 0
 }
 
 func union(a, b []string) []string {

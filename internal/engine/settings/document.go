@@ -261,7 +261,7 @@ func IsSame(a, b attr.Value) bool {
 	if IsNull(a) || IsNull(b) {
 		return IsNull(a) == IsNull(b)
 	}
-	return isCopy(a, b) || a.Equal(b)
+	return isCopy(a, b) || values.Equal(a, b)
 }
 
 // isCopy is a fast test for equality: it reports whether one value was assigned from the other, as most values of a

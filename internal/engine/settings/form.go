@@ -187,6 +187,19 @@ func (f Text) Print(value attr.Value) string {
 // Same reports whether two values are equivalent.
 func (f Text) Same(a, b attr.Value) bool { return f.folded(a) == f.folded(b) }
 
+// Folded returns a text that is the same for equivalent values of a form, so that a map can find them.
+func Folded(f Form, value attr.Value) string {
+	switch f := f.(type) {
+	case Text:
+		return f.folded(value)
+	case TextList:
+		return strings.Join(f.Spelling.folded(value), "\x00")
+	case TextSet:
+		return strings.Join(f.sorted(value), "\x00")
+	}
+	return f.Print(value)
+}
+
 // Satisfies reports whether the actual value is the wanted value, or a more specific form of it. The reverse does not
 // count: a machine type without a version does not satisfy a machine type with a pinned version.
 func Satisfies(f Form, actual, wanted attr.Value) bool {
@@ -310,11 +323,13 @@ func (f TextSet) Parse(text string) (attr.Value, error) {
 func (f TextSet) Print(value attr.Value) string { return f.Spelling.print(value) }
 
 // Same reports whether two values are equivalent.
-func (f TextSet) Same(a, b attr.Value) bool {
-	left, right := f.Spelling.folded(a), f.Spelling.folded(b)
-	slices.Sort(left)
-	slices.Sort(right)
-	return slices.Equal(slices.Compact(left), slices.Compact(right))
+func (f TextSet) Same(a, b attr.Value) bool { return slices.Equal(f.sorted(a), f.sorted(b)) }
+
+// sorted returns the distinct items, normalized for comparison.
+func (f TextSet) sorted(value attr.Value) []string {
+	items := f.Spelling.folded(value)
+	slices.Sort(items)
+	return slices.Compact(items)
 }
 
 // Items returns a value's items as PVE would return them: an element that contains several items is

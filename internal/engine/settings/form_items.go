@@ -83,28 +83,45 @@ func (f Items) Rewrite(text string, value attr.Value) string {
 func (f Items) linesOf(items []attr.Value, old []string) []string {
 	lines := make([]string, len(items))
 	for _, compared := range [][]Setting{f.Of.Settings, f.Of.Settings[:1]} {
+		unused := map[string][]int{}
+		for i, line := range old {
+			if key, isComplete := requiredIn(compared, func(s *Setting) attr.Value { return s.valueIn(line) }); isComplete && line != "" {
+				unused[key] = append(unused[key], i)
+			}
+		}
 		for n, item := range items {
-			if i := slices.IndexFunc(old, func(line string) bool { return hasRequired(line, item, compared) }); i >= 0 && lines[n] == "" {
-				lines[n], old[i] = strings.TrimSpace(old[i]), ""
+			key, _ := requiredIn(compared, func(s *Setting) attr.Value { return Field(item, s.Name) })
+			if at := unused[key]; len(at) > 0 && lines[n] == "" {
+				lines[n], old[at[0]], unused[key] = strings.TrimSpace(old[at[0]]), "", at[1:]
 			}
 		}
 	}
 	return lines
 }
 
-// hasRequired reports whether a property string has the same values as an item for all required settings in the list.
-func hasRequired(line string, item attr.Value, of []Setting) bool {
+// requiredIn joins the values of the required settings in a list, so that equivalent ones give the same key.
+func requiredIn(of []Setting, valueOf func(*Setting) attr.Value) (key string, isComplete bool) {
 	for i := range of {
 		s := &of[i]
 		if s.Source != Required {
 			continue
 		}
-		text, isSet := s.Place.Get(line)
-		if value, err := s.Form.Parse(text); !isSet || err != nil || !s.Form.Same(value, Field(item, s.Name)) {
-			return false
+		value := valueOf(s)
+		if value == nil {
+			return "", false
 		}
+		key += Folded(s.Form, value) + "\n"
 	}
-	return true
+	return key, true
+}
+
+// valueIn returns the setting's value in a property string, or nil if that has no valid one.
+func (s *Setting) valueIn(line string) attr.Value {
+	text, isSet := s.Place.Get(line)
+	if value, err := s.Form.Parse(text); isSet && err == nil {
+		return value
+	}
+	return nil
 }
 
 // Same reports whether two values are equivalent.

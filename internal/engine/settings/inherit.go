@@ -4,6 +4,8 @@ import (
 	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // Reporting plans the values that appear in the state without being configured, such as a generated MAC address. It
@@ -72,7 +74,7 @@ func (g *Group) MapSlots(config, planned attr.Value, change func(slot string, de
 	devices, changed := Entries(planned), false
 	for slot, device := range devices {
 		devices[slot] = change(slot, device)
-		changed = changed || !devices[slot].Equal(device)
+		changed = changed || !values.Equal(devices[slot], device)
 	}
 	if !changed {
 		return planned

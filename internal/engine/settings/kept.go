@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 
 	"terraform-provider-proxmox/internal/proxmox"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // KeptRemoval is a setting with the policy [Keep] that was removed from the configuration. The removal changes
@@ -26,7 +27,7 @@ func (g *Group) KeptRemovals(applied Applied, config, plan, state Document) (rem
 		prior := state.At(at)
 		isRemoved := IsNull(config.At(at)) && applied.Has(at)
 		isDefault := s.Initial == nil && s.IsAbsent(prior) // A new device gets the initial value instead.
-		if isRemoved && prior.Equal(plan.At(at)) && !isDefault {
+		if isRemoved && values.Equal(prior, plan.At(at)) && !isDefault {
 			removals = append(removals, KeptRemoval{at, s, prior})
 		}
 	})

@@ -25,7 +25,7 @@ func MayStay(planned, state attr.Value) bool {
 		}
 		return true
 	}
-	return containsUnknown(planned) || planned.Equal(state)
+	return containsUnknown(planned) || IsSame(planned, state)
 }
 
 // mayKeepStateValue reports whether a configured collection with unknown elements may turn out to be equivalent to
@@ -47,9 +47,9 @@ func mayKeepStateValue(f Form, state, config attr.Value) bool {
 	default:
 		return false // The values of other forms have only one spelling, so none is merely equivalent.
 	}
-	had := items(state)
-	return !slices.ContainsFunc(items(config), func(item string) bool {
-		// Most clusters store tags in lower case.
-		return item != "" && !slices.ContainsFunc(had, func(other string) bool { return strings.EqualFold(item, other) })
-	})
+	had := map[string]bool{"": true}
+	for _, item := range items(state) {
+		had[strings.ToLower(item)] = true // Most clusters store tags in lower case.
+	}
+	return !slices.ContainsFunc(items(config), func(item string) bool { return !had[strings.ToLower(item)] })
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // rootObject is a cheap substitute for the outermost [types.Object] of a document or table. It is always known, and
@@ -28,7 +30,7 @@ func (r rootObject) Equal(other attr.Value) bool {
 	if same, is := other.(rootObject); is {
 		other = same.object()
 	}
-	return r.object().Equal(other)
+	return values.Equal(r.object(), other)
 }
 
 func (r rootObject) IsNull() bool    { return false }

@@ -94,22 +94,37 @@ func (s Stored) problem(text string) string {
 	return ""
 }
 
-// CheckTexts adds an error for each configured text that PVE would reject or lose. A value that is
-// already in the state is not sent, so it passes.
+// CheckTexts adds an error for each configured text that PVE would reject or lose, and for a value that
+// does not fit into a request. A value that is already in the state is not sent, so it passes.
 func (g *Group) CheckTexts(config, state Document, diags *diag.Diagnostics) {
 	configured := config.Object()
 	g.EachIn(path.Empty(), configured, configured, state.Object(), func(s *Setting, at path.Path, value, prior attr.Value) {
 		if s.Source == Local || !IsKnown(value) {
 			return
 		}
-		isInState := IsKnown(prior) && (prior.Equal(value) || s.Form.Same(prior, value))
+		isInState := IsKnown(prior) && (IsSame(prior, value) || s.Form.Same(prior, value))
 		if isInState {
 			return
 		}
 		if problem := s.textProblem(value); problem != "" {
 			diags.AddAttributeError(at, "Invalid value: Proxmox VE cannot store this text", fmt.Sprintf("%s %s.", at, problem))
 		}
+		if size := s.requestSize(value); size > maxRequestSize {
+			diags.AddAttributeError(at, "A value is too large for Proxmox VE",
+				fmt.Sprintf("%s takes %d KiB in a request, and Proxmox VE accepts at most 512 KiB. Shorten it, or split it among several resources.", at, (size+1023)>>10))
+		}
 	})
+}
+
+// maxRequestSize is the limit of PVE's API server for the body of a request.
+const maxRequestSize = 512 << 10
+
+// requestSize returns how many bytes a known value adds to a request at least. PVE replaces a list only as a whole.
+func (s *Setting) requestSize(value attr.Value) int {
+	if s.Place == nil {
+		return 0
+	}
+	return len(url.QueryEscape(s.Form.Print(value)))
 }
 
 // textProblem returns why PVE cannot store the texts of a known value, or "" if it can. It never

@@ -63,7 +63,7 @@ func (g *Group) EachSecret(at path.Path, planned, prior attr.Value, visit func(a
 func (g *Group) Unchanged(config, plan, state Document) Applied {
 	unchanged, changed := Applied{}, Applied{}
 	g.EachIn(path.Empty(), config.Object(), plan.Object(), state.Object(), func(s *Setting, at path.Path, planned, prior attr.Value) {
-		if prior != nil && IsKnown(planned) && planned.Equal(prior) {
+		if IsKnown(planned) && IsSame(planned, prior) {
 			unchanged[at.String()] = true
 		} else if s.Source != Local && s.Source != Secret {
 			changed[at.String()] = true

@@ -33,7 +33,7 @@ func (r *Resource) recordOwner(ctx context.Context, state tfsdk.State, private t
 	if !privateCreatedGroup.Get(ctx, private, diags) || state.Raw.IsNull() || !r.Ready() {
 		return
 	}
-	owner := tfbase.Get[model](ctx, state, diags)
+	owner := modelOf(ctx, state, diags)
 	if scope, known := owner.scope(ctx, diags); known {
 		groupOwners.Put(r.Data.Facts, scope.Group, owner.identifier(scope))
 	}

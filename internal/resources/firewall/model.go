@@ -26,20 +26,20 @@ const (
 
 // model is the resource's configuration, plan or state.
 type model struct {
-	ID         types.String `tfsdk:"id"`
-	Scope      types.Object `tfsdk:"scope"`
-	Foreign    types.Bool   `tfsdk:"foreign"`
-	Ownership  types.String `tfsdk:"ownership"`
-	Tag        types.String `tfsdk:"tag"`
-	Comment    types.String `tfsdk:"comment"`
-	Options    types.Object `tfsdk:"options"`
-	Rules      types.List   `tfsdk:"rules"`
-	IPSets     types.Map    `tfsdk:"ip_sets"`
-	Aliases    types.Map    `tfsdk:"aliases"`
-	Comments   types.Map    `tfsdk:"comments"`
-	Spoofing   types.Map    `tfsdk:"spoof_protection"`
-	AcceptRisk types.Bool   `tfsdk:"accept_lockout_risk"`
-	Reapply    types.Bool   `tfsdk:"reapply"`
+	ID         types.String
+	Scope      types.Object
+	Foreign    types.Bool
+	Ownership  types.String
+	Tag        types.String
+	Comment    types.String
+	Options    types.Object
+	Rules      types.List
+	IPSets     types.Map
+	Aliases    types.Map
+	Comments   types.Map
+	Spoofing   types.Map
+	AcceptRisk types.Bool
+	Reapply    types.Bool
 
 	// whole is set for an import, which reads everything.
 	whole bool

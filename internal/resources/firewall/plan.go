@@ -8,18 +8,14 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
-	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 	"terraform-provider-proxmox/internal/tfbase/handover"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
-
-// OmitDefaults leaves a generated configuration unchanged, because a firewall's state contains no
-// redundant values.
-func (r *Resource) OmitDefaults(context.Context, *tfsdk.State, *diag.Diagnostics) {}
 
 // ModifyPlan plans the configured values and runs the checks that are possible before apply. An
 // empty plan only finds out whether the firewall filters.
@@ -43,9 +39,9 @@ func (r *Resource) ModifyPlan(ctx context.Context, req resource.ModifyPlanReques
 		d.warnOfOpenRules(d.plan["rules"])
 		return
 	}
-	d.diags.Append(req.Config.Get(ctx, &d.wanted)...)
+	d.wanted = modelOf(ctx, req.Config, d.diags)
 	if d.state != nil {
-		d.diags.Append(req.State.Get(ctx, &d.before)...)
+		d.before = modelOf(ctx, req.State, d.diags)
 	}
 	if guestReplaced || !d.wanted.Scope.Equal(d.before.Scope) { // The second plan of a replacement has no state either.
 		shared = nil
@@ -145,7 +141,7 @@ func fields(object tftypes.Value) map[string]tftypes.Value {
 
 // changes reports whether the plan differs from the state.
 func (d *draft) changes() bool {
-	return d.state == nil || !maps.EqualFunc(d.plan, d.state, tftypes.Value.Equal)
+	return d.state == nil || !maps.EqualFunc(d.plan, d.state, values.EqualRaw)
 }
 
 // isReplacedIfUnknown reports whether the firewall may leave a security group or a VNet. That needs a replacement which the
@@ -240,7 +236,7 @@ func (r ruleset) sameAs(other ruleset) map[string]bool {
 // isRespelled reports whether the state has another value for an attribute, which the plan can keep
 // if the two are equivalent.
 func (d *draft) isRespelled(name string, planned tftypes.Value) bool {
-	return !d.state[name].IsNull() && !planned.Equal(d.state[name]) && !hasNullEntry(planned)
+	return !d.state[name].IsNull() && !values.EqualRaw(planned, d.state[name]) && !hasNullEntry(planned)
 }
 
 // hasNullEntry reports whether a value is a map with a null entry. The entry may have been unknown

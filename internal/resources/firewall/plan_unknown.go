@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // mayKeep returns the attributes that keep the state's spelling if their unknown values turn out
@@ -15,10 +17,10 @@ func (d *draft) mayKeep(ctx context.Context, req resource.ModifyPlanRequest) (pa
 	if req.Config.Raw.IsFullyKnown() {
 		return nil
 	}
-	var best model
 	unchanged := req.Config
 	unchanged.Raw = filledFrom(req.State.Raw, req.Config.Raw)
-	if d.diags.Append(unchanged.Get(ctx, &best)...); d.diags.HasError() {
+	best := modelOf(ctx, unchanged, d.diags)
+	if d.diags.HasError() {
 		return nil
 	}
 	filled := fields(unchanged.Raw)
@@ -50,8 +52,8 @@ func filledFrom(state, config tftypes.Value) tftypes.Value {
 	}
 	filled, before := items(config), items(state)
 	if _, isSet := config.Type().(tftypes.Set); isSet {
-		isCovered := func(item tftypes.Value) bool { return !item.IsKnown() || slices.ContainsFunc(before, item.Equal) }
-		return tftypes.NewValue(config.Type(), append(slices.DeleteFunc(filled, isCovered), before...))
+		added := slices.DeleteFunc(values.Beyond(filled, before), func(item tftypes.Value) bool { return !item.IsKnown() })
+		return tftypes.NewValue(config.Type(), append(added, before...))
 	}
 	before = append(before, make([]tftypes.Value, len(filled))...)
 	for i := range filled {

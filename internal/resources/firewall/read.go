@@ -17,7 +17,7 @@ import (
 // one for the aliases if there are any. It checks whether the guest is gone only if the firewall
 // has drifted.
 func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
+	state := modelOf(ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -74,7 +74,7 @@ func (r *Resource) Read(ctx context.Context, req resource.ReadRequest, resp *res
 		}
 		state.restoreNulls(before)
 		state.ID = types.StringValue(state.identifier(j.scope))
-		resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
+		state.save(ctx, &resp.State, &resp.Diagnostics)
 	}
 	r.recordOwner(ctx, req.State, req.Private, &resp.Diagnostics)
 	j.save(ctx, resp.Private)

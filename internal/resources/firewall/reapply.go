@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // guestID returns the VMID in the state, or 0 if there is none.
@@ -27,7 +29,7 @@ func (d *draft) guestID(ctx context.Context) int {
 // [tfbase.Reapply]. If the plan already has a known change, the attribute stays null, which is valid
 // whatever the order of the apply.
 func (d *draft) planReapply(config, state tftypes.Value) {
-	if tftypes.NewValue(config.Type(), d.plan).Equal(state) || !config.IsFullyKnown() {
+	if values.EqualRaw(tftypes.NewValue(config.Type(), d.plan), state) || !config.IsFullyKnown() {
 		d.plan["reapply"] = tftypes.NewValue(tftypes.Bool, tftypes.UnknownValue)
 	}
 }

@@ -53,7 +53,7 @@ const (
 
 // Create applies the planned firewall.
 func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
-	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
+	planned := modelOf(ctx, req.Plan, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
 		return
@@ -86,15 +86,15 @@ func (r *Resource) Create(ctx context.Context, req resource.CreateRequest, resp 
 	}
 	j.joinGroup()
 	j.recordShared(planned)
-	resp.Diagnostics.Append(resp.State.Set(ctx, &planned)...)
+	planned.save(ctx, &resp.State, &resp.Diagnostics)
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)
 }
 
 // Update changes the firewall from the state to the plan.
 func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	planned := tfbase.Get[model](ctx, req.Plan, &resp.Diagnostics)
-	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
+	planned := modelOf(ctx, req.Plan, &resp.Diagnostics)
+	state := modelOf(ctx, req.State, &resp.Diagnostics)
 	decided := tfbase.DecisionOf[decision](ctx, &resp.Diagnostics)
 	j := r.job(ctx, planned, &resp.Diagnostics)
 	if j == nil {
@@ -128,7 +128,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 	}
 	planned.ID, planned.Reapply = types.StringValue(planned.identifier(j.scope)), types.BoolNull()
 	j.recordShared(planned)
-	resp.Diagnostics.Append(resp.State.Set(ctx, &planned)...)
+	planned.save(ctx, &resp.State, &resp.Diagnostics)
 	j.save(ctx, resp.Private)
 	j.setIdentity(ctx, planned.ID.ValueString(), resp.Identity)
 }
@@ -136,7 +136,7 @@ func (r *Resource) Update(ctx context.Context, req resource.UpdateRequest, resp 
 // Delete removes what the resource has applied, and resets its options to PVE's defaults. If the guest
 // is gone, its firewall was deleted with it.
 func (r *Resource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	state := tfbase.Get[model](ctx, req.State, &resp.Diagnostics)
+	state := modelOf(ctx, req.State, &resp.Diagnostics)
 	j := r.job(ctx, state, &resp.Diagnostics)
 	if j == nil {
 		return

@@ -66,7 +66,7 @@ func loadShared(ctx context.Context, from tfbase.PrivateReader, state tfsdk.Stat
 	if state.Raw.IsNull() {
 		return nil
 	}
-	seen := tfbase.Get[model](ctx, state, diags).ruleset().rules
+	seen := modelOf(ctx, state, diags).ruleset().rules
 	if len(added) > 0 {
 		isAdded := func(rule proxmox.FirewallRule) bool { return slices.Contains(added, summaryOf(rule)) }
 		shared = &sharedList{Applied: store(slices.DeleteFunc(slices.Clone(seen), isAdded))}

@@ -17,13 +17,12 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
-	"terraform-provider-proxmox/internal/tfbase"
 )
 
 // ValidateConfig rejects values that PVE would reject or store in a different form. Unknown values
 // are checked later.
 func (r *Resource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
-	config := tfbase.Get[model](ctx, req.Config, &resp.Diagnostics)
+	config := modelOf(ctx, req.Config, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
 	}
@@ -119,8 +118,9 @@ func optionValue(m model, name string) attr.Value {
 }
 
 func (v *validation) rules() {
+	elements := v.model.Rules.Elements()
 	for i, each := range v.model.ruleModels() {
-		if !each.known() || v.model.Rules.Elements()[i].IsNull() { // The schema's validation reports a null.
+		if !each.known() || elements[i].IsNull() { // The schema's validation reports a null.
 			continue
 		}
 		if v.model.Tag.IsNull() { // PVE stores any comment that is followed by a tag.

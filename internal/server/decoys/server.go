@@ -21,6 +21,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
 	"terraform-provider-proxmox/internal/server/rawvalue"
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 type server struct {
@@ -144,7 +145,7 @@ func (s *server) keepUnchanged(resource string, planned, state rawvalue.Value) (
 		if err != nil {
 			return nil, err
 		}
-		if was, err := (tfprotov6.DynamicValue{MsgPack: before}).Unmarshal(typ); err == nil && was.Equal(after) {
+		if was, err := (tfprotov6.DynamicValue{MsgPack: before}).Unmarshal(typ); err == nil && values.EqualRaw(was, after) {
 			attributes[i].Value = before
 		}
 	}

@@ -1,20 +1,21 @@
-// Package packed avoids the plugin framework's schema walks for resources with many attributes.
-// Several times in each plan and refresh, the framework looks up the path of every value in the
-// schema, and each lookup copies the map of top-level attributes. For a guest, which has seventy,
-// this takes tens of milliseconds, more than the rest of the plan.
+// Package packed avoids the plugin framework's schema walks for resources with many attributes or
+// large sets. Several times in each plan and refresh, the framework looks up the path of every value
+// in the schema, and each lookup copies the map of top-level attributes. For a guest, which has
+// seventy, this takes tens of milliseconds, more than the rest of the plan. The walks also compare
+// each element of a set with every other, so a backup job with 1,000 guests would take seconds.
 //
 // A resource's packed variant has a single string attribute that contains the whole value as
 // received. The framework walks only that attribute, handles private state and identity as usual,
 // and calls the variant, which unpacks the value for the resource. [Serve] routes requests for the
 // resource to its variant, which the CLI never sees. The framework's defaults and plan modifiers do
 // not run for such a resource, so it must plan in ModifyPlan. TestPackedSchemasAreSupported rejects
-// them, and nested sets, in its schema.
+// them in its schema. TestLargeSetsArePacked finds the types that need a variant.
 //
 //   - Symptom: without packing, the plan of an unchanged VM allocates several times as much.
 //   - Upstream: none is filed for this cause. The framework's slow plans of large sets are
 //     https://github.com/hashicorp/terraform-plugin-framework/issues/775
 //   - Canary: TestPackedMatchesUnpacked fails if the framework treats the two forms differently.
-//   - Remove: when the framework looks up paths without copying.
+//   - Remove: when the framework looks up paths without copying, and compares sets in linear time.
 package packed
 
 import (
@@ -48,6 +49,10 @@ type Resource interface {
 	resource.ResourceWithConfigure
 	resource.ResourceWithModifyPlan
 	resource.ResourceWithIdentity
+}
+
+// trimmer is a [Resource] whose state has values that a configuration does not need.
+type trimmer interface {
 	// OmitDefaults removes redundant values from a configuration generated from a state.
 	OmitDefaults(ctx context.Context, config *tfsdk.State, diags *diag.Diagnostics)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 )
 
 // SchemasOf returns the schemas of a provider's packed resources by their names.
@@ -51,9 +50,6 @@ func unsupported(at string, attribute schema.Attribute) []string {
 		if validated, is := object.(interface{ ObjectValidators() []validator.Object }); is && len(validated.ObjectValidators()) != 0 {
 			found = append(found, at+"[*] has validators, which are not run: validate the collection")
 		}
-	}
-	if _, set := nested.GetType().(types.SetType); set {
-		found = append(found, at+" is a nested set, on which validation panics: use a list or a map")
 	}
 	for name, child := range object.GetAttributes() {
 		found = append(found, unsupported(at+"."+name, child)...)

@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/provider"
 	"github.com/hashicorp/terraform-plugin-framework/providerserver"
@@ -22,6 +24,8 @@ type server struct {
 	rawvalue.Server
 	// variants contains the packed variants by resource name.
 	variants map[string]*variant
+	// dataVariants returns the names of the data sources that have a variant.
+	dataVariants func() map[string]bool
 }
 
 // Serve returns a protocol server for a provider that hides its packed variants.
@@ -30,7 +34,7 @@ func Serve(ctx context.Context, p provider.Provider) rawvalue.Server {
 	if !complete {
 		panic("the plugin framework serves no list resources or actions")
 	}
-	return &server{contexts.Wrap(all), variantsOf(ctx, p)}
+	return &server{contexts.Wrap(all), variantsOf(ctx, p), sync.OnceValue(func() map[string]bool { return dataVariantsOf(ctx, p) })}
 }
 
 func variantsOf(ctx context.Context, p provider.Provider) map[string]*variant {
@@ -47,11 +51,26 @@ func variantsOf(ctx context.Context, p provider.Provider) map[string]*variant {
 	return variants
 }
 
+func dataVariantsOf(ctx context.Context, p provider.Provider) map[string]bool {
+	var named provider.MetadataResponse
+	p.Metadata(ctx, provider.MetadataRequest{}, &named)
+	names := map[string]bool{}
+	for _, constructor := range p.DataSources(ctx) {
+		if v, packed := constructor().(*dataVariant); packed {
+			var resp datasource.MetadataResponse
+			v.DataSourceWithConfigure.Metadata(ctx, datasource.MetadataRequest{ProviderTypeName: named.TypeName}, &resp)
+			names[resp.TypeName] = true
+		}
+	}
+	return names
+}
+
 // GetMetadata omits the variants.
 func (s *server) GetMetadata(ctx context.Context, req *tfprotov6.GetMetadataRequest) (*tfprotov6.GetMetadataResponse, error) {
 	resp, err := s.Server.GetMetadata(ctx, req)
 	if err == nil {
 		resp.Resources = slices.DeleteFunc(resp.Resources, func(each tfprotov6.ResourceMetadata) bool { return strings.HasSuffix(each.TypeName, suffix) })
+		resp.DataSources = slices.DeleteFunc(resp.DataSources, func(each tfprotov6.DataSourceMetadata) bool { return strings.HasSuffix(each.TypeName, suffix) })
 	}
 	return resp, err
 }
@@ -62,6 +81,7 @@ func (s *server) GetProviderSchema(ctx context.Context, req *tfprotov6.GetProvid
 	resp, err := s.Server.GetProviderSchema(ctx, req)
 	if err == nil {
 		hide(resp.ResourceSchemas)
+		hide(resp.DataSourceSchemas)
 		resp.ServerCapabilities.GenerateResourceConfig = true
 	}
 	return resp, err
@@ -178,13 +198,17 @@ func (s *server) GenerateResourceConfig(ctx context.Context, req *tfprotov6.Gene
 	if err != nil || !packed || resp.Config == nil {
 		return resp, err
 	}
+	own, trims := v.Resource.(trimmer)
+	if !trims {
+		return resp, nil
+	}
 	of := v.realSchema(ctx)
 	config := tfsdk.State{Schema: of.schema}
 	if config.Raw, err = resp.Config.Unmarshal(of.typ); err != nil || config.Raw.IsNull() {
 		return resp, err
 	}
 	var diags diag.Diagnostics
-	v.OmitDefaults(ctx, &config, &diags)
+	own.OmitDefaults(ctx, &config, &diags)
 	if diags.HasError() {
 		return resp, nil
 	}

@@ -92,15 +92,25 @@ func (c validation) attribute(ctx context.Context, at path.Path, attribute schem
 		for i, element := range value.Elements() {
 			if element.IsNull() {
 				c.diags.AddAttributeError(at.AtListIndex(i), "A list cannot contain null",
-					at.AtListIndex(i).String()+" is null. To make an entry optional, filter the list: [for entry in [...] : entry if entry != null].")
+					at.AtListIndex(i).String()+" is null. "+filterRemedy)
 				continue
 			}
 			validateObject(ctx, c, at.AtListIndex(i), attributes, element)
+		}
+	case types.Set:
+		for _, element := range value.Elements() {
+			if element.IsNull() {
+				c.diags.AddAttributeError(at, "A set cannot contain null", at.String()+" contains null. "+filterRemedy)
+				continue
+			}
+			validateObject(ctx, c, at.AtSetValue(element), attributes, element)
 		}
 	default:
 		validateObject(ctx, c, at, attributes, value)
 	}
 }
+
+const filterRemedy = "To make an entry optional, filter the list: [for entry in [...] : entry if entry != null]."
 
 func isNull(value attr.Value) bool {
 	dynamic, is := value.(types.Dynamic)

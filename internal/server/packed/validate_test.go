@@ -35,7 +35,6 @@ func TestUnsupportedSchemasAreRejected(t *testing.T) {
 		"a has PlanModifiers":    replace,
 		"a.b has PlanModifiers":  schema.SingleNestedAttribute{Attributes: map[string]schema.Attribute{"b": replace}},
 		"a[*] has PlanModifiers": schema.MapNestedAttribute{NestedObject: schema.NestedAttributeObject{PlanModifiers: []planmodifier.Object{objectplanmodifier.RequiresReplace()}}},
-		"a is a nested set":      schema.SetNestedAttribute{},
 		"a is of type Int32":     schema.Int32Attribute{},
 	} {
 		if got := packed.Unsupported(schema.Schema{Attributes: map[string]schema.Attribute{"a": attribute}}); len(got) != 1 || !strings.HasPrefix(got[0], want) {

@@ -29,6 +29,8 @@ func marshalValue(to *msgpack.Encoder, typ tftypes.Type, value tftypes.Value) er
 			return marshalMembers(to, value, func(name string) tftypes.Type { return typ.AttributeTypes[name] })
 		case tftypes.Map:
 			return marshalMembers(to, value, func(string) tftypes.Type { return typ.ElementType })
+		case tftypes.List:
+			return marshalElements(to, typ.ElementType, value)
 		}
 	}
 	encoded, err := tfprotov6.NewDynamicValue(typ, value)
@@ -36,6 +38,20 @@ func marshalValue(to *msgpack.Encoder, typ tftypes.Type, value tftypes.Value) er
 		return err
 	}
 	return msgpack.RawMessage(encoded.MsgPack).EncodeMsgpack(to)
+}
+
+func marshalElements(to *msgpack.Encoder, of tftypes.Type, value tftypes.Value) error {
+	var elements []tftypes.Value
+	if err := value.As(&elements); err != nil {
+		return err
+	}
+	_ = to.EncodeArrayLen(len(elements)) // Writing to a buffer never fails.
+	for _, each := range elements {
+		if err := marshalValue(to, of, each); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func marshalMembers(to *msgpack.Encoder, value tftypes.Value, typeOf func(name string) tftypes.Type) error {

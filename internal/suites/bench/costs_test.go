@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +46,11 @@ func (r result) times() float64 { return float64(r.calls) / float64(r.fewest) }
 
 // growth is one operation at the usual size and at ten times that.
 type growth struct{ usual, tenfold result }
+
+// outgrowsMemory reports whether the allocations grow too fast. The usual size gets the benefit of a few samples.
+func (g growth) outgrowsMemory() bool {
+	return g.tenfold.allocated > maxGrowth*(g.usual.allocated+16*float64(runtime.MemProfileRate))
+}
 
 // TestCosts runs each row at its usual size and at ten times that, alone and beside unrelated guests, and checks the
 // calls. The fake clock makes their number independent of the machine's load. -short runs only the usual size alone.
@@ -119,7 +125,7 @@ func printReport(out io.Writer, all []growth, cpu map[string]time.Duration) {
 		}
 		// The profiler samples every 10 ms, so the usual size gets the benefit of a few samples.
 		usual, tenfold := cpu[g.usual.label()], cpu[g.tenfold.label()]
-		if tenfold > maxGrowth*(usual+30*time.Millisecond) || g.tenfold.allocated > maxGrowth*(g.usual.allocated+(1<<20)) {
+		if tenfold > maxGrowth*(usual+30*time.Millisecond) || g.outgrowsMemory() {
 			notes = append(notes, fmt.Sprintf("Not linear: %s takes %v and %.0f MiB, and a tenth of that size %v and %.0f MiB.",
 				g.tenfold.label(), tenfold, g.tenfold.allocated/(1<<20), usual, g.usual.allocated/(1<<20)))
 		}

@@ -63,18 +63,18 @@ func startProfile(t *testing.T) (stop func() map[string]time.Duration) {
 	}
 }
 
-// profiled runs an operation under a label. With -report, it returns the bytes that the provider has allocated meanwhile.
+// profiled runs an operation under a label. If the heap is sampled densely, it returns the bytes that the provider has allocated meanwhile.
 func profiled(label string, run func()) (allocated float64) {
 	before := allocatedSoFar()
 	pprof.Do(context.Background(), pprof.Labels(operationLabel, label), func(context.Context) { run() })
 	return allocatedSoFar() - before
 }
 
-// owners caches [isProviders] for the stacks of the heap profile. With -report, rows run one at a time.
+// owners caches [isProviders] for the stacks of the heap profile. Rows that measure memory run one at a time.
 var owners = map[[32]uintptr]bool{}
 
 func allocatedSoFar() (sum float64) {
-	if !*report {
+	if runtime.MemProfileRate > bytesPerSample {
 		return 0
 	}
 	runtime.GC() // The heap profile shows the last collection.
@@ -89,7 +89,7 @@ func allocatedSoFar() (sum float64) {
 		}
 		if isCounted && record.AllocObjects > 0 {
 			size := float64(record.AllocBytes) / float64(record.AllocObjects)
-			sum += float64(record.AllocBytes) / -math.Expm1(-size/bytesPerSample) // The divisor is the chance of a sample.
+			sum += float64(record.AllocBytes) / -math.Expm1(-size/float64(runtime.MemProfileRate)) // The divisor is the chance of a sample.
 		}
 	}
 	return sum

@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
+
+	"terraform-provider-proxmox/internal/tfbase/values"
 )
 
 // AllowPrior lets the plan that the apply repeats keep the prior value at some paths, as it does if
@@ -44,7 +46,7 @@ func widenAt(planned, prior tftypes.Value, steps path.PathSteps) (widened tftype
 
 // widen makes as little of a planned value unknown as the CLI needs to accept the prior one for it.
 func widen(planned, prior tftypes.Value) (widened tftypes.Value, changed bool) {
-	if !planned.IsKnown() || planned.Equal(prior) {
+	if !planned.IsKnown() || values.EqualRaw(planned, prior) {
 		return planned, false
 	}
 	unknown := tftypes.NewValue(planned.Type(), tftypes.UnknownValue)
@@ -87,13 +89,14 @@ func correlate(planned, prior []tftypes.Value) bool {
 		_, changed := widen(planned, prior)
 		return !changed
 	}
+	undecided := values.Beyond(planned, prior)
 	vanishes := func(each tftypes.Value) bool {
 		return !slices.ContainsFunc(prior, func(other tftypes.Value) bool { return accepts(each, other) })
 	}
 	appears := func(each tftypes.Value) bool {
-		return !slices.ContainsFunc(planned, func(other tftypes.Value) bool { return accepts(other, each) })
+		return !slices.ContainsFunc(undecided, func(other tftypes.Value) bool { return accepts(other, each) })
 	}
-	return len(prior) <= len(planned) && !slices.ContainsFunc(planned, vanishes) && !slices.ContainsFunc(prior, appears)
+	return len(prior) <= len(planned) && !slices.ContainsFunc(undecided, vanishes) && !slices.ContainsFunc(values.Beyond(prior, planned), appears)
 }
 
 // members returns a copy of the parts of an object or map, or nil for any other value.

@@ -1,6 +1,7 @@
 // Package values converts between the protocol's values and the Plugin Framework's. The framework
 // rebuilds and compares the type of each nested value at every level, even if the value is null,
-// as most of a guest's are. These functions take the types from the schema instead.
+// as most of a guest's are. These functions take the types from the schema instead. The package also
+// compares values that may contain large sets.
 package values
 
 import (
