@@ -3,6 +3,7 @@ package firewall
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -131,7 +132,7 @@ func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
 	}
 	_, err = j.client.FindWithQuorum(ctx, func(ctx context.Context) (there bool, err error) {
 		err = j.read(ctx)
-		return j.cur.groupExists, err
+		return j.cur.groupExists && !j.lacksRule(), err
 	})
 	if apierrors.IsVNetNotApplied(err) {
 		err = sequence(ctx, j.findVNet, j.read)
@@ -162,6 +163,16 @@ func (j *job) readActual(ctx context.Context, all bool) (ruleset, error) {
 		}
 	}
 	return has, nil
+}
+
+// lacksRule reports whether the list that was read lacks one of the resource's rules. That needs proof, because a node outside
+// the cluster serves outdated rules, and a rule that returns counts as somebody else's.
+func (j *job) lacksRule() bool {
+	isListed := map[proxmox.FirewallRule]bool{}
+	for _, rule := range j.cur.rules.Rules {
+		isListed[rule] = true
+	}
+	return slices.ContainsFunc(j.want.rules, func(rule proxmox.FirewallRule) bool { return !isListed[rule] })
 }
 
 // pickNode picks the node from which to read a guest's firewall.
