@@ -17,7 +17,7 @@ import (
 // then reported as leftover volumes, although the guest still has them attached until the task deletes them.
 
 // volumeTasks are the types of the tasks that remove a volume from a guest and delete it.
-var volumeTasks = []string{"qmmove", "move_volume", "qmconfig"}
+var volumeTasks = []string{proxmox.MoveTask(guestconfig.KindVM), proxmox.MoveTask(guestconfig.KindContainer), "qmconfig"}
 
 // AwaitVolumeTasks waits for the guest's running tasks that may delete a volume, as far as the token can see them. It
 // ignores whether they succeed, and returns the guest's configuration afterwards.

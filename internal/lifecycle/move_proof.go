@@ -144,12 +144,9 @@ func (k *keptSource) putBack(ctx context.Context, c *proxmox.Client, guest proxm
 	return err
 }
 
-// moveTasks has the type of the task that moves a guest's volume.
-var moveTasks = map[guestconfig.Kind]string{guestconfig.KindVM: "qmmove", guestconfig.KindContainer: "move_volume"}
-
 // HasMovedVolumeLast reports whether the last move of a guest's volume was started with the client's credentials. That
 // tells the source that a killed run has kept from one that an operator has kept.
-func HasMovedVolumeLast(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) bool {
-	tasks, err := c.Tasks.List(ctx, config.Node, proxmox.TaskFilter{VMID: config.VMID, TypeFilter: moveTasks[config.Kind], Limit: 1})
-	return err == nil && len(tasks) > 0 && c.Started(tasks[0].UPID)
+func HasMovedVolumeLast(ctx context.Context, c *proxmox.Client, config *guestconfig.Config) (bool, error) {
+	tasks, err := c.Tasks.List(ctx, config.Node, proxmox.TaskFilter{VMID: config.VMID, TypeFilter: proxmox.MoveTask(config.Kind), Limit: 1})
+	return len(tasks) > 0 && c.Started(tasks[0].UPID), err
 }

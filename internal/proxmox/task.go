@@ -12,11 +12,26 @@ import (
 	"terraform-provider-proxmox/internal/lazyregexp"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
+	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
 // textEmptyLog matches the single line that PVE returns for an empty or missing log.
 var textEmptyLog = lazyregexp.New(`^(no content$|unable to open file - )`)
+
+// The types of the tasks that move or reassign a volume.
+const (
+	taskMoveDisk  = "qmmove"
+	taskMoveMount = "move_volume"
+)
+
+// MoveTask returns the type of the task that moves or reassigns a volume of a guest.
+func MoveTask(kind guestconfig.Kind) string {
+	if kind == guestconfig.KindContainer {
+		return taskMoveMount
+	}
+	return taskMoveDisk
+}
 
 // TaskService reads, waits for and stops tasks.
 type TaskService struct{ c *Client }

@@ -114,7 +114,7 @@ var loggedFailures = []struct {
 		remedy: "The backup itself is complete. Delete the container's snapshot vzdump in Proxmox VE.",
 	},
 	{
-		tasks: []string{"move_volume"}, line: lazyregexp.New(`^WARN: Failed to remove replication snapshots`),
+		tasks: []string{taskMoveMount}, line: lazyregexp.New(`^WARN: Failed to remove replication snapshots`),
 		effect: "A container's volume has kept snapshots of a replication job",
 		remedy: "They take up space. Delete the volume's snapshots whose names begin with __replicate_, with zfs destroy on its node.",
 	},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
@@ -14,13 +15,18 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
+	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
 // An update detaches a removed disk, or keeps the source of a move, and deletes the volume only once the guest is back
 // or the copy is checked. If it ends in between, that proof is missing, so the volume stays, and every plan names it.
 
-// privateUndeleted has the former slots of those volumes, by their IDs.
-const privateUndeleted tfbase.PrivateKey[map[string]string] = "undeleted"
+const (
+	// privateUndeleted has the former slots of those volumes, by their IDs.
+	privateUndeleted tfbase.PrivateKey[map[string]string] = "undeleted"
+	// privateMovedByUnknown has the same for the sources of moves that may be an operator's, until the tasks can be listed.
+	privateMovedByUnknown tfbase.PrivateKey[map[string]string] = "moved_by_unknown"
+)
 
 // RecordUndeleted makes the following plans name a volume that a failed update has taken out of a slot, and not deleted.
 func RecordUndeleted(ctx context.Context, private PrivateState, volid, slot string, diags *diag.Diagnostics) {
@@ -31,16 +37,25 @@ func RecordUndeleted(ctx context.Context, private PrivateState, volid, slot stri
 
 // warnOfUndeleted warns of each volume that was to be deleted, for as long as it is an unused disk.
 func (f *Refresh) warnOfUndeleted(ctx context.Context) {
-	config, undeleted := f.Inspection.Config, map[string]string{}
+	config, undeleted, sources := f.Inspection.Config, map[string]string{}, map[string]string{}
 	maps.Copy(undeleted, privateUndeleted.Get(ctx, f.Private, f.Diags))
+	maps.Copy(sources, privateMovedByUnknown.Get(ctx, f.Private, f.Diags))
+	mayHaveUnused := len(config.Unused())+len(config.PendingKeys()) > 0
 	for slot, device := range DevicesIn(f.State) {
-		if f.wasToBeDeleted(ctx, slot) {
-			undeleted[codec.VolumeIn(device)] = slot
+		switch volid := codec.VolumeIn(device); {
+		case !mayHaveUnused:
+		case hasMoved(config, slot, volid):
+			sources[volid] = slot
+		case f.wasRemovedForDeletion(slot):
+			undeleted[volid] = slot
 		}
 	}
-	maps.DeleteFunc(undeleted, func(volid, slot string) bool {
+	isSettled := func(volid, slot string) bool {
 		return !Detached{Device: volid}.IsIn(config, slot) || slices.Contains(LeftoversOf(f.State), volid)
-	})
+	}
+	maps.DeleteFunc(undeleted, isSettled)
+	maps.DeleteFunc(sources, isSettled)
+	maps.Copy(undeleted, f.ownSources(ctx, sources))
 	privateUndeleted.SetOrDrop(ctx, f.Private, undeleted, f.Diags)
 	for _, volid := range slices.Sorted(maps.Keys(undeleted)) {
 		unused, slot := lifecycle.UnusedSlotsOf(volid)(config), undeleted[volid]
@@ -56,18 +71,42 @@ func (f *Refresh) warnOfUndeleted(ctx context.Context) {
 	}
 }
 
-// wasToBeDeleted reports whether the volume in a slot of the prior state is unwanted, if it has left that slot.
-func (f *Refresh) wasToBeDeleted(ctx context.Context, slot string) bool {
+// ownSources returns the sources of moves, by their IDs, if an update has moved them, and none if an operator has. If that
+// cannot be read, it warns, and the next refresh asks again.
+func (f *Refresh) ownSources(ctx context.Context, sources map[string]string) map[string]string {
 	config := f.Inspection.Config
-	if len(config.Unused())+len(config.PendingKeys()) == 0 || f.kind.VolumeGroupOf(slot) == nil {
+	isOurs := config.Update().OwesStart
+	var err error
+	if len(sources) > 0 && !isOurs {
+		isOurs, err = lifecycle.HasMovedVolumeLast(ctx, f.Client, config)
+	}
+	if err != nil {
+		privateMovedByUnknown.Set(ctx, f.Private, sources, f.Diags)
+		explain.AddWarningAs(f.Diags, "Cannot tell whether the move of a volume has finished", fmt.Sprintf("check whether an update that did not finish has left %s in %s",
+			strings.Join(slices.Sorted(maps.Keys(sources)), ", "), f.kind.Describe(f.State)), err)
+		return nil
+	}
+	privateMovedByUnknown.SetOrDrop(ctx, f.Private, nil, f.Diags)
+	if !isOurs {
+		return nil
+	}
+	return sources
+}
+
+// hasMoved reports whether a slot now has a volume on another storage than its former one.
+func hasMoved(config *guestconfig.Config, slot, former string) bool {
+	now := codec.VolumeIn(config.Wanted(slot))
+	hasVolume := now != "" && config.Volumes()[slot] != "" // A CD-ROM drive has none.
+	return hasVolume && codec.Disk{Volume: now}.Storage() != codec.Disk{Volume: former}.Storage()
+}
+
+// wasRemovedForDeletion reports whether a slot of the prior state has no volume now, and its former one is unwanted.
+func (f *Refresh) wasRemovedForDeletion(slot string) bool {
+	config := f.Inspection.Config
+	if f.kind.VolumeGroupOf(slot) == nil || codec.VolumeIn(config.Wanted(slot)) != "" {
 		return false
 	}
-	update := config.Update()
-	if now := codec.VolumeIn(config.Wanted(slot)); now != "" {
-		hasMoved := codec.Disk{Volume: now}.Storage() != codec.Disk{Volume: codec.VolumeIn(DevicesIn(f.State)[slot])}.Storage()
-		return hasMoved && (update.OwesStart || lifecycle.HasMovedVolumeLast(ctx, f.Client, config))
-	}
-	takesTwoCalls := config.Kind == guestconfig.KindContainer || slices.Contains(f.State.RebootRequired(), slot) || update.Detached[slot] != ""
+	takesTwoCalls := config.Kind == guestconfig.KindContainer || slices.Contains(f.State.RebootRequired(), slot) || config.Update().Detached[slot] != ""
 	return takesTwoCalls && guestschema.DestroysOnRemoval(f.kind.DeviceIn(f.State, slot))
 }
 

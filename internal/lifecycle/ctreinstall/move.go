@@ -15,9 +15,6 @@ import (
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
 
-// taskMove is the type of the task that reassigns a volume.
-const taskMove = "move_volume"
-
 // errProtectedMove reports that a volume was not moved because a container is protected. PVE removes the volume from
 // the source before the target's protection rejects it, which leaves the volume in neither container. The request has
 // the digests of both configurations, in case somebody enables protection concurrently.
@@ -54,7 +51,7 @@ func moveVolume(ctx context.Context, c *proxmox.Client, from, to proxmox.Guest, 
 
 // isMoving reports whether a volume is being moved from or to the container.
 func isMoving(ctx context.Context, c *proxmox.Client, guest proxmox.Guest) (bool, error) {
-	running, err := c.Tasks.Running(ctx, guest.Node, taskMove)
+	running, err := c.Tasks.Running(ctx, guest.Node, proxmox.MoveTask(guestconfig.KindContainer))
 	if err != nil {
 		return false, err
 	}

@@ -147,7 +147,7 @@ func TestMoveVolume_awaitsRunningMove(t *testing.T) {
 		cluster["/nodes/pve1/tasks"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			var running []clienttest.Entry
 			if polls.Add(1) > 1 {
-				running = append(running, clienttest.Entry{"upid": pvetest.UPIDOf(taskMove, id), "type": taskMove, "id": id})
+				running = append(running, clienttest.Entry{"upid": pvetest.UPIDOf("move_volume", id), "type": "move_volume", "id": id})
 			}
 			pvetest.Respond(w, pvetest.On("").Data(running))
 		})
