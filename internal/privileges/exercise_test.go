@@ -361,7 +361,7 @@ func exerciseSeed(ctx context.Context, s *subject) error {
 	if err := exerciseSettings(map[string]string{"ide2": volume.VolID + ",media=cdrom"})(ctx, s); err != nil {
 		return err
 	}
-	users, err := s.Storage.VolumeUsers(ctx, "pve1", false, volume.VolID)
+	users, err := s.Storage.VolumeUsers(ctx, proxmox.VolumeSearch{VolID: volume.VolID, Node: "pve1"})
 	if err != nil {
 		return err
 	}

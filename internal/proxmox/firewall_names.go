@@ -130,6 +130,8 @@ func (s *FirewallService) ReferencedBy(ctx context.Context, scope FirewallScope,
 			return nil, err
 		}
 	}
+	ctx, end := s.c.View.BeginScan(ctx)
+	defer end()
 	var mu sync.Mutex
 	found := map[FirewallName][]string{}
 	readEach(scopes, func(each FirewallScope) {

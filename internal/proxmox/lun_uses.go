@@ -23,7 +23,7 @@ var lunSurveyKey = viewKey[lunSurvey]{viewID{what: "LUN uses", ttl: foreignUsesT
 // LUNUses returns the slots of VMs that have a matching LUN or host device, or get it at their next start. All VMs
 // are read once for all callers, and those that cannot be read are omitted. Each use is then confirmed.
 func (v *View) LUNUses(ctx context.Context, matches func(volid string) bool) ([]ForeignUse, error) {
-	all, err := shared(ctx, v, lunSurveyKey, v.surveyLUNs)
+	all, err := surveyed(ctx, v, lunSurveyKey, v.surveyLUNs)
 	return slices.DeleteFunc(slices.Clone(all.uses), func(use ForeignUse) bool { return !matches(use.Volume) || v.hasEnded(ctx, use) }), err
 }
 
@@ -35,7 +35,7 @@ func (v *View) UsesOfLUN(ctx context.Context, volid string) ([]ForeignUse, error
 
 // NodesWithUnknownLUNUses returns the sorted nodes of the VMs that [View.LUNUses] omits.
 func (v *View) NodesWithUnknownLUNUses(ctx context.Context) []string {
-	all, _ := shared(ctx, v, lunSurveyKey, v.surveyLUNs) // LUNUses returns the error.
+	all, _ := surveyed(ctx, v, lunSurveyKey, v.surveyLUNs) // LUNUses returns the error.
 	return slices.Compact(slices.Sorted(slices.Values(all.unreadOn)))
 }
 
@@ -61,7 +61,7 @@ func (v *View) surveyLUNs(ctx context.Context) (lunSurvey, error) {
 		var config *guestconfig.Config
 		var err error
 		if !v.c.wire.IsUnresponsive(ctx, guest.Node) {
-			config, err = v.GuestConfig(ctx, guestconfig.KindVM, guest.Node, guest.VMID)
+			config, err = v.scannedConfig(ctx, guest)
 		}
 		if v.c.HasLeft(ctx, guest.VMID, err) {
 			return

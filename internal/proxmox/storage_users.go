@@ -11,26 +11,29 @@ import (
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
+	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/wire"
 )
 
-// VolumeUser is a VM whose configuration refers to a volume.
+// VolumeUser is a guest whose configuration refers to a volume.
 type VolumeUser struct {
+	Kind guestconfig.Kind
 	VMID int
 	Name string
 	Node string
-	// Slot is the drive that contains the volume.
-	Slot string
-	// UID is the UID in the VM's marker, or "" for an unmanaged VM.
+	// Slot is the drive or mount point that contains the volume. It is "" if only Snapshots refer to the volume.
+	Slot      string
+	Snapshots []string
+	// UID is the UID in the guest's marker, or "" for an unmanaged guest.
 	UID string
 }
 
 func (u VolumeUser) String() string {
-	return fmt.Sprintf("%s (at %s)", NameGuest(guestconfig.KindVM, u.VMID, u.Name, u.Node), u.Slot)
+	return fmt.Sprintf("%s (at %s)", NameGuest(u.Kind, u.VMID, u.Name, u.Node), u.Slot)
 }
 
-// UncheckedVMsError reports that some VMs may use a volume, but could not be checked because their node
+// UncheckedVMsError reports that some guests may use a volume, but could not be checked because their node
 // is unreachable.
 type UncheckedVMsError struct{ Err error }
 
@@ -44,38 +47,39 @@ func IsUncheckedVMs(err error) bool {
 	return errors.As(err, new(*UncheckedVMsError))
 }
 
-// drivesTTL is how long a cached VM configuration is trusted to show that a volume is unused.
+// drivesTTL is how long after the end of a scan its configurations are trusted to show that a volume is unused.
 const drivesTTL = 5 * time.Second
 
-// VolumeUsers returns the sorted list of VMs whose current or pending configuration refers to a
-// volume. A volume on non-shared storage can be used only on its own node. Guests that the token
-// cannot read are omitted. If some VMs are unreachable, it returns the users that it found and an
-// [*UncheckedVMsError].
+// VolumeSearch selects where to search for the users of a volume. The drives of VMs are always searched.
+type VolumeSearch struct {
+	VolID string
+	// Node has the volume. Unless IsShared is set, only that node's guests can use it.
+	Node     string
+	IsShared bool
+	// Except is the VMID of a guest that is not read, such as the volume's owner, or 0.
+	Except                    int
+	InContainers, InSnapshots bool
+}
+
+// VolumeUsers returns the sorted list of guests whose current or pending configuration refers to a volume. Guests that the
+// token cannot read are omitted. If some are unreachable, it returns the users that it found and an [*UncheckedVMsError].
 //
-// The guest list is never cached. A VM's configuration is cached for at most five seconds, and a
-// deletion gets only what was read since its [View.ForDeletion]. A VM is
-// read again if it refers to the volume or is locked, and this client's own changes are seen
-// immediately. The VMs in except, such as the volume's owner, are not read.
-func (s *StorageService) VolumeUsers(ctx context.Context, node string, shared bool, volid string, except ...int) ([]VolumeUser, error) {
+// The guest list is never cached. The configurations of a scan are cached for five seconds after its end, and a deletion
+// gets only what was read since its [View.ForDeletion]. A guest is read again if it refers to the volume or is locked, and
+// this client's own changes are seen immediately.
+func (s *StorageService) VolumeUsers(ctx context.Context, search VolumeSearch) ([]VolumeUser, error) {
 	quorate := s.c.withQuorum(ctx) // It begins before the list, so that the list's check of the quorum serves it too.
 	guests, err := s.c.Cluster.AllGuests(ctx)
 	if err != nil {
 		return nil, err
 	}
 	cacheValue(s.c.View, searchedGuestsKey, guests)
-	inventory := &volumeSearch{c: s.c, volid: volid}
-	if !shared {
-		inventory.node = node
-	}
-	others := slices.DeleteFunc(vmsThatReach(guests, node, shared), func(guest Resource) bool { return slices.Contains(except, guest.VMID) })
-	readEach(others, func(guest Resource) { inventory.checkVM(quorate, guest) })
-	return inventory.result()
+	return volumeScan{search, s.c}.run(quorate, guests)
 }
 
-// SnapshotUsers describes the snapshots of VMs that refer to a volume, sorted. As with
-// [StorageService.VolumeUsers], guests that the token may not read are left out, and the
-// response of a VM without such a snapshot is reused for five seconds. So is that method's list of guests.
-func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNodes bool, volid string) ([]string, error) {
+// SnapshotUsers describes the snapshots of VMs that refer to a volume, sorted. It is meant to follow
+// [StorageService.VolumeUsers], whose list of guests and configurations it reuses.
+func (s *StorageService) SnapshotUsers(ctx context.Context, search VolumeSearch) ([]string, error) {
 	ctx = wire.RequireRecentQuorum(ctx)
 	guests, isCached := cached(s.c.View, searchedGuestsKey)
 	var err error
@@ -85,106 +89,144 @@ func (s *StorageService) SnapshotUsers(ctx context.Context, node string, onAllNo
 	if err != nil {
 		return nil, err
 	}
-	var (
-		mu    sync.Mutex
-		users []string
-		errs  []error
-	)
-	readEach(vmsThatReach(guests, node, onAllNodes), func(guest Resource) {
-		read := func(ctx context.Context) (map[string][]string, error) {
-			return s.c.VMs.SnapshotsByVolume(ctx, guest.Node, guest.VMID)
+	search.InSnapshots = true
+	users, err := volumeScan{search, s.c}.run(ctx, guests)
+	var snapshots []string
+	for _, user := range users {
+		for _, snapshot := range user.Snapshots {
+			snapshots = append(snapshots, fmt.Sprintf("snapshot %q of %s", snapshot, NameGuest(user.Kind, user.VMID, user.Name, user.Node)))
 		}
-		snapshots, err := shared(ctx, s.c.View, snapshotsKey(guest.Node, guest.VMID), read)
-		if len(snapshots[volid]) > 0 {
-			snapshots, err = read(ctx)
-		}
-		name := guest.Describe()
-		mu.Lock()
-		defer mu.Unlock()
-		if err != nil && !apierrors.IsPermission(err) && !apierrors.IsNotFound(err) {
-			errs = append(errs, fmt.Errorf("cannot read the snapshots of %s: %w", name, err))
-		}
-		for _, snapshot := range slices.Compact(snapshots[volid]) {
-			users = append(users, fmt.Sprintf("snapshot %q of %s", snapshot, name))
-		}
-	})
-	slices.Sort(users)
-	return users, errors.Join(errs...)
+	}
+	slices.Sort(snapshots)
+	return snapshots, err
 }
 
 // searchedGuestsKey has the list of the latest [StorageService.VolumeUsers].
 var searchedGuestsKey = viewKey[[]Resource]{viewID{what: "searched guests", ttl: drivesTTL}}
 
-// vmsThatReach selects the VMs that can refer to a volume of a node.
-func vmsThatReach(guests []Resource, node string, isShared bool) []Resource {
-	return slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool {
-		reachesVolume := isShared || guest.Node == node
-		return guest.Type != string(guestconfig.KindVM) || !reachesVolume
+// volumeScan carries out a [VolumeSearch].
+type volumeScan struct {
+	VolumeSearch
+	c *Client
+}
+
+func (s volumeScan) run(ctx context.Context, guests []Resource) ([]VolumeUser, error) {
+	ctx, end := s.c.View.BeginScan(ctx)
+	defer end()
+	var (
+		mu              sync.Mutex
+		users           []VolumeUser
+		unchecked, errs []error
+	)
+	readEach(slices.DeleteFunc(slices.Clone(guests), s.skips), func(guest Resource) {
+		user, err := s.check(ctx, guest)
+		if err != nil {
+			err = fmt.Errorf("%s may use %s: %w", guest.Describe(), s.VolID, err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case apierrors.IsUnavailable(err), HasOwnership(err, Unreachable):
+			unchecked = append(unchecked, err)
+		case err != nil:
+			errs = append(errs, err)
+		case user.Slot != "" || len(user.Snapshots) > 0:
+			users = append(users, user)
+		}
 	})
-}
-
-func snapshotsKey(node string, vmid int) viewKey[map[string][]string] {
-	return viewKey[map[string][]string]{viewID{what: "snapshots", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL, showsUsers: true}}
-}
-
-// volumeSearch checks which VMs refer to a volume.
-type volumeSearch struct {
-	c     *Client
-	volid string
-	// node is the only node that has the volume, or "" if it is shared.
-	node string
-
-	mu              sync.Mutex
-	users           []VolumeUser
-	unchecked, errs []error
-}
-
-func (v *volumeSearch) checkVM(ctx context.Context, guest Resource) {
-	config, err := v.c.View.drives(ctx, guest.Node, guest.VMID)
-	wasRead := err == nil && config != nil
-	if wasRead && (config.Lock() != "" || config.SlotOf(v.volid) != "") {
-		config, err = v.c.readDrives(ctx, guest.Node, guest.VMID)
-	}
-	if apierrors.IsNotFound(err) {
-		config, err = v.c.ConfigElsewhere(ctx, guest)
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if err != nil {
-		err = fmt.Errorf("%s may use %s: %w", guest.Describe(), v.volid, err)
-	}
-	switch {
-	case apierrors.IsUnavailable(err), HasOwnership(err, Unreachable):
-		v.unchecked = append(v.unchecked, err)
-	case err != nil:
-		v.errs = append(v.errs, err)
-	case config == nil:
-	case v.node != "" && config.Node != v.node: // The VM migrated, and refers to that node's volume of the same name.
-	case config.SlotOf(v.volid) != "":
-		marker, _ := config.Marker()
-		v.users = append(v.users, VolumeUser{
-			VMID: guest.VMID, Name: cmp.Or(config.Name(), guest.name), Node: config.Node, Slot: config.SlotOf(v.volid), UID: marker.UID,
-		})
-	}
-}
-
-func (v *volumeSearch) result() ([]VolumeUser, error) {
-	slices.SortFunc(v.users, func(a, b VolumeUser) int { return a.VMID - b.VMID })
-	if err := errors.Join(v.errs...); err != nil {
+	slices.SortFunc(users, func(a, b VolumeUser) int { return a.VMID - b.VMID })
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(v.unchecked...); err != nil {
-		return v.users, &UncheckedVMsError{err}
+	if err := errors.Join(unchecked...); err != nil {
+		return users, &UncheckedVMsError{err}
 	}
-	return v.users, nil
+	return users, nil
 }
 
-// drives returns a VM's configuration, at most five seconds old, or nil if the token cannot read
-// it. A missing VM is an error and is not cached, because another VM may get its VMID.
-func (v *View) drives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
-	return shared(ctx, v, drivesKey(node, vmid), func(ctx context.Context) (*guestconfig.Config, error) {
-		return v.c.readDrives(ctx, node, vmid)
+func (s volumeScan) skips(guest Resource) bool {
+	isSearched := s.InContainers || guest.Type == string(guestconfig.KindVM)
+	return !isSearched || guest.VMID == s.Except || !s.isReachedFrom(guest.Node)
+}
+
+// isReachedFrom reports whether a node has the volume. On a local storage, the same ID names another volume on each node.
+func (s volumeScan) isReachedFrom(node string) bool { return s.IsShared || node == s.Node }
+
+// check returns how a guest refers to the volume. It follows a guest that has migrated since it was listed.
+func (s volumeScan) check(ctx context.Context, guest Resource) (user VolumeUser, _ error) {
+	config, err := s.c.View.drives(ctx, guest)
+	if config != nil && (config.Lock() != "" || s.slotIn(config) != "") {
+		config, err = s.c.readDrives(ctx, guest)
+	}
+	if err == nil {
+		user, err = s.userIn(ctx, guest, config)
+	}
+	if !apierrors.IsNotFound(err) {
+		return user, err
+	}
+	if config, err = s.c.ConfigElsewhere(ctx, guest); err != nil {
+		return VolumeUser{}, err
+	}
+	return s.userIn(ctx, guest, config)
+}
+
+// userIn returns how a configuration, which may be nil, and its snapshots refer to the volume.
+func (s volumeScan) userIn(ctx context.Context, guest Resource, config *guestconfig.Config) (VolumeUser, error) {
+	if config == nil || !s.isReachedFrom(config.Node) {
+		return VolumeUser{}, nil
+	}
+	snapshots, err := s.snapshotsIn(ctx, config)
+	marker, _ := config.Marker()
+	return VolumeUser{
+		Kind: config.Kind, VMID: guest.VMID, Name: cmp.Or(config.Name(), guest.name), Node: config.Node, UID: marker.UID,
+		Slot: s.slotIn(config), Snapshots: snapshots,
+	}, err
+}
+
+func (s volumeScan) slotIn(config *guestconfig.Config) string {
+	if config.Kind != guestconfig.KindContainer {
+		return config.SlotOf(s.VolID)
+	}
+	for _, values := range []map[string]string{config.Pending, config.Current} {
+		for slot, value := range values {
+			if guestconfig.IsMount(slot) && codec.VolumeIn(value) == s.VolID {
+				return slot
+			}
+		}
+	}
+	return ""
+}
+
+// snapshotsIn returns the snapshots that have the volume. Even a guest without a parent snapshot may have some, on a branch
+// that it was rolled back from.
+func (s volumeScan) snapshotsIn(ctx context.Context, config *guestconfig.Config) ([]string, error) {
+	if !s.InSnapshots {
+		return nil, nil
+	}
+	snapshots, err := s.c.View.SnapshotsByVolume(ctx, config)
+	if len(snapshots[s.VolID]) > 0 { // That of a container's backup may be gone by now.
+		snapshots, err = s.c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
+	}
+	if apierrors.IsPermission(err) {
+		return nil, nil
+	}
+	return slices.Compact(snapshots[s.VolID]), err
+}
+
+// drives returns a guest's configuration for a scan, or nil if the token cannot read it. A missing guest is an error and
+// is not cached, because another guest may get its VMID.
+func (v *View) drives(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
+	return shared(ctx, v, drivesKey(guest.Node, guest.VMID), func(ctx context.Context) (*guestconfig.Config, error) {
+		return v.c.readDrives(ctx, guest)
 	})
+}
+
+// scannedConfig is [View.GuestConfig], unless a search for a volume has just read the guest.
+func (v *View) scannedConfig(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
+	if config, _ := cached(v, drivesKey(guest.Node, guest.VMID)); config != nil && !isForDeletion(ctx) {
+		return config, nil
+	}
+	return v.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 }
 
 // VMWithUID finds the VM in the client's range whose marker has a UID. It leaves out those that cannot be read.
@@ -193,9 +235,11 @@ func (v *View) VMWithUID(ctx context.Context, uid string) (owner Guest, found bo
 	guests = slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool {
 		return guest.Type != string(guestconfig.KindVM) || !v.c.options.VMIDRange.Contains(guest.VMID)
 	})
+	ctx, end := v.BeginScan(ctx)
+	defer end()
 	var mu sync.Mutex
 	readEach(guests, func(guest Resource) {
-		config, _ := v.drives(ctx, guest.Node, guest.VMID)
+		config, _ := v.drives(ctx, guest)
 		if marker, marked := markerOf(config); marked && marker.UID == uid {
 			mu.Lock()
 			defer mu.Unlock()
@@ -209,8 +253,8 @@ func drivesKey(node string, vmid int) viewKey[*guestconfig.Config] {
 	return viewKey[*guestconfig.Config]{viewID{what: "drives", node: node, id: strconv.Itoa(vmid), ttl: drivesTTL, showsUsers: true}}
 }
 
-func (c *Client) readDrives(ctx context.Context, node string, vmid int) (*guestconfig.Config, error) {
-	config, err := c.VMs.Pending(ctx, node, vmid)
+func (c *Client) readDrives(ctx context.Context, guest Resource) (*guestconfig.Config, error) {
+	config, err := c.Pending(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID)
 	if apierrors.IsPermission(err) {
 		return nil, nil
 	}

@@ -33,7 +33,7 @@ func TestVolumeUsers(t *testing.T) {
 		true:  `[VM 101 "a" on pve1 (at ide2) VM 102 "b" on pve1 (at sata0) VM 103 "c" on pve2 (at ide2)]`,
 		false: `[VM 101 "a" on pve1 (at ide2) VM 102 "b" on pve1 (at sata0)]`,
 	} {
-		users, err := client.Storage.VolumeUsers(t.Context(), "pve1", shared, volid)
+		users, err := client.Storage.VolumeUsers(t.Context(), VolumeSearch{VolID: volid, Node: "pve1", IsShared: shared})
 		if err != nil || fmt.Sprint(users) != want {
 			t.Errorf("shared %t: %v, %v", shared, users, err)
 		}
@@ -58,11 +58,11 @@ func TestVolumeUsersOnUnreachableNode(t *testing.T) {
 		on("GET /cluster/resources", data(`[{"type":"qemu","vmid":103,"node":"pve2","status":"unknown"}]`)).
 		on("GET /nodes/pve2/qemu/103/pending", failure(595, "No route to host"))
 	client := pve.client(t)
-	users, err := client.Storage.VolumeUsers(t.Context(), "pve1", true, "seeds:iso/a.iso")
+	users, err := client.Storage.VolumeUsers(t.Context(), VolumeSearch{VolID: "seeds:iso/a.iso", Node: "pve1", IsShared: true})
 	if !IsUncheckedVMs(err) || !apierrors.IsUnavailable(err) || !strings.Contains(err.Error(), "VM 103 on pve2 may use seeds:iso/a.iso") {
 		t.Errorf("on a shared storage: %v, %v", users, err)
 	}
-	users, err = client.Storage.VolumeUsers(t.Context(), "pve1", false, "seeds:iso/a.iso")
+	users, err = client.Storage.VolumeUsers(t.Context(), VolumeSearch{VolID: "seeds:iso/a.iso", Node: "pve1"})
 	if err != nil || len(users) > 0 {
 		t.Errorf("on another node's local storage: got %v, %v; want no users", users, err)
 	}
@@ -106,7 +106,7 @@ func TestVolumeUsersAreSharedAndFresh(t *testing.T) {
 	}
 	users := func(n int) int {
 		t.Helper()
-		found, err := client.Storage.VolumeUsers(t.Context(), "pve1", true, image(n))
+		found, err := client.Storage.VolumeUsers(t.Context(), VolumeSearch{VolID: image(n), Node: "pve1", IsShared: true})
 		pvetest.NoError(t, err)
 		return len(found)
 	}
@@ -196,7 +196,7 @@ func TestVolumeUsersThatMove(t *testing.T) {
 			t.Parallel()
 			pve := newRecordedPVE(t).on(resourcesCall, list("pve1"), list("pve2")).on("GET /nodes/pve1/qemu/101/pending", away).
 				on("GET /nodes/pve2/qemu/101/pending", test.there).on("GET /cluster/nextid", reply{status: http.StatusBadRequest, text: "Parameter verification failed.", params: map[string]string{"vmid": "VM 101 already exists"}})
-			users, err := pve.client(t).Storage.VolumeUsers(t.Context(), "pve1", true, volid)
+			users, err := pve.client(t).Storage.VolumeUsers(t.Context(), VolumeSearch{VolID: volid, Node: "pve1", IsShared: true})
 			if IsUncheckedVMs(err) != test.unasked || !test.unasked && err != nil || fmt.Sprint(users) != test.want {
 				t.Errorf("%v, %v", users, err)
 			}
@@ -215,7 +215,7 @@ func TestVolumeUsersAfterATask(t *testing.T) {
 		on(startStatus, taskResponse("OK"))
 	client := pve.client(t, func(o *Options) { o.Clock = newFakeClock() })
 	for what, want := range []int{0, 1} {
-		users, err := client.Storage.VolumeUsers(t.Context(), "pve1", true, image)
+		users, err := client.Storage.VolumeUsers(t.Context(), VolumeSearch{VolID: image, Node: "pve1", IsShared: true})
 		if err != nil || len(users) != want {
 			t.Errorf("%d: %v, %v, want %d", what, users, err, want)
 		}

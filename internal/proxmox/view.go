@@ -49,6 +49,8 @@ type viewCache struct {
 	changes map[int]int
 	// places has where each guest was last seen, by VMID.
 	places map[int]sighting
+	// scans counts the scans that are running: see [View.BeginScan].
+	scans atomic.Int32
 }
 
 // viewKey is the key of a cached T. The type parameter prevents collisions with values of other
@@ -75,6 +77,8 @@ type viewEntry struct {
 	start time.Time
 	// number orders the reads by their start. It is 0 until the read begins.
 	number int
+	// scan is the scan that began the read, or nil.
+	scan *viewScan
 	// met is what the read demanded of its endpoint.
 	met wire.Need
 	// isOutdated is set if the value lacks changes to new guests, and no others: see [IgnoringNewGuests].
@@ -94,9 +98,11 @@ func (v *View) Guests(ctx context.Context) ([]Resource, error) {
 	return found.Guests, err
 }
 
+var inventoryKey = viewKey[Inventory]{viewID{what: "guests", showsUsers: true}}
+
 // Inventory returns the cluster's cached resource list.
 func (v *View) Inventory(ctx context.Context) (Inventory, error) {
-	return shared(ctx, v, viewKey[Inventory]{viewID{what: "guests", showsUsers: true}}, v.c.inventory)
+	return shared(ctx, v, inventoryKey, v.c.inventory)
 }
 
 // Guest looks up a guest by VMID. A miss does not prove that it does not exist: see
@@ -325,7 +331,6 @@ func (v *View) dropGuest(node string, vmid int) {
 	delete(v.entries, configKey(guestconfig.KindVM, node, vmid))
 	delete(v.entries, configKey(guestconfig.KindContainer, node, vmid))
 	delete(v.entries, drivesKey(node, vmid))
-	delete(v.entries, snapshotsKey(node, vmid))
 	delete(v.entries, snapshotListKey(node, vmid))
 	delete(v.entries, canSnapshotKey(node, vmid))
 	delete(v.entries, passedOnKey(vmid))
@@ -339,7 +344,7 @@ func (v *View) dropTask(upid codec.UPID) {
 	case taskClone, taskCloneContainer: // The ID is that of the source.
 		v.dropLists(upid.Node, v.c.IDs.isOurTask(upid))
 		v.dropConfigs(upid.Node)
-	case "qmmove", "move_volume": // The volume may have gone to another guest.
+	case taskMoveDisk, taskMoveMount: // The volume may have gone to another guest.
 		v.dropGuest(upid.Node, vmid)
 		v.dropConfigs(upid.Node)
 	default:
@@ -382,7 +387,11 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 	now := v.c.Clock.Now()
 	entry, ok := v.entries[key]
 	need := wire.NeedOf(ctx)
-	isCurrent := ok && entry.fresh(key, now) && entry.serves(ctx, now)
+	scan, asOf := scanOf(ctx, key), now
+	if scan != nil {
+		asOf = scan.began
+	}
+	isCurrent := ok && entry.fresh(key, asOf) && entry.serves(ctx, now)
 	hasFailed := isCurrent && entry.Ended() && entry.Err != nil
 	isUsable := isCurrent && !hasFailed && entry.met >= need
 	if !isUsable || entry.isTooEarly(ctx, key) {
@@ -391,7 +400,7 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 			after = entry.Read
 		}
 		v.sweep(now)
-		entry = &viewEntry{start: now, met: need}
+		entry = &viewEntry{start: now, met: need, scan: scan}
 		beginRead(ctx, v, entry, after, load)
 		v.entries[key] = entry
 	}
@@ -404,9 +413,9 @@ func shared[T any](ctx context.Context, v *View, key viewKey[T], load func(conte
 }
 
 // sweep removes expired entries, at most once per viewTTL, so that a long-running provider does
-// not keep the configuration of every guest that it ever read.
+// not keep the configuration of every guest that it ever read. A running scan may still accept them.
 func (v *View) sweep(now time.Time) {
-	if now.Sub(v.swept) < viewTTL {
+	if now.Sub(v.swept) < viewTTL || v.scans.Load() > 0 {
 		return
 	}
 	v.swept = now
@@ -415,5 +424,5 @@ func (v *View) sweep(now time.Time) {
 
 // fresh reports whether the entry has not expired. A read in progress has not, so that a slow one is not sent twice at once.
 func (e *viewEntry) fresh(key anyKey, now time.Time) bool {
-	return now.Sub(e.start) < cmp.Or(key.of().ttl, viewTTL) || !e.Ended()
+	return e.age(now) < cmp.Or(key.of().ttl, viewTTL) || !e.Ended()
 }

@@ -18,6 +18,8 @@ func (v *View) ForDeletion(ctx context.Context) context.Context {
 	return context.WithValue(ctx, deletionKey{}, v.begunReads)
 }
 
+func isForDeletion(ctx context.Context) bool { return ctx.Value(deletionKey{}) != nil }
+
 // isTooEarly reports whether a context is that of a deletion, and the entry shows users as they were before it.
 func (e *viewEntry) isTooEarly(ctx context.Context, key anyKey) bool {
 	earlier, isDeletion := ctx.Value(deletionKey{}).(int)

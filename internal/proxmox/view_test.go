@@ -189,7 +189,7 @@ func TestViewIsSwept(t *testing.T) {
 		}
 	}
 	for _, vmid := range []int{110, 111} {
-		read(second(c.View.drives(t.Context(), "pve1", vmid)))
+		read(second(c.View.drives(t.Context(), Resource{Type: "qemu", Node: "pve1", VMID: vmid})))
 	}
 	clock.advance(drivesTTL)
 	read(second(c.View.LiveGuests(t.Context(), "pve1", guestconfig.KindVM)))

@@ -89,11 +89,13 @@ func (v *View) Disk(ctx context.Context, node, volid string) (DiskListing, error
 // DropDisks invalidates the cached lists of a storage.
 func (v *View) DropDisks(storage string) { v.dropFiles(storage, 0) }
 
-// SnapshotsByVolume is the cached form of [GuestService.SnapshotsByVolume]. The result is at most
-// five seconds old, is shared, and must not be modified.
-func (v *View) SnapshotsByVolume(ctx context.Context, kind guestconfig.Kind, node string, vmid int) (map[string][]string, error) {
-	return shared(ctx, v, snapshotsKey(node, vmid), func(ctx context.Context) (map[string][]string, error) {
-		return v.c.Guests(kind).SnapshotsByVolume(ctx, node, vmid)
+// SnapshotsByVolume is the cached form of [GuestService.SnapshotsByVolume]. The snapshots are sections of the guest's
+// configuration file, whose digest covers them. So the result misses none that the argument config had. It is shared and
+// must not be modified.
+func (v *View) SnapshotsByVolume(ctx context.Context, config *guestconfig.Config) (map[string][]string, error) {
+	key := viewKey[map[string][]string]{viewID{what: "snapshots", node: config.Node, id: fmt.Sprint(config.VMID, " ", config.Digest), ttl: runTTL}}
+	return shared(ctx, v, key, func(ctx context.Context) (map[string][]string, error) {
+		return v.c.Guests(config.Kind).SnapshotsByVolume(ctx, config.Node, config.VMID)
 	})
 }
 
@@ -133,15 +135,19 @@ type useSurvey struct {
 // allNodes stands for the node of a [useSurvey] of the whole cluster.
 const allNodes = ""
 
-// ForeignUses returns where other guests have attached the volumes of a guest. The guests are read once for all
-// callers, and only those of its node if it has no shared volume. Those that cannot be read are omitted.
-func (v *View) ForeignUses(ctx context.Context, owner int) ([]ForeignUse, error) {
+// ForeignUses returns where other guests have attached the volumes of a guest. The guests are read once for all callers,
+// and only those of its node if it has no shared volume, or if the caller needs only some local ones. Those that cannot be
+// read are omitted.
+func (v *View) ForeignUses(ctx context.Context, owner int, needed ...string) ([]ForeignUse, error) {
 	node, err := v.Locate(ctx, owner)
 	if err != nil {
 		return nil, err
 	}
+	ctx, end := v.BeginScan(ctx)
+	defer end()
 	survey, err := v.surveyUses(ctx, node)
-	if err == nil && !survey.isLocal[owner] {
+	isLocal := survey.isLocal[owner] || (len(needed) > 0 && v.areLocal(ctx, needed))
+	if err == nil && !isLocal {
 		survey, err = v.surveyUses(ctx, allNodes)
 	}
 	// A volume that its owner does not refer to outlives it.
@@ -173,7 +179,7 @@ func (v *View) reaches(ctx context.Context, use ForeignUse, node string) bool {
 
 func (v *View) surveyUses(ctx context.Context, node string) (useSurvey, error) {
 	key := viewKey[useSurvey]{viewID{what: "foreign uses", node: node, ttl: foreignUsesTTL, showsUsers: true}}
-	return shared(ctx, v, key, func(ctx context.Context) (useSurvey, error) { return v.readUses(ctx, node) })
+	return surveyed(ctx, v, key, func(ctx context.Context) (useSurvey, error) { return v.readUses(ctx, node) })
 }
 
 func (v *View) readUses(ctx context.Context, node string) (useSurvey, error) {
@@ -188,7 +194,7 @@ func (v *View) readUses(ctx context.Context, node string) (useSurvey, error) {
 		if v.c.wire.IsUnresponsive(ctx, guest.Node) {
 			return
 		}
-		if config, err := v.GuestConfig(ctx, guestconfig.Kind(guest.Type), guest.Node, guest.VMID); err == nil {
+		if config, err := v.scannedConfig(ctx, guest); err == nil {
 			mu.Lock()
 			defer mu.Unlock()
 			configs[guest.VMID] = config

@@ -53,6 +53,8 @@ func (m *model) read(ctx context.Context, client *proxmox.Client) error {
 	}
 	slices.SortFunc(listed, func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
 	found := make([]*guest, len(listed))
+	ctx, end := client.View.BeginScan(ctx)
+	defer end()
 	var all errgroup.Group
 	all.SetLimit(concurrency)
 	for i, r := range listed {

@@ -121,7 +121,7 @@ const (
 // UsersOf describes each use of a guest's volumes by another guest, except by guests that this run destroys. The
 // argument selected limits the search to some volumes, and is nil for all of them.
 func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected []string, diags *diag.Diagnostics) []string {
-	uses, err := data.Client.View.ForeignUses(ctx, vmid)
+	uses, err := data.Client.View.ForeignUses(ctx, vmid, selected...)
 	explain.AddWarning(diags, "check whether other guests use the volumes that are deleted", err)
 	var kept []string
 	for _, use := range uses {

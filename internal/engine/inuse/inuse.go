@@ -72,6 +72,8 @@ func (u GuestUse) Configs(ctx context.Context, client *proxmox.Client) ([]*guest
 	}
 	all = slices.SortedFunc(slices.Values(all), func(a, b proxmox.Resource) int { return a.VMID - b.VMID })
 	found := make([]*guestconfig.Config, len(all))
+	ctx, end := client.View.BeginScan(ctx)
+	defer end()
 	var reads errgroup.Group
 	reads.SetLimit(configReads)
 	for i, guest := range all {

@@ -59,7 +59,7 @@ func Users(ctx context.Context, client *proxmox.Client, node, volid string) ([]p
 	if err != nil {
 		return nil, err
 	}
-	return client.Storage.VolumeUsers(ctx, node, shared, volid)
+	return client.Storage.VolumeUsers(ctx, proxmox.VolumeSearch{VolID: volid, Node: node, IsShared: shared})
 }
 
 // AddInUse adds the error that an image cannot be deleted because VMs use it. The notes end its detail.

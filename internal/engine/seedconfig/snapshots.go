@@ -24,7 +24,7 @@ func InSnapshots(ctx context.Context, client *proxmox.Client, node, volid string
 	if err != nil {
 		return "", err
 	}
-	snapshots, err := client.Storage.SnapshotUsers(ctx, node, shared, volid)
+	snapshots, err := client.Storage.SnapshotUsers(ctx, proxmox.VolumeSearch{VolID: volid, Node: node, IsShared: shared})
 	return strings.Join(snapshots, "; "), err
 }
 

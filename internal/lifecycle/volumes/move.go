@@ -31,11 +31,15 @@ func MoveUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUs
 			return nil, err
 		}
 	}
-	return users, checkHasNoSnapshots(ctx, c, v, VolumeUser{Guest: v.Holder, Name: v.config.Name()})
+	snapshots, err := c.VMs.SnapshotsByVolume(ctx, v.Holder.Node, v.Holder.VMID)
+	if err != nil {
+		return nil, err
+	}
+	return users, checkHasNoSnapshots(v, VolumeUser{Guest: v.Holder, Name: v.config.Name(), Snapshots: snapshots[v.ID()]})
 }
 
 func checkAllowsMove(ctx context.Context, c *proxmox.Client, v HeldVolume, user VolumeUser) error {
-	if err := checkHasNoSnapshots(ctx, c, v, user); err != nil {
+	if err := checkHasNoSnapshots(v, user); err != nil {
 		return err
 	}
 	inUse := &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}}
@@ -54,11 +58,11 @@ func checkAllowsMove(ctx context.Context, c *proxmox.Client, v HeldVolume, user 
 	return nil
 }
 
-func checkHasNoSnapshots(ctx context.Context, c *proxmox.Client, v HeldVolume, user VolumeUser) error {
-	snapshots, err := c.Guests(user.Guest.GuestKind()).SnapshotsByVolume(ctx, user.Guest.Node, user.Guest.VMID)
-	if user.Slot, user.Snapshots = "", snapshots[v.ID()]; err != nil || len(user.Snapshots) == 0 {
-		return err
+func checkHasNoSnapshots(v HeldVolume, user VolumeUser) error {
+	if len(user.Snapshots) == 0 {
+		return nil
 	}
+	user.Slot = ""
 	return fmt.Errorf("%w, and snapshots do not move with a volume. Delete them in a separate apply first", &VolumeInUseError{Volume: v.ID(), Users: []VolumeUser{user}})
 }
 
@@ -99,9 +103,9 @@ func MoveVolume(ctx context.Context, c *proxmox.Client, v HeldVolume, storage, f
 }
 
 // checkUnwritten returns an error if a guest may have written to a volume since [lastStarts] returned the argument starts.
+// Its scan is also the one on which the source is deleted.
 func checkUnwritten(ctx context.Context, c *proxmox.Client, v HeldVolume, starts string) error {
-	c.View.Drop(v.Holder.Node)
-	users, err := MoveUsers(ctx, c, v)
+	users, err := MoveUsers(c.View.ForDeletion(ctx), c, v)
 	if err != nil {
 		return err
 	}
@@ -191,7 +195,7 @@ func deleteCopy(ctx context.Context, c *proxmox.Client, v HeldVolume) error {
 	copied := v
 	copied.Disk = codec.Disk{Volume: v.unprovenCopy()}
 	defer c.View.DropDisks(copied.Disk.Storage())
-	users, err := VolumeUsers(ctx, c, copied)
+	users, err := VolumeUsers(c.View.ForDeletion(ctx), c, copied)
 	if err == nil && len(users) > 0 {
 		err = fmt.Errorf("the copy %w. Detach it there. Or, to keep the copy, remove the unused disk %s from %s", &VolumeInUseError{Volume: copied.ID(), Users: users}, v.ID(), v.Holder)
 	}

@@ -40,14 +40,7 @@ func checkVolumesOf(
 			return nil, err
 		}
 	}
-	uses, err := c.View.ForeignUses(ctx, config.VMID)
-	if err != nil {
-		return nil, err
-	}
-	if i := slices.IndexFunc(uses, func(use proxmox.ForeignUse) bool { return slices.Contains(volumes, use.Volume) }); i >= 0 {
-		return nil, fmt.Errorf("the snapshot %q includes a volume of another guest: %s. Nothing was changed. Detach the volume from that guest first", name, uses[i])
-	}
-	foreign = slices.DeleteFunc(volumes, func(volid string) bool {
+	foreign = slices.DeleteFunc(slices.Clone(volumes), func(volid string) bool {
 		return !c.View.VolumeOwner(ctx, config.Node, volid).MayBeOtherThan(config.VMID)
 	})
 	for _, volid := range foreign {
@@ -58,6 +51,14 @@ func checkVolumesOf(
 		case err != nil:
 			return nil, fmt.Errorf("the snapshot %q includes %s: %w", name, volid, err)
 		}
+	}
+	// This scan comes last, because it reuses what those above have read.
+	uses, err := c.View.ForeignUses(ctx, config.VMID)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(uses, func(use proxmox.ForeignUse) bool { return slices.Contains(volumes, use.Volume) }); i >= 0 {
+		return nil, fmt.Errorf("the snapshot %q includes a volume of another guest: %s. Nothing was changed. Detach the volume from that guest first", name, uses[i])
 	}
 	return foreign, nil
 }

@@ -1,16 +1,12 @@
 package volumes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"terraform-provider-proxmox/internal/proxmox"
-	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -51,26 +47,31 @@ func (e *VolumeInUseError) Error() string {
 // current or pending slot. The argument node is a node on which the volume exists. If a node does not respond, it
 // returns the guests found so far and a [*proxmox.UncheckedVMsError].
 func attachedGuests(ctx context.Context, c *proxmox.Client, node, volid string, except int) ([]VolumeUser, error) {
-	storage, _, _ := codec.SplitVolID(volid)
-	shared, err := c.View.SharesStorage(ctx, node, storage)
-	if err != nil {
+	return searchUsers(ctx, c, proxmox.VolumeSearch{VolID: volid, Node: node, Except: except})
+}
+
+// VolumeUsers is like [attachedGuests], and also lists the guests that have a volume in a snapshot, after the others.
+func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
+	return searchUsers(ctx, c, proxmox.VolumeSearch{VolID: v.ID(), Node: v.Holder.Node, Except: v.Holder.VMID, InSnapshots: true})
+}
+
+// searchUsers completes a search, and carries it out among VMs and containers.
+func searchUsers(ctx context.Context, c *proxmox.Client, search proxmox.VolumeSearch) (_ []VolumeUser, err error) {
+	search.InContainers = true
+	if search.IsShared, err = c.View.SharesStorage(ctx, search.Node, codec.Disk{Volume: search.VolID}.Storage()); err != nil {
 		return nil, err
 	}
-	found, unchecked := c.Storage.VolumeUsers(ctx, node, shared, volid, except)
-	if unchecked != nil && !proxmox.IsUncheckedVMs(unchecked) {
-		return nil, unchecked
-	}
-	var users []VolumeUser
+	found, err := c.Storage.VolumeUsers(ctx, search)
+	var attached, inSnapshots []VolumeUser
 	for _, each := range found {
-		users = append(users, userOf(c, proxmox.Guest{Kind: guestconfig.KindVM, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot))
-	}
-	containers, err := searchUsers(ctx, c, node, volid, func(guest proxmox.Resource) (VolumeUser, error) {
-		if guest.Type != string(guestconfig.KindContainer) || guest.VMID == except {
-			return VolumeUser{}, nil
+		user := userOf(c, proxmox.Guest{Kind: each.Kind, VMID: each.VMID, Node: each.Node, UID: each.UID}, each.Name, each.Slot)
+		if user.Snapshots = each.Snapshots; user.Slot != "" {
+			attached = append(attached, user)
+		} else {
+			inSnapshots = append(inSnapshots, user)
 		}
-		return readUser(ctx, c, guest, volid)
-	})
-	return append(users, containers...), cmp.Or(err, unchecked)
+	}
+	return append(attached, inSnapshots...), err
 }
 
 // userOf describes a guest that refers to a volume. A guest outside the provider's VMID range counts as unmanaged, even
@@ -80,106 +81,6 @@ func userOf(c *proxmox.Client, guest proxmox.Guest, name, slot string) VolumeUse
 		guest.UID = ""
 	}
 	return VolumeUser{Guest: guest, Name: name, Slot: slot}
-}
-
-// VolumeUsers lists the guests that have a volume attached or in a snapshot. If a node does not
-// respond, it returns the guests found so far and a [*proxmox.UncheckedVMsError].
-func VolumeUsers(ctx context.Context, c *proxmox.Client, v HeldVolume) ([]VolumeUser, error) {
-	users, unchecked := attachedGuests(ctx, c, v.Holder.Node, v.ID(), v.Holder.VMID)
-	if unchecked != nil && !proxmox.IsUncheckedVMs(unchecked) {
-		return nil, unchecked
-	}
-	others, err := searchUsers(ctx, c, v.Holder.Node, v.ID(), func(guest proxmox.Resource) (VolumeUser, error) {
-		if guest.VMID == v.Holder.VMID || slices.ContainsFunc(users, func(u VolumeUser) bool { return u.Guest.VMID == guest.VMID }) {
-			return VolumeUser{}, nil
-		}
-		// Even a guest without a parent snapshot may have snapshots, on a branch that it was rolled back from.
-		kind := guestconfig.Kind(guest.Type)
-		snapshots, err := c.View.SnapshotsByVolume(ctx, kind, guest.Node, guest.VMID)
-		if err != nil || len(snapshots[v.ID()]) == 0 {
-			return VolumeUser{}, err
-		}
-		user, err := readUser(ctx, c, guest, v.ID())
-		user.Snapshots = snapshots[v.ID()]
-		return user, err
-	})
-	return append(users, others...), cmp.Or(err, unchecked)
-}
-
-// searchUsers calls the function read for each guest that can reach a volume, and returns those that use it. Its error
-// is a [*proxmox.UncheckedVMsError] if the only problem is a node that does not respond.
-func searchUsers(ctx context.Context, c *proxmox.Client, node, volid string, read func(proxmox.Resource) (VolumeUser, error)) ([]VolumeUser, error) {
-	storage, _, _ := codec.SplitVolID(volid)
-	shared, err := c.View.SharesStorage(ctx, node, storage)
-	if err != nil {
-		return nil, err
-	}
-	listed, err := c.View.Guests(ctx)
-	if err != nil {
-		return nil, err
-	}
-	const atOnce = 8
-	var all errgroup.Group
-	all.SetLimit(atOnce)
-	users, unchecked := make([]VolumeUser, len(listed)), make([]error, len(listed))
-	for i, guest := range listed {
-		if !shared && guest.Node != node {
-			continue
-		}
-		all.Go(func() error {
-			user, err := read(guest)
-			if shared && apierrors.IsNotFound(err) {
-				user, err = readMigrated(ctx, c, guest, read)
-			}
-			if err == nil || apierrors.IsNotFound(err) || apierrors.IsPermission(err) {
-				users[i] = user
-				return nil
-			}
-			err = fmt.Errorf("cannot check whether %s uses %s: %w", guest.Describe(), volid, err)
-			if apierrors.IsUnavailable(err) || proxmox.HasOwnership(err, proxmox.Unreachable) {
-				unchecked[i] = &proxmox.UncheckedVMsError{Err: err}
-				return nil
-			}
-			return err
-		})
-	}
-	err = all.Wait()
-	users = slices.DeleteFunc(users, func(u VolumeUser) bool {
-		refersToVolume := u.Slot != "" || len(u.Snapshots) > 0
-		return u.Guest.VMID == 0 || !refersToVolume
-	})
-	return users, cmp.Or(err, cmp.Or(unchecked...))
-}
-
-// readMigrated calls the function read for a guest that has left the node on which the cached list has it. A guest
-// that no longer exists is no user.
-func readMigrated(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, read func(proxmox.Resource) (VolumeUser, error)) (VolumeUser, error) {
-	config, err := c.ConfigElsewhere(ctx, guest)
-	if err != nil || config == nil {
-		return VolumeUser{}, err
-	}
-	guest.Node = config.Node
-	return read(guest)
-}
-
-// readUser reads a guest and returns it as a VolumeUser. Its Slot is the mount point that contains the volume, if
-// any.
-func readUser(ctx context.Context, c *proxmox.Client, guest proxmox.Resource, volid string) (VolumeUser, error) {
-	kind := guestconfig.Kind(guest.Type)
-	config, err := c.View.GuestConfig(ctx, kind, guest.Node, guest.VMID)
-	if err != nil {
-		return VolumeUser{}, err
-	}
-	marker, _ := config.Marker()
-	user := userOf(c, proxmox.Guest{Kind: kind, VMID: guest.VMID, Node: guest.Node, UID: marker.UID}, config.Name(), "")
-	for _, values := range []map[string]string{config.Current, config.Pending} {
-		for slot, value := range values {
-			if guestconfig.IsMount(slot) && codec.VolumeIn(value) == volid {
-				user.Slot = slot
-			}
-		}
-	}
-	return user, nil
 }
 
 // CheckVolumeFree returns an error unless a VM may attach the volume: a [*VolumeInUseError] if

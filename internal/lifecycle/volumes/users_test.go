@@ -152,7 +152,7 @@ func TestUserThatLeavesItsNodeDuringARun(t *testing.T) {
 	}{
 		"it is destroyed":             {change: []string{"DELETE", path}},
 		"it migrates":                 {change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "on pve2 (mp0)"},
-		"its new node is lost":        {isNodeLost: true, change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "cannot check whether"},
+		"its new node is lost":        {isNodeLost: true, change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "on pve2 may use"},
 		"it migrates with a snapshot": {isInSnapshot: true, change: []string{"POST", path + "/migrate", "target", "pve2"}, says: "on pve2 (snapshot old)"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -194,13 +194,7 @@ func TestGuestThatLeavesALocalVolumeIsNoUser(t *testing.T) {
 			l := newVolumeLab(t, "local-lvm")
 			l.do("POST", l.addGuest("pve1", "qemu", 20001, "scsi1", l.v.ID())+"/snapshot", "snapname", "old")
 			l.do("PUT", userPath+"/config", "delete", "scsi1")
-			var hasReadSnapshot atomic.Bool
-			c := l.runUntil(func(req *http.Request) bool {
-				if strings.HasSuffix(req.URL.Path, "/snapshot/old/config") {
-					hasReadSnapshot.Store(true)
-				}
-				return hasReadSnapshot.Load() && strings.HasSuffix(req.URL.Path, userPath+"/pending")
-			}, func() { leave(l) })
+			c := l.runUntil(func(req *http.Request) bool { return strings.HasSuffix(req.URL.Path, userPath+"/snapshot") }, func() { leave(l) })
 			if users, err := VolumeUsers(t.Context(), c, l.v); err != nil || len(users) > 0 {
 				t.Errorf("got the users %v: %v", users, err)
 			}

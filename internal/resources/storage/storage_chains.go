@@ -91,7 +91,11 @@ func mayHaveSnapshots(ctx context.Context, client *proxmox.Client, disk proxmox.
 	if !isListed {
 		return err != nil
 	}
-	snapshots, err := client.View.SnapshotsByVolume(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
+	config, err := client.View.GuestConfig(ctx, guestconfig.Kind(owner.Type), owner.Node, owner.VMID)
+	if err != nil {
+		return true
+	}
+	snapshots, err := client.View.SnapshotsByVolume(ctx, config)
 	return err != nil || len(snapshots[disk.VolID]) > 0
 }
 

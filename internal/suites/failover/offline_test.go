@@ -91,7 +91,7 @@ func secondNodeCases(t *testing.T) map[string]secondNodeCase {
 		"destroy a local image":      {kind: "proxmox_image", from: imported, fails: true, says: "when the node is back"},
 		"create a volume":            {kind: "proxmox_volume", to: volume},
 		"grow a volume":              {kind: "proxmox_volume", from: volume, to: with(volume, o{"size_gib": 2}), fails: true, says: "VM 300 on pve3 may use"},
-		"destroy a volume":           {kind: "proxmox_volume", from: volume, fails: true, says: "cannot check whether VM 300"},
+		"destroy a volume":           {kind: "proxmox_volume", from: volume, fails: true, says: "VM 300 on pve3 may use"},
 		"destroy a volume there":     {kind: "proxmox_volume", from: with(volume, o{"node": "pve3"}), fails: true, says: "pve3"},
 		"create a template":          {kind: "proxmox_template", to: template},
 		"move a template there":      {kind: "proxmox_template", from: template, to: with(template, o{"node": "pve3"}), says: "is not migrated"},

@@ -246,7 +246,7 @@ var mutants = []mutant{
 
 	// Snapshots of a proxmox_volume.
 	{name: "volume-is-deleted-under-snapshots", edits: []edit{
-		{"lifecycle/volumes/users.go", "len(snapshots[v.ID()]) == 0", "OLD || PLANTED"},
+		{"proxmox/storage_users.go", "!s.InSnapshots", "OLD || (PLANTED && s.InContainers)"},
 	}},
 	{name: "snapshots-stay-inside-a-volume", edits: []edit{
 		{"resources/vm/delete.go", "if !c.snapshots.IsEmpty()", "OLD && !PLANTED"},
