@@ -90,6 +90,8 @@ type Created struct {
 	Warnings []string
 	// SameName describes the other finished, managed guests that have the new guest's name, each with its UID.
 	SameName []string
+	// UnlistedBackups is why a storage could not be searched for the backups of an earlier guest with the allocated VMID.
+	UnlistedBackups error
 }
 
 // UnfinishedError reports that an earlier run started creating a guest with this name and did not finish. Creating a

@@ -72,7 +72,11 @@ func (k *creator) run(ctx context.Context) (Created, error) {
 			return k.failed(ctx, err)
 		}
 		if result == outcomeCreated {
-			return k.verify(ctx)
+			created, err := k.verify(ctx)
+			if k.vmid == 0 && k.c.IDs.HasNoPool() { // The plan checks a configured VMID, and a reserved one is new.
+				_, created.UnlistedBackups = k.c.View.BackupsOf(ctx, k.candidate)
+			}
+			return created, err
 		}
 		k.warnUnproven()
 		k.c.IDs.MarkRejected(k.candidate, k.conflict)

@@ -36,7 +36,7 @@ func TestOnlyACopyToAThinPoolCostsACall(t *testing.T) {
 	t.Parallel()
 	lab := labtest.Start(t, pvelab.Options{Speed: clienttest.LabSpeed})
 	c := clienttest.OnLab(t, lab)
-	c.View.BackupsByVMID(t.Context()) // The allocator lists the storages once in a run.
+	_, _ = c.View.BackupsOf(t.Context(), 20000) // The allocator lists the storages once in a run.
 	c.View.Drop("pve1")
 	for _, test := range []struct {
 		spec CloneSpec

@@ -75,8 +75,9 @@ func (a allocationCalls) InUse(ctx context.Context) (vmids.InUse, error) {
 	return found.inUse, err
 }
 
-func (a allocationCalls) Backups(ctx context.Context) map[int][]string {
-	return a.c.View.BackupsByVMID(ctx)
+func (a allocationCalls) HasBackups(ctx context.Context, vmid int) bool {
+	backups, _ := a.c.View.BackupsOf(ctx, vmid) // The guest's creation warns of a storage that cannot be listed.
+	return len(backups) > 0
 }
 
 func (a allocationCalls) IsFree(ctx context.Context, vmid int) (bool, error) {

@@ -2,57 +2,83 @@ package proxmox
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/wire"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // backupListTimeout limits how long the creation of a guest waits for a backup storage. It is the timeout of PVE's proxy.
 const backupListTimeout = 30 * time.Second
 
-// BackupsByVMID returns the sorted IDs of the backups that the token can see. Each storage is listed once in a run. One
-// that cannot be listed is omitted, so the result proves no absence.
-func (v *View) BackupsByVMID(ctx context.Context) map[int][]string {
-	backups, _ := Remember(ctx, v, "backups by VMID", func(ctx context.Context) (map[int][]string, error) {
-		ctx, cancel := context.WithTimeout(wire.WithoutTimeoutRetry(ctx), backupListTimeout)
-		defer cancel()
-		return v.c.View.listBackups(ctx), nil
-	})
-	return backups
+// backupPlace is a storage as a node lists it.
+type backupPlace struct {
+	node, storage string
+	// isServer is set for Proxmox Backup Server, which reads the manifest of each backup that it lists, and can take minutes
+	// for all of them. It reads only those of a given VMID. For any other storage, PVE goes through the whole directory
+	// anyway, so one list serves all VMIDs.
+	isServer bool
 }
 
-func (v *View) listBackups(ctx context.Context) map[int][]string {
-	storages, _ := v.StorageConfigs(ctx)
+// unlistedBackups has the error of each place whose list has failed. The run does not wait for it again.
+var unlistedBackups runfacts.Map[backupPlace, error]
+
+// BackupsOf returns the sorted IDs of a VMID's backups, as far as the token and the online nodes see them. Each list is
+// read once in a run. If a storage cannot be listed, it returns the others' backups and an error.
+func (v *View) BackupsOf(ctx context.Context, vmid int) ([]string, error) {
+	places, err := Remember(ctx, v, "backup places", v.c.View.backupPlaces)
+	if err != nil {
+		return nil, err
+	}
+	lists, err := ReadAll(places, func(place backupPlace) ([]string, error) { return v.backupsAt(ctx, place, vmid) })
+	return slices.Sorted(slices.Values(slices.Concat(lists...))), err
+}
+
+func (v *View) backupPlaces(ctx context.Context) (places []backupPlace, _ error) {
+	storages, err := v.StorageConfigs(ctx)
 	if len(storages) == 0 {
-		return nil
+		return nil, err
 	}
-	if granted, _ := v.Permissions(ctx); !granted.OnAny("/", "VM.Backup") && !granted.OnAny("/", "Datastore.Allocate") {
-		return nil // The token sees no backup.
+	if granted, err := v.Permissions(ctx); !granted.OnAny("/", "VM.Backup") && !granted.OnAny("/", "Datastore.Allocate") {
+		return nil, err // The token sees no backup.
 	}
-	nodes, _ := v.Nodes(ctx)
-	backups := map[int][]string{}
-	var mu sync.Mutex
-	var lists sync.WaitGroup
+	nodes, err := v.Nodes(ctx)
 	for _, storage := range storages {
 		for _, node := range storage.BackupNodes(nodes) {
-			lists.Go(func() {
-				volumes, _ := v.c.Storage.Backups(ctx, node, storage.Storage, 0)
-				mu.Lock()
-				defer mu.Unlock()
-				for _, volume := range volumes {
-					backups[volume.BackupOwner()] = append(backups[volume.BackupOwner()], volume.VolID)
-				}
-			})
+			places = append(places, backupPlace{node: node, storage: storage.Storage, isServer: storage.Type == "pbs"})
 		}
 	}
-	lists.Wait()
-	for _, volids := range backups {
-		slices.Sort(volids)
+	return places, err
+}
+
+func (v *View) backupsAt(ctx context.Context, place backupPlace, vmid int) ([]string, error) {
+	only := 0
+	if place.isServer {
+		only = vmid
 	}
-	return backups
+	byVMID, err := Remember(ctx, v, fmt.Sprint("backups ", place, only), func(ctx context.Context) (map[int][]string, error) {
+		if err, hasFailed := unlistedBackups.Get(v.c.Facts, place); hasFailed {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(wire.WithoutTimeoutRetry(ctx), backupListTimeout)
+		defer cancel()
+		volumes, err := v.c.Storage.Backups(ctx, place.node, place.storage, only)
+		if err != nil && !apierrors.IsPermission(err) && apierrors.OfflineNode(err) == "" {
+			err = fmt.Errorf("cannot list storage %s on node %s: %w", place.storage, place.node, err)
+			unlistedBackups.Put(v.c.Facts, place, err)
+			return nil, err
+		}
+		byVMID := map[int][]string{}
+		for _, volume := range volumes {
+			byVMID[volume.BackupOwner()] = append(byVMID[volume.BackupOwner()], volume.VolID)
+		}
+		return byVMID, nil
+	})
+	return byVMID[vmid], err
 }
 
 // HasBackupsOn reports whether a node may use the storage for backups.

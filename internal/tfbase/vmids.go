@@ -32,9 +32,9 @@ func (d *ProviderData) PlanVMID(ctx context.Context, vmid int, diags *diag.Diagn
 		return
 	}
 	isNearEnd := func(left int) bool { return !d.ForTemplates && left*fewVMIDs < d.VMIDRange.Size() }
-	outlook, err := d.Client.IDs.Outlook(proxmox.IgnoringNewGuests(ctx))
+	outlook, err := d.Client.IDs.Outlook(proxmox.IgnoringNewGuests(ctx), 1)
 	if err == nil && isNearEnd(outlook.Left) { // A new guest that is not listed would count as skipped.
-		outlook, err = d.Client.IDs.Outlook(ctx)
+		outlook, err = d.Client.IDs.Outlook(ctx, 1)
 	}
 	if err != nil {
 		return // The VMID check reports it.

@@ -107,6 +107,7 @@ func (c *Creation) Record(created lifecycle.Created, err error) error {
 		summary, heading = fmt.Sprintf("Proxmox VE reported warnings while creating the %s", c.Kind), "While trying to "+c.action
 	}
 	warn(c.Diags, summary, heading, created.Warnings)
+	guests.WarnOfUnlistedBackups(c.Diags, created.Guest.VMID, created.UnlistedBackups)
 	c.recordNamesakes(created.SameName)
 	return err
 }

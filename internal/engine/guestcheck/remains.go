@@ -58,10 +58,11 @@ func checkEarlierBackups(ctx context.Context, c *guestplan.Change, f *guestplan.
 	if mayBeRecovered || isSuccessor || isOfNoUse {
 		return
 	}
-	backups := c.Client.View.BackupsByVMID(ctx)[vmid]
+	backups, err := c.Client.View.BackupsOf(ctx, vmid)
 	mayBeEmpty := c.Config.Text(guestschema.ReplaceName) == guestschema.ReplaceAuto || c.Kind.IsTemplate(c.Config)
 	switch {
 	case len(backups) == 0:
+		guests.WarnOfUnlistedBackups(&f.Diagnostics, vmid, err)
 	case hasVanished && settings.IsNull(backup) && !mayBeEmpty:
 		f.RejectLoss(c, settings.At("vmid"), fmt.Sprintf("Cannot create %s %d without its data: it has vanished, and has backups", c.Kind, vmid),
 			fmt.Sprintf("The guest was deleted outside Terraform. A new one would be empty, and its backups would prune the existing ones. To get its data back, "+

@@ -80,7 +80,7 @@ func EnoughVMIDsInRange(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	if replacements == 0 {
 		return
 	}
-	outlook, err := c.Client.IDs.Outlook(proxmox.IgnoringNewGuests(ctx))
+	outlook, err := c.Client.IDs.Outlook(proxmox.IgnoringNewGuests(ctx), needed)
 	room := outlook.Left + freed
 	if err != nil || needed <= room { // checkVMID reports the error.
 		return

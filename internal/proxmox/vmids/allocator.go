@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 )
@@ -18,8 +19,8 @@ import (
 type Cluster interface {
 	// InUse may return a cached list.
 	InUse(ctx context.Context) (InUse, error)
-	// Backups returns the IDs of the backups that are known to exist, by VMID. It may return a cached list.
-	Backups(ctx context.Context) map[int][]string
+	// HasBackups reports whether a VMID is known to have backups. Each VMID may cost a call.
+	HasBackups(ctx context.Context, vmid int) bool
 	// IsFree also knows the guests that the token cannot see. It returns PVE's error for a forbidden VMID.
 	IsFree(ctx context.Context, vmid int) (bool, error)
 	// SeemsFree is IsFree without a check of the quorum, which a forecast does not need.
@@ -38,8 +39,6 @@ type Cluster interface {
 type InUse struct {
 	// Guests are those of the guests that the token can see, and Reserved those of reservation pools.
 	Guests, Reserved []int
-	// backups is the result of [Cluster.Backups].
-	backups map[int][]string
 	// allowsReuse is the result of [Allocator.allowsReuse].
 	allowsReuse bool
 	// needsSpare is set by [Allocator.TakeSpare].
@@ -88,6 +87,8 @@ type Allocator struct {
 
 	// sparing is held from the check for a spare VMID until that VMID is taken.
 	sparing sync.Mutex
+	// taking counts the creates that are waiting for their VMID.
+	taking atomic.Int32
 
 	mu sync.Mutex
 	// mark is the highest VMID allocated.
@@ -102,7 +103,7 @@ type Allocator struct {
 	leaving, freed map[int]bool
 	// reused contains the VMIDs that were allocated below the mark.
 	reused map[int]bool
-	// backedUp contains the VMIDs of the guests that this process has backed up.
+	// backedUp has for each VMID that was considered whether it has backups. Those of this process count too.
 	backedUp map[int]bool
 	// kept contains the configured VMIDs whose guests do not exist yet.
 	kept map[int]bool
@@ -180,6 +181,7 @@ func (a *Allocator) CheckAvailable(ctx context.Context) error {
 		return err
 	}
 	used, highest := a.usage(found)
+	a.forecastBackups(ctx, found, highest, 1)
 	if a.countAbove(found, highest) > 0 || a.countReusable(found) > 0 {
 		return nil
 	}
@@ -211,7 +213,7 @@ func (a *Allocator) Take(ctx context.Context, vmid int, found *InUse, unseen boo
 		}
 		return vmid, a.reservations.reserveConfigured(ctx, vmid, found.Reserved)
 	}
-	found.allowsReuse, found.backups = a.hasNoPool(), a.cluster.Backups(ctx)
+	found.allowsReuse = a.HasNoPool()
 	for {
 		vmid, booked, err := a.tryReserve(ctx, found, unseen)
 		if booked {
@@ -239,7 +241,7 @@ func (a *Allocator) tryReserve(ctx context.Context, found *InUse, unseen bool) (
 	if unseen {
 		vmid, err = a.nextFree(ctx, *found)
 	} else {
-		vmid, err = a.next(*found)
+		vmid, err = a.next(ctx, *found)
 	}
 	if err != nil {
 		return vmid, false, err
@@ -280,27 +282,44 @@ func (a *Allocator) usage(found InUse) (used, mark int) {
 }
 
 // next reserves the next VMID above all that are in use.
-func (a *Allocator) next(found InUse) (int, error) {
+func (a *Allocator) next(ctx context.Context, found InUse) (int, error) {
 	if found.needsSpare {
 		a.sparing.Lock()
 		defer a.sparing.Unlock()
-		if err := a.checkSpare(found); err != nil {
+		if err := a.checkSpare(ctx, found); err != nil {
 			return 0, err
 		}
 	}
+	a.taking.Add(1)
+	defer a.taking.Add(-1)
+	for ctx.Err() == nil {
+		vmid, isHeld, err := a.holdNext(found)
+		if isHeld || err != nil {
+			return vmid, err
+		}
+		// A VMID is looked up for each waiting create, or each would wait for the lookups of those before it.
+		a.learnBackups(ctx, append(a.unknownAmongNext(found, vmid, int(a.taking.Load())-1), vmid)...)
+	}
+	return 0, ctx.Err()
+}
+
+// holdNext returns the next VMID, and reserves it unless its backups are not known yet.
+func (a *Allocator) holdNext(found InUse) (vmid int, isHeld bool, _ error) {
 	used, mark := a.usage(found)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	mark = max(mark, a.mark)
-	if vmid := a.candidate(found, mark); vmid != 0 {
+	if vmid = a.candidate(found, mark); vmid == 0 {
+		if err := a.forbiddenError(); err != nil {
+			return 0, false, err
+		}
+		return 0, false, a.exhausted(found, used, mark)
+	}
+	if _, isHeld = a.backedUp[vmid]; isHeld {
 		a.hold(vmid)
 		a.reused[vmid] = vmid <= mark
-		return vmid, nil
 	}
-	if err := a.forbiddenError(); err != nil {
-		return 0, err
-	}
-	return 0, a.exhausted(found, used, mark)
+	return vmid, isHeld, nil
 }
 
 // candidate returns the next VMID after mark that is not configured and has no backups, or 0. The last resorts are a
@@ -308,9 +327,9 @@ func (a *Allocator) next(found InUse) (int, error) {
 // abandoned. The caller holds the lock.
 func (a *Allocator) candidate(found InUse, mark int) int {
 	for _, skipped := range []func(int) bool{
-		func(vmid int) bool { return a.hasBackups(found, vmid) || a.isKeptOrNoted(vmid) },
-		func(vmid int) bool { return a.isBlockedByBackups(found, vmid) || a.isKeptOrNoted(vmid) },
-		func(vmid int) bool { return a.isBlockedByBackups(found, vmid) || a.isKept(vmid) },
+		func(vmid int) bool { return a.backedUp[vmid] || a.isKeptOrNoted(vmid) },
+		func(vmid int) bool { return a.isBlockedByBackups(vmid) || a.isKeptOrNoted(vmid) },
+		func(vmid int) bool { return a.isBlockedByBackups(vmid) || a.isKept(vmid) },
 	} {
 		vmid := a.firstAfter(mark, func(vmid int) bool { return a.leaving[vmid] || skipped(vmid) })
 		if vmid == 0 && found.allowsReuse {
@@ -340,7 +359,7 @@ func (a *Allocator) firstAfter(mark int, skipped func(vmid int) bool) int {
 // nextFree reserves the next VMID that no guest has, including guests hidden from the token.
 func (a *Allocator) nextFree(ctx context.Context, found InUse) (int, error) {
 	for {
-		vmid, err := a.next(found)
+		vmid, err := a.next(ctx, found)
 		if err != nil {
 			return 0, err
 		}

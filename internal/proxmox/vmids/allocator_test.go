@@ -10,10 +10,10 @@ import (
 func TestAllocatorNeverReusesVMIDs(t *testing.T) {
 	t.Parallel()
 
-	a := New(nil, Options{Range: Range{First: 10000, Last: 10009}})
+	a := New(reuseCluster{}, Options{Range: Range{First: 10000, Last: 10009}})
 	var got []int
 	for _, end := range []func(int){a.Release, a.Forget, func(int) {}} {
-		vmid, err := a.next(InUse{})
+		vmid, err := a.next(t.Context(), InUse{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -23,7 +23,7 @@ func TestAllocatorNeverReusesVMIDs(t *testing.T) {
 	if err := a.reserve(10007); err != nil {
 		t.Fatal(err)
 	}
-	vmid, err := a.next(InUse{})
+	vmid, err := a.next(t.Context(), InUse{})
 	if err != nil {
 		t.Fatal(err)
 	}

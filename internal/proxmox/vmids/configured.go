@@ -53,24 +53,26 @@ type Outlook struct {
 	Reuses bool
 }
 
-// Outlook returns the prospects for automatic VMIDs, according to the shared view of the cluster.
-func (a *Allocator) Outlook(ctx context.Context) (Outlook, error) {
+// Outlook returns the prospects for automatic VMIDs, according to the shared view of the cluster. Beyond the number of
+// VMIDs that are needed, it may count some that have backups.
+func (a *Allocator) Outlook(ctx context.Context, needed int) (Outlook, error) {
 	found, err := a.inUse(ctx)
 	if err != nil {
 		return Outlook{}, err
 	}
-	return a.outlook(found), nil
+	return a.outlook(ctx, found, needed), nil
 }
 
-func (a *Allocator) outlook(found InUse) Outlook {
+func (a *Allocator) outlook(ctx context.Context, found InUse, needed int) Outlook {
+	bounds := a.options.Range
+	used, mark := a.usage(found)
 	a.mu.Lock()
 	kept := slices.Sorted(maps.Keys(a.kept))
 	a.mu.Unlock()
 	if found.allowsReuse {
+		a.forecastBackups(ctx, found, mark, needed)
 		return Outlook{Left: a.countReusable(found, kept...), Reuses: true}
 	}
-	bounds := a.options.Range
-	used, mark := a.usage(found)
 	o := Outlook{Highest: mark}
 	for _, vmid := range kept {
 		if vmid <= o.Highest {
@@ -79,6 +81,7 @@ func (a *Allocator) outlook(found InUse) Outlook {
 		o.Highest = vmid
 		used++
 	}
+	a.forecastBackups(ctx, found, o.Highest, needed)
 	o.Left = a.countAbove(found, o.Highest)
 	o.Skipped = bounds.Size() - bounds.above(o.Highest) - used
 	return o

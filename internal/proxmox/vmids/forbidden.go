@@ -92,6 +92,7 @@ func (a *Allocator) findAllowed(ctx context.Context) (int, error) {
 	slices.Sort(found.Guests)
 	_, mark := a.usage(found)
 	for {
+		a.forecastBackups(ctx, found, mark, 1)
 		vmid, err := a.peek(found, mark)
 		if vmid == 0 {
 			return 0, err

@@ -6,10 +6,6 @@ import (
 	"slices"
 )
 
-// ampleRoom is the number of VMIDs above the highest from which a plan does not wait for the list of backups. They are
-// unlikely to exhaust such a range, and the apply lists them anyway.
-const ampleRoom = 64
-
 // inUse returns the cluster's list for a plan, with the decision whether its free VMIDs are reused.
 func (a *Allocator) inUse(ctx context.Context) (InUse, error) {
 	found, err := a.cluster.InUse(ctx)
@@ -17,17 +13,15 @@ func (a *Allocator) inUse(ctx context.Context) (InUse, error) {
 		return found, err
 	}
 	found.allowsReuse = a.allowsReuse(ctx, found)
-	if _, highest := a.usage(found); a.options.Range.above(highest) < ampleRoom {
-		found.backups = a.cluster.Backups(ctx)
-	}
 	return found, nil
 }
 
-func (a *Allocator) hasNoPool() bool { return a.options.Reuse || a.options.Pool == "" }
+// HasNoPool reports whether no pool reserves the VMIDs that were used.
+func (a *Allocator) HasNoPool() bool { return a.options.Reuse || a.options.Pool == "" }
 
 // allowsReuse reports whether lower VMIDs follow the end of the range. They do unless a pool has reservations, or will get some.
 func (a *Allocator) allowsReuse(ctx context.Context, found InUse) bool {
-	if a.hasNoPool() {
+	if a.HasNoPool() {
 		return true
 	}
 	if len(found.Reserved) > 0 {

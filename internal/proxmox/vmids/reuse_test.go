@@ -17,7 +17,7 @@ type reuseCluster struct {
 
 func (c reuseCluster) InUse(context.Context) (InUse, error) { return c.inUse, nil }
 
-func (c reuseCluster) Backups(context.Context) map[int][]string { return c.inUse.backups }
+func (c reuseCluster) HasBackups(context.Context, int) bool { return false }
 
 func (c reuseCluster) MayReserve(context.Context, string) (bool, error) {
 	return c.mayReserve, c.unread

@@ -16,12 +16,12 @@ func (a *Allocator) CheckSpare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.checkSpare(found)
+	return a.checkSpare(ctx, found)
 }
 
-func (a *Allocator) checkSpare(found InUse) error {
+func (a *Allocator) checkSpare(ctx context.Context, found InUse) error {
 	used, highest := a.usage(found)
-	if a.outlook(found).Left > used {
+	if a.outlook(ctx, found, min(used+1, ampleRoom)).Left > used {
 		return nil
 	}
 	return &ExhaustedError{Range: a.options.Range, Used: used, Highest: highest, LacksSpare: true}
