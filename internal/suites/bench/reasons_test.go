@@ -5,6 +5,8 @@ const (
 	awaitsRestart      = "PVE's reboot task ends before the guest starts again, so the guest's status is polled, and each poll counts."
 	snapshotsTakeTurns = "PVE locks a guest for a snapshot, so its snapshots take turns and share no read. Each proves its guest, and that its name is free."
 	provesSnapshot     = "Each deletion proves in its own turn that the snapshot is still the same one, and that no other guest uses its volumes."
+	resumesRestore     = "A killed restore resumes from the two containers alone. So each step reads them again, and each copy of the firewall and the ACL reads both of its ends. The search for its holder also reads the new, unnamed containers of concurrent restores."
+	scansHolders       = "Each scan needs a fresh list from a node with quorum. Each move changes its holder, which the scans of concurrent moves then read again, with its snapshots."
 	provesUnused       = "Resizing an image that another guest has open corrupts it, so each plan and the apply need a fresh list from a node with quorum, and a fresh read of the holder."
 	searchesSnapshots  = "A snapshot of any guest may refer to the volume, so each search also lists every guest's snapshots. The holder's protection takes a write of its own."
 )

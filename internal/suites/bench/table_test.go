@@ -17,7 +17,7 @@ type o = protocol.Object
 
 // table returns the rows that [TestCosts] runs.
 func table() []row {
-	return slices.Concat(guestRows(), moduleRows(), fileRows(), firewallRows(), accessRows(), networkRows(), storageRows(), clusterRows(), listRows())
+	return slices.Concat(guestRows(), moduleRows(), dataRows(), fileRows(), firewallRows(), accessRows(), networkRows(), storageRows(), clusterRows(), listRows())
 }
 
 // row is the life cycle of many resources of one type, with the lists, data sources and actions that work on them.
