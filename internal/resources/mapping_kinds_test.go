@@ -1,0 +1,15 @@
+package resources_test
+
+import (
+	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/objecttest"
+	"terraform-provider-proxmox/internal/acctest/tier"
+	"terraform-provider-proxmox/internal/resources/mapping"
+)
+
+func TestCoursesOfMappings(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	objecttest.Run(t, mapping.Kinds())
+}
