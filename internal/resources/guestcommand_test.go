@@ -254,8 +254,8 @@ func TestGuestsOfTheSamePlanAreCheckedAgainstTheirPool(t *testing.T) {
 		"/storage": "Datastore.Audit Datastore.AllocateSpace", "/sdn": "SDN.Use", "/nodes": "Sys.Audit",
 	})
 	type planned struct {
-		commandKind string
-		config      object
+		kind   string
+		config object
 	}
 	template := object{"name": "base", "vmid": 9150, "disks": object{"scsi0": object{"size_gib": 1}}}
 	clone := object{"name": "clone", "vmid": 20001, "template": 9150, "pool": "all"}
@@ -273,8 +273,8 @@ func TestGuestsOfTheSamePlanAreCheckedAgainstTheirPool(t *testing.T) {
 	} {
 		for _, pool := range []any{"all", protocol.Unknown, "some"} {
 			lab.Restart(t)
-			succeeds(t, lab.Manage(t, test.guest.commandKind).Save(t, step{Config: test.guest.config.With(t, "pool", pool)}), protocol.Create)
-			switch failed := lab.Manage(t, test.user.commandKind).Save(t, step{Config: test.user.config}).Planning.Errors(); {
+			succeeds(t, lab.Manage(t, test.guest.kind).Save(t, step{Config: test.guest.config.With(t, "pool", pool)}), protocol.Create)
+			switch failed := lab.Manage(t, test.user.kind).Save(t, step{Config: test.user.config}).Planning.Errors(); {
 			case pool == "some":
 				failed.Single(t, test.privilege+" on /pool/some")
 			case len(failed) != 0:

@@ -62,16 +62,16 @@ var mutants = []mutant{
 	}, only: test{"proxmox", "TestHealthChangesAfterACachedVerdict"}},
 	{name: "address-conflict-is-planned", edits: []edit{
 		{"server/claims/server.go", "len(contested) > 0", "OLD && !PLANTED"},
-	}, only: test{"server/claims", "TestRenamedFence"}},
+	}, only: test{"server", "TestRenamedFence"}},
 	{name: "address-of-a-successor-is-reset", edits: []edit{
 		{"server/claims/server.go", "len(awaited)+len(taken) == 0", "OLD, PLANTED"},
-	}, only: test{"server/claims", "TestDeposedObjectResetsOnlyWhatItsSuccessorLacks"}},
+	}, only: test{"server", "TestDeposedObjectResetsOnlyWhatItsSuccessorLacks"}},
 	{name: "cluster-of-a-state-is-ignored", edits: []edit{
 		{"server/clusters/server.go", "if cluster == nil", "OLD || PLANTED"},
-	}, only: test{"server/clusters", "TestStateLearnsItsCluster"}},
+	}, only: test{"server", "TestStateLearnsItsCluster"}},
 	{name: "ca-of-a-state-is-ignored", edits: []edit{
 		{"provider/cluster.go", `case recorded.CA == "" || c.ca() == ""`, "OLD || PLANTED"},
-	}, only: test{"server/clusters", "TestNamesakesInAnotherCluster"}},
+	}, only: test{"server", "TestNamesakesInAnotherCluster"}},
 
 	// The comparison with the plan.
 	{name: "slots-are-not-compared", edits: []edit{
