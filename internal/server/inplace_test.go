@@ -115,7 +115,7 @@ func wantReplaced(t *testing.T, r *protocol.Resource, step protocol.Step) {
 func TestUpdateDoesNotReplaceAStorage(t *testing.T) {
 	t.Parallel()
 	config := o{"name": "data", "dir": o{"path": "/srv/one"}}
-	storage, renamed := created(t, newLab(t), "proxmox_storage", config), config.With(t, "name", "other")
+	storage, renamed := created(t, newInPlaceLab(t), "proxmox_storage", config), config.With(t, "name", "other")
 	runUndecided(t, storage, renamed, "name").Errors().Single(t, notShown)
 	storage.WantSettled(t, protocol.Step{Config: config})
 	wantReplaced(t, storage, protocol.Step{Config: renamed})
