@@ -148,6 +148,8 @@ func CreateClone(ctx context.Context, c *proxmox.Client, s CloneSpec) (Created, 
 	}
 	if s.Storage != "" {
 		o.scope[map[guestconfig.Kind]string{guestconfig.KindVM: "images", guestconfig.KindContainer: "rootdir"}[kind]] = []string{s.Storage}
+	} else if source, isKnown := c.View.CachedConfig(kind, s.TemplateNode, s.Template); isKnown {
+		o.inheritedStorages = StoragesOfVolumes(source)
 	}
 	created, err := createGuest(ctx, c, o)
 	if err == nil && s.target() != "" {
@@ -230,7 +232,9 @@ type createRequest struct {
 	// taskNode is the node that runs the create task.
 	node, taskNode string
 	// storages are the storages that the task writes to.
-	storages               []string
+	storages []string
+	// inheritedStorages are those of its source's volumes, for a clone that names no storage. They may be unknown.
+	inheritedStorages      []string
 	name, description, uid string
 	// pool is the pool to create the guest in, or "". [createGuest] adds it to scope.
 	pool string

@@ -162,7 +162,10 @@ func (k *creator) sendLimited(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return k.c.RunHeavy(ctx, limiter.Site{Node: k.taskNode, Storages: k.storages}, func(ctx context.Context) error { return k.sendAndWait(ctx, description) })
+	shared := k.c.View.ListedAsShared(slices.Concat(k.storages, k.inheritedStorages))
+	return k.c.RunHeavy(ctx, limiter.Site{Node: k.taskNode, Storages: k.storages}, func(ctx context.Context) error {
+		return k.c.Stagger(ctx, shared, proxmox.HeadStartOfCreation, func() error { return k.sendAndWait(ctx, description) })
+	})
 }
 
 func (k *creator) sendAndWait(ctx context.Context, description string) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"terraform-provider-proxmox/internal/proxmox"
@@ -39,6 +40,9 @@ type DestroyOptions struct {
 	Check func(*guestconfig.Config) error
 	// BeforeDelete is a step to run on the stopped guest before it is destroyed. It may be nil.
 	BeforeDelete Preparation
+	// Staggers starts the task apart from others on a shared storage: see [proxmox.Client.Stagger]. Leave it off after a
+	// scan for users, which parallel deletions share only while they keep in step.
+	Staggers bool
 	// Progress receives the lines of the task logs. It may be nil.
 	Progress func(line string)
 }
@@ -142,7 +146,7 @@ func (d *destruction) awaitTask(ctx context.Context) error {
 	return nil
 }
 
-// queuedAfter is how long a destroy may wait for the concurrency limiter before it has to read the guest again.
+// queuedAfter is how long a destroy may wait for other tasks before it has to read the guest again.
 const queuedAfter = 250 * time.Millisecond
 
 // try makes one attempt to destroy the guest, as soon as the concurrency limits of its node and storages allow.
@@ -154,12 +158,25 @@ func (d *destruction) try(ctx context.Context) error {
 	d.site = limiter.Site{Node: own.Node(), Storages: ownStorages(own.Config())}
 	read := d.c.Clock.Now()
 	return d.c.RunHeavy(ctx, d.site, func(ctx context.Context) error {
-		if d.c.Clock.Now().Sub(read) > queuedAfter {
-			if own, err = d.c.Gate.Own(ctx, d.guest); err != nil {
-				return err
+		return d.c.Stagger(ctx, d.staggeredStorages(ctx), proxmox.HeadStartOfDestroy, func() error {
+			if d.c.Clock.Now().Sub(read) > queuedAfter {
+				if own, err = d.c.Gate.Own(ctx, d.guest); err != nil {
+					return err
+				}
 			}
-		}
-		return d.request(ctx, own)
+			return d.request(ctx, own)
+		})
+	})
+}
+
+// staggeredStorages returns the shared storages on which the destroy waits for the run's other tasks.
+func (d *destruction) staggeredStorages(ctx context.Context) []string {
+	if !d.o.Staggers {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(d.site.Storages), func(name string) bool {
+		storage, _, _ := d.c.View.StorageConfig(ctx, name) // After an error, the destroy only does not wait.
+		return !bool(storage.Shared)
 	})
 }
 

@@ -122,7 +122,7 @@ func (c *Client) inventory(ctx context.Context) (Inventory, error) {
 			}
 		case "storage":
 			found.shared[r.Storage] = bool(r.Shared)
-			storageTypes[r.Storage] = storageType{plugin: r.StorageType, content: r.Content}
+			storageTypes[r.Storage] = storageType{plugin: r.StorageType, content: r.Content, isShared: bool(r.Shared)}
 			if r.Status == storageAvailable && !(NodeStorage{Type: r.StorageType}).HasOnlyLUNs() {
 				found.storages[nodeStorage{r.Node, r.Storage}] = r.Content
 				found.free[nodeStorage{r.Node, r.Storage}] = codec.Size(r.MaxDisk - r.Disk)

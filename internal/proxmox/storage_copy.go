@@ -89,8 +89,11 @@ func isAfter(times *sync.Map, key any, other time.Time) bool {
 	return last.After(other)
 }
 
-// storageType is a storage's plugin, and its content types as a list with commas.
-type storageType struct{ plugin, content string }
+// storageType is a storage's plugin, its content types as a list with commas, and whether all nodes share it.
+type storageType struct {
+	plugin, content string
+	isShared        bool
+}
 
 // typeOf makes no call for a storage that the run has seen in the cluster's resource list.
 func (v *View) typeOf(ctx context.Context, storage string) (storageType, error) {
@@ -98,7 +101,7 @@ func (v *View) typeOf(ctx context.Context, storage string) (storageType, error) 
 		return listed[storage], nil
 	}
 	config, _, err := v.StorageConfig(ctx, storage)
-	return storageType{plugin: config.Type, content: strings.Join(config.Content, ",")}, err
+	return storageType{plugin: config.Type, content: strings.Join(config.Content, ","), isShared: bool(config.Shared)}, err
 }
 
 // ReusesData reports whether a storage is known to be thick LVM, where a new volume has the data of deleted ones.

@@ -217,7 +217,7 @@ func (d *Deletion) asPlanned() *proxmox.Journal {
 func (d *Deletion) options(ctx context.Context, guest run.ManagedGuest) lifecycle.DestroyOptions {
 	o := lifecycle.DestroyOptions{
 		Progress: progress(ctx), Task: loadTask(ctx, d.private, d.Diags), Purge: guest.Purge, DestroyUnreferencedDisks: guests.OnDestroy(d.State, "unreferenced_disks"),
-		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete,
+		HA: guest.HA, Replicas: guest.Replicas, BeforeDelete: d.BeforeDelete, Staggers: true,
 	}
 	// No other volume can get the name of a cloud-init volume, so it needs no fingerprint.
 	o.Leftovers = slices.DeleteFunc(guests.LeftoversOf(d.State), func(volid string) bool { return !codec.Disk{Volume: volid}.IsCloudInit() })
