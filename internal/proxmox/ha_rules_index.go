@@ -43,9 +43,11 @@ func LinkedHARules(rule HARule, indexes ...*HARuleIndex) []string {
 		}
 	}
 	add(rule.Name)
-	for i := 0; i < len(guests); i++ {
+	for len(guests) > 0 {
+		guest := guests[0]
+		guests = guests[1:]
 		for _, x := range indexes {
-			for _, name := range x.names[guests[i]] {
+			for _, name := range x.names[guest] {
 				add(name)
 			}
 		}

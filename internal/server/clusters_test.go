@@ -15,7 +15,6 @@ const refusal = "The state belongs to another cluster"
 
 var pool = protocol.Step{Config: protocol.Object{"name": "web"}}
 
-
 // newPool returns a new lab, and the resource of a pool in it.
 func newPool(t *testing.T, standalone bool) (*protocol.Lab, *protocol.Resource) {
 	t.Helper()

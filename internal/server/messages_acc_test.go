@@ -7,7 +7,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-
 func TestAccSourceLinesWithASecretAreNotPrinted(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)

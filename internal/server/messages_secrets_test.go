@@ -10,7 +10,6 @@ import (
 	"terraform-provider-proxmox/internal/provider"
 )
 
-
 func wantPathInText(t *testing.T, said protocol.Diagnostics, attribute string) {
 	t.Helper()
 	said.WantContains(t, "This concerns "+attribute)

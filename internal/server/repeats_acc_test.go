@@ -7,7 +7,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest"
 )
 
-
 func TestAccEachWarningIsPrintedOnce(t *testing.T) {
 	t.Parallel()
 	const ofProvider, ofPlan = "Unknown keys have no effect", "Another VM has the same name"

@@ -68,6 +68,5 @@ func replacedImage(c *guestplan.Change, configured, prior attr.Value) (volid str
 
 // isBlocked reports whether the resource of an image has warned that its file is in the way, so that it may replace nothing.
 func isBlocked(c *guestplan.Change, volid string) bool {
-	_, exists := c.Data.Run().ObstacleTo(run.Need{Name: volid})
-	return exists
+	return slices.ContainsFunc(c.Data.Run().Obstacles(), func(each run.Obstacle) bool { return each.Image == volid })
 }

@@ -202,6 +202,18 @@ func (b *Blocked) judgeInPlan(ctx context.Context, data *tfbase.ProviderData, di
 		b.refuseStaying(staying, diags)
 	case len(undecided) > 0:
 		b.warnOfUndecided(undecided, diags)
+		if !allAreManaged() && !handover.IsRepeated(ctx) {
+			var refusals diag.Diagnostics
+			b.refuseUnmanaged(isUnmanaged, &refusals)
+			recordObstacles(data, refusals, allAreManaged)
+		}
+	}
+}
+
+// recordObstacles records errors that the apply reports unless a later plan lifts them.
+func recordObstacles(data *tfbase.ProviderData, refusals diag.Diagnostics, isLifted func() bool) {
+	for _, each := range refusals {
+		data.Run().RecordObstacle(run.Obstacle{Summary: each.Summary(), Detail: each.Detail(), IsLifted: isLifted})
 	}
 }
 
@@ -243,6 +255,9 @@ func RefuseUnlessDestroyed(ctx context.Context, data *tfbase.ProviderData, users
 	}
 	var refusals diag.Diagnostics
 	refuse(JoinNames(distinct(undecided)), &refusals)
+	recordObstacles(data, refusals, func() bool {
+		return !slices.ContainsFunc(users, func(user User) bool { return !user.isDestroyed(data) })
+	})
 	for _, each := range refusals {
 		diags.AddWarning("The apply fails unless it destroys some guests first",
 			"The plan cannot tell whether it does. Otherwise the apply reports this before it makes the change:\n\n"+each.Summary()+". "+each.Detail())

@@ -88,7 +88,7 @@ resource "proxmox_vm" "test" {
 	owner.apply(owner.image("-c", one))
 	b.write(config("new", "c", "-c"))
 	_, output, err := b.Plan(t.Context())
-	acctest.OutputContains(t, fmt.Sprint(output, err), "Cannot create the image of a new guest", "already exists")
+	acctest.OutputContains(t, fmt.Sprint(output, err), "Cannot create an image", "already exists")
 	b.write(config("new", "b", "-a"))
 	b.unchanged()
 }

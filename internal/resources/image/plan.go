@@ -329,7 +329,7 @@ func (r *Resource) checkExisting(ctx context.Context, d *draft, exists *proxmox.
 	mayBeDeleted := func() bool { return plan.InState(thing) && !keptImages.Has(facts, thing.Name) }
 	cause, remedy := explainExisting(exists)
 	remedy += " If the proxmox_image only has a new address, add a moved block."
-	r.Data.Run().RecordObstacle(run.Need{Name: volid}, run.Obstacle{Summary: "Cannot create the image of a new guest: " + cause, Detail: remedy, IsLifted: mayBeDeleted})
+	r.Data.Run().RecordObstacle(run.Obstacle{Summary: "Cannot create an image: " + cause, Detail: remedy, Image: volid, IsLifted: mayBeDeleted})
 	if !mayBeDeleted() && !r.Data.Run().IsApplying() {
 		d.diags.AddAttributeWarning(path.Root("file_name"), "The file of a new image already exists",
 			"Unless this plan also destroys that file, the apply fails, because "+cause+". "+remedy)

@@ -13,6 +13,7 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
+	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase/explain"
 )
 
@@ -24,26 +25,18 @@ func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]obj
 	vnets := sdn.VNetsOn(b.node, b.name)
 	use := inuse.AttachedTo(append(vnets, b.name)...)
 	use.OnNode, use.IsOfNode = func(node string) bool { return node == b.node }, true
-	isRunning := func(config *guestconfig.Config) bool { // The cluster's list is too old right after a stop.
-		status, err := c.Client.Guests(config.Kind).Status(ctx, b.node, config.VMID)
-		return status.IsUp() || (err != nil && !apierrors.IsNotFound(err))
-	}
 	if c.IsRecreated() {
-		use.Matches = isRunning
+		use.Matches = isRunning(ctx, c.Client)
 		guests, effect := use.Blockers(ctx, c, b.String(), "A replacement would disconnect them, so stop them in an earlier apply, or change the bridge without replacing it.")
 		effect.HowToReplace = "Stop its guests first."
 		return guests, effect
 	}
-	running := use
-	running.Matches = isRunning
-	if !c.Rechecks && givesSubnetAway(ctx, c, b) {
-		guests, _ := running.Find(ctx, c, "", b.String(), "")
-		objects.RefuseUnlessDestroyed(ctx, c.Data(), guests, c.Diags, func(labels string, diags *diag.Diagnostics) {
-			diags.AddError("Running guests would lose their gateway on a deleted bridge", "Another interface gets the subnet of "+b.String()+
-				", but the node keeps a bridge with its route while a guest runs on it. Stop these guests in an earlier apply: "+labels+".")
-		})
+	if !c.Rechecks {
+		guardSubnet(ctx, c, b, use)
 	}
 	if !c.Rechecks && givesPortAway(c, b) {
+		running := use
+		running.Matches = isRunning(ctx, c.Client)
 		running.Warn(ctx, c, "Guests lose their network on a changed bridge", b.String(),
 			"The node keeps a bridge and its ports while a guest is connected. Another interface gets one of these ports, so stop the guests in an earlier apply.")
 	}
@@ -54,6 +47,14 @@ func guestsOnBridge(ctx context.Context, c *objects.Change, b nodeBridge) ([]obj
 	return use.Blockers(ctx, c, b.String(), advice)
 }
 
+// isRunning asks each guest's node, because the cluster's list is too old right after a stop.
+func isRunning(ctx context.Context, client *proxmox.Client) func(*guestconfig.Config) bool {
+	return func(config *guestconfig.Config) bool {
+		status, err := client.Guests(config.Kind).Status(ctx, config.Node, config.VMID)
+		return status.IsUp() || (err != nil && !apierrors.IsNotFound(err))
+	}
+}
+
 // givesPortAway reports whether an interface that the run has planned gets a port of the deleted bridge.
 func givesPortAway(c *objects.Change, b nodeBridge) bool {
 	isOwn := func(port string) bool { return slices.Contains(portsOf(c.State), port) }
@@ -61,8 +62,35 @@ func givesPortAway(c *objects.Change, b nodeBridge) bool {
 	return slices.ContainsFunc(planned, func(other proxmox.Object) bool { return slices.ContainsFunc(portsIn(other), isOwn) })
 }
 
-// givesSubnetAway reports whether an interface that the run has planned gets the subnet of the deleted bridge.
-func givesSubnetAway(ctx context.Context, c *objects.Change, b nodeBridge) bool {
+// subnetRefusals has, for each bridge whose deletion is planned, what refuses to give its subnet to another interface.
+var subnetRefusals runfacts.Map[nodeBridge, func(context.Context, *diag.Diagnostics)]
+
+// guardSubnet rejects the deletion of a bridge under running guests if an interface that the run has planned gets its subnet.
+// An interface that is planned later does that itself.
+func guardSubnet(ctx context.Context, c *objects.Change, b nodeBridge, use inuse.GuestUse) {
+	deletion := *c
+	refuse := func(ctx context.Context, diags *diag.Diagnostics) {
+		reporting, running := deletion, use
+		reporting.Diags, running.Matches = diags, isRunning(ctx, deletion.Client)
+		guests, _ := running.Find(ctx, &reporting, "", b.String(), "")
+		objects.RefuseUnlessDestroyed(ctx, deletion.Data(), guests, diags, func(labels string, diags *diag.Diagnostics) {
+			diags.AddError("Running guests would lose their gateway on a deleted bridge", "Another interface gets the subnet of "+b.String()+
+				", but the node keeps a bridge with its route while a guest runs on it. Stop these guests in an earlier apply: "+labels+".")
+		})
+	}
+	subnetRefusals.Put(c.Client.Facts, b, refuse)
 	network, _ := c.Client.View.NetworkConfig(ctx, b.node) // Reading the bridge reports an error.
-	return netmodel.MovesSubnet(netmodel.Of(network), c.Client.View.PlannedInterfaces(b.node), b.name)
+	if netmodel.MovesSubnet(netmodel.Of(network), c.Client.View.PlannedInterfaces(b.node), b.name) {
+		refuse(ctx, c.Diags)
+	}
+}
+
+// refuseSubnetsOfDeletedBridges is the other half of [guardSubnet].
+func (e *networkEdit) refuseSubnetsOfDeletedBridges(ctx context.Context, current, changed netmodel.Network) {
+	for name := range current {
+		refuse, isDeleted := subnetRefusals.Get(e.data.Client.Facts, nodeBridge{node: e.node, name: name})
+		if isDeleted && netmodel.MovesSubnet(current, changed, name) {
+			refuse(ctx, e.diags)
+		}
+	}
 }

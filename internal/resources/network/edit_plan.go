@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -52,6 +53,7 @@ func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkC
 	e.warnOfTypos(current, changes)
 	e.warnOfSecondStanzas(current)
 	e.refuseDeletedLines(current, changes)
+	e.refuseSubnetsOfDeletedBridges(ctx, netmodel.Of(network), netmodel.Network(changes))
 	guests := e.readGuests(ctx, current, final)
 	e.checkAddresses(ctx, current, final, guests)
 	before, after := e.modelOf(ctx, current), e.modelOf(ctx, final)
@@ -75,9 +77,7 @@ func (e *networkEdit) leaveToApply(ctx context.Context, obstacle run.Obstacle, i
 		e.diags.AddError(obstacle.Summary, obstacle.Detail)
 		return
 	}
-	for _, name := range e.planned.names() {
-		e.data.Run().RecordObstacle(run.Need{Node: e.node, Name: name}, obstacle)
-	}
+	e.data.Run().RecordObstacle(obstacle)
 	if !handover.IsRepeated(ctx) {
 		e.diags.AddWarning(summary, obstacle.Detail+"\n\n"+advice)
 	}

@@ -153,9 +153,7 @@ func (r *Resource) leaveNodesToApply(ctx context.Context, changes []change, diag
 		return
 	}
 	obstacle := run.Obstacle{Summary: othersSummary, Detail: describeOthers(left), IsLifted: func() bool { return len(unsettled()) == 0 }}
-	for vnet := range client.Facts.Objects(string(proxmox.VNetsPath)) {
-		r.Data.Run().RecordObstacle(run.Need{Name: vnet}, obstacle)
-	}
+	r.Data.Run().RecordObstacle(obstacle)
 	if !handover.IsRepeated(ctx) {
 		diags.AddWarning(netreload.WaitingSummary, obstacle.Detail+"\n\n"+netreload.WaitingAdvice)
 	}

@@ -266,6 +266,12 @@ func volumeUse(c *objects.Change) inuse.GuestUse {
 	return use
 }
 
+// isStray reports whether no guest is known to own a volume and to refer to it.
+func isStray(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
+	config := configOfOwner(ctx, client, volume)
+	return config == nil || !config.RefersTo(volume.VolID)
+}
+
 // blockerOf returns the owner of a volume if it is known to refer to that volume, or else nil.
 func blockerOf(ctx context.Context, c *objects.Change, volume proxmox.Volume) *objects.Blocker {
 	config := configOfOwner(ctx, c.Client, volume)

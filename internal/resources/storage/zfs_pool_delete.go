@@ -94,7 +94,7 @@ func checkZpoolUnused(ctx context.Context, c *objects.Change) error {
 	if err != nil {
 		return err
 	}
-	var users []objects.User
+	var users, strays []objects.User
 	var names []string
 	for _, volume := range volumes {
 		user := ownerOf(volume)
@@ -102,12 +102,17 @@ func checkZpoolUnused(ctx context.Context, c *objects.Change) error {
 			user = objects.Users("file", "file", []string{volume.VolID})[0]
 		}
 		users, names = append(users, user), append(names, volume.VolID)
+		if !c.Rechecks && isStray(ctx, c.Client, volume) {
+			strays = append(strays, user)
+		}
 	}
 	inUse := func(labels string) error {
 		return fmt.Errorf("these volumes are on it: %s. Move or delete them in an earlier apply. "+
 			"If this plan destroys their guests, let those refer to the pool's storage, or destroy them first with -target. %s", labels, forgetInstead)
 	}
-	switch {
+	switch staying := c.Staying(strays); {
+	case len(staying) > 0: // They do not keep their storage, and without that, no later run could list them.
+		return inUse(objects.JoinNames(staying))
 	case len(volumes) > 0 && c.Rechecks:
 		return inUse(objects.JoinNames(names))
 	case len(volumes) > 0:

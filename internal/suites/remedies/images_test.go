@@ -230,7 +230,7 @@ func TestAnExistingFileStopsOnlyARunThatDestroysAGuest(t *testing.T) {
 
 		u.lab.Restart(u.t)
 		u.must(removed.managed.Save(u.t, protocol.Step{}).Planning)
-		planNewGuest().Errors().Single(u.t, "Cannot create the image of a new guest")
+		planNewGuest().Errors().Single(u.t, "Cannot create an image")
 	})
 }
 

@@ -142,6 +142,33 @@ var unorderedRuns = map[string]func(scene) unordered{
 			dependents: []change{vm.to(onBridge("vmbr7"))}, planFails: ofSomeoneElse,
 		}
 	},
+	"a replaced VM that depends on another bridge with a pending change": func(s scene) unordered {
+		vm := s.existing("proxmox_vm", onBridge("vmbr0"))
+		vm.resource.Tainted = true
+		s.withForeignBridge()
+		return unordered{changes: []change{s.new(bridgeKind, bridge("vmbr7"))}, dependents: []change{vm}, planFails: ofSomeoneElse}
+	},
+	"a replaced VM that depends on a storage which an unmanaged VM keeps": func(s scene) unordered {
+		nas := o{"name": "nas", "content": []any{"images", "iso"}, "nfs": o{"server": "192.0.2.1", "export": "/a"}}
+		storage, vm := s.existing("proxmox_storage", nas), s.existing("proxmox_vm", onBridge("vmbr0"))
+		vm.resource.Tainted = true
+		protocol.Must(s.t, s.Hand.CreateVM(s.t.Context(), "pve1", 20050, byhand.Params{"scsi0": "nas:1"}))
+		return unordered{changes: []change{storage.to(nas.With(s.t, "content", []any{"iso"}))}, dependents: []change{vm}, planFails: "does not manage them"}
+	},
+	"a subnet that leaves the bridge of a running VM": func(s scene) unordered {
+		gateway := o{"ipv4": o{"address": "10.9.0.1/24"}}
+		old, running := s.existing(bridgeKind, objecttest.With(bridge("vmbr7"), gateway)), o{"template": 9000, "power": "running"}
+		vm := s.existing("proxmox_vm", objecttest.With(onBridge("vmbr7"), running))
+		return unordered{
+			changes:    []change{old.to(nil), s.new(bridgeKind, objecttest.With(bridge("vmbr8"), gateway))},
+			dependents: []change{vm.to(objecttest.With(onBridge("vmbr8"), running))}, planFails: "would lose their gateway",
+		}
+	},
+	"a ZFS pool with a volume that no guest has": func(s scene) unordered {
+		pool, vm := s.poolWithVM()
+		objecttest.Post(s.t, s.Lab, "/nodes/pve1/storage/data/content", byhand.Params{"vmid": 20077, "filename": "vm-20077-disk-0.raw", "size": "100M"})
+		return unordered{changes: []change{vm.to(nil), pool}, planFails: "vm-20077-disk-0"}
+	},
 	"the SDN beside a bridge that activates a pending change": func(s scene) unordered {
 		s.withForeignBridge()
 		return unordered{changes: []change{s.new("proxmox_sdn_zone", o{"name": "lab", "simple": o{}}), s.new(sdnApplyKind, o{}), s.new(bridgeKind, waiting(bridge("vmbr8")))}}
@@ -261,12 +288,12 @@ func orders(n int) iter.Seq[[]int] {
 // plan plans one resource at a time, as -parallelism=1 does, and returns the plans in the order of the apply.
 func (u unordered) plan(s scene, order []int) (plans []*protocol.Saved, said protocol.Diagnostics) {
 	s.Elsewhere(s.t)
-	plans = make([]*protocol.Saved, len(u.changes))
+	plans = make([]*protocol.Saved, len(u.changes)+len(u.dependents))
 	for _, i := range order {
 		plans[i] = u.changes[i].resource.Save(s.t, protocol.Step{Config: u.changes[i].config})
 	}
-	for _, each := range u.dependents {
-		plans = append(plans, each.resource.Save(s.t, protocol.Step{Config: each.config}))
+	for i, each := range u.dependents {
+		plans[len(u.changes)+i] = each.resource.Save(s.t, protocol.Step{Config: each.config})
 	}
 	for _, each := range plans {
 		said = append(said, each.Planning...)

@@ -20,7 +20,7 @@ type Run struct {
 	named  map[Name]Named
 	others map[ResourceID]*Fate
 	// obstacles is only appended to.
-	obstacles map[Need][]Obstacle
+	obstacles []Obstacle
 	// isApplying is set once this process is known to apply. Nothing else tells it from a plan.
 	isApplying atomic.Bool
 	// hasTimedOut ends [Run.AwaitBeforeDestroy] for the rest of the run, so that a large plan is delayed only once.
@@ -38,7 +38,7 @@ var current runfacts.Map[struct{}, *Run]
 func Of(facts *runfacts.Store) *Run {
 	r, exists := current.Get(facts, struct{}{})
 	if !exists {
-		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, named: map[Name]Named{}, others: map[ResourceID]*Fate{}, obstacles: map[Need][]Obstacle{}})
+		r, _ = current.Claim(facts, struct{}{}, &Run{guests: map[int]*Guest{}, named: map[Name]Named{}, others: map[ResourceID]*Fate{}})
 	}
 	return r
 }

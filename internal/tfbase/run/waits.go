@@ -53,33 +53,31 @@ func awaitWhileBusy(ctx context.Context, busy *atomic.Int64, isDone func() bool)
 	}
 }
 
-// Need is a bridge of a node, or else a VNet or an image by its name alone.
-type Need struct{ Node, Name string }
-
 // Obstacle is an error that the plan of a resource leaves to its apply, because another resource of the run may remove
-// the cause. The CLI destroys old guests before that apply, so a new guest that needs the resource cannot leave it at that.
+// the cause. The CLI destroys old guests before that apply, and then creates none that depend on the resource in any way.
 type Obstacle struct {
 	Summary, Detail string
+	// Image is the volume id of the image that cannot be created, or "".
+	Image string
 	// IsLifted reports whether the plans so far remove the cause. It makes no API call.
 	IsLifted func() bool
 }
 
-// RecordObstacle records why the apply may fail to provide what a guest needs.
-func (r *Run) RecordObstacle(need Need, obstacle Obstacle) {
+// RecordObstacle records why the apply of a resource may fail.
+func (r *Run) RecordObstacle(obstacle Obstacle) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.obstacles[need] = append(r.obstacles[need], obstacle)
+	r.obstacles = append(r.obstacles, obstacle)
 }
 
-// ObstacleTo returns an obstacle that is not lifted so far. An apply has none, because it plans a guest after it has
-// applied what that needs.
-func (r *Run) ObstacleTo(need Need) (_ Obstacle, exists bool) {
-	r.mu.Lock()
-	all := r.obstacles[need]
-	r.mu.Unlock()
-	at := slices.IndexFunc(all, func(each Obstacle) bool { return !each.IsLifted() })
-	if at < 0 || r.IsApplying() {
-		return Obstacle{}, false
+// Obstacles returns those that are not lifted so far. An apply has none, because it plans a guest after it has applied
+// what that needs.
+func (r *Run) Obstacles() []Obstacle {
+	if r.IsApplying() {
+		return nil
 	}
-	return all[at], true
+	r.mu.Lock()
+	all := slices.Clone(r.obstacles)
+	r.mu.Unlock()
+	return slices.DeleteFunc(all, func(each Obstacle) bool { return each.IsLifted() })
 }
