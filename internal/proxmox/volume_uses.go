@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"terraform-provider-proxmox/internal/proxmox/apierrors"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 )
@@ -110,13 +111,16 @@ func (v *View) SnapshotVolumes(ctx context.Context, guest Guest, snapshot Snapsh
 // ForeignUse is a volume of one guest in a slot of another.
 type ForeignUse struct {
 	Volume, Slot string
-	// User has the volume in Slot.
+	// User has the volume in Slot. If Slot is "", it could not be read, and only may have the volume.
 	User KnownGuest
 	// ownedOn is the node of the guest that owns the volume, or "" if that does not refer to it.
 	ownedOn string
 }
 
 func (u ForeignUse) String() string {
+	if u.Slot == "" {
+		return fmt.Sprintf("%s may be in use by %s, which cannot be read", u.Volume, u.User.Describe())
+	}
 	return fmt.Sprintf("%s is in use by %s (%s)", u.Volume, u.User.Describe(), u.Slot)
 }
 
@@ -130,6 +134,14 @@ type useSurvey struct {
 	byOwner map[int][]ForeignUse
 	// isLocal is set for the guests whose volumes no other node can reach.
 	isLocal map[int]bool
+	// unread has the guests whose read has failed, sorted, except those that the token may not read.
+	unread []unreadGuest
+}
+
+type unreadGuest struct {
+	Resource
+	// hasLeft is set if the guest is no longer on its node.
+	hasLeft bool
 }
 
 // allNodes stands for the node of a [useSurvey] of the whole cluster.
@@ -157,13 +169,53 @@ func (v *View) ForeignUses(ctx context.Context, owner int, needed ...string) ([]
 // ForeignUsesOf is like [View.ForeignUses] for some of a VMID's volumes that a node has, whether or
 // not their owner refers to them.
 func (v *View) ForeignUsesOf(ctx context.Context, node string, owner int, volids []string) ([]ForeignUse, error) {
-	scope := allNodes
-	if v.areLocal(ctx, volids) {
-		scope = node
+	survey, err := v.surveyUses(ctx, v.scopeOf(ctx, node, volids))
+	return v.usesAmong(ctx, survey.byOwner[owner], node, volids), err
+}
+
+// UsesBeforeDeletion is [View.ForeignUsesOf] under [View.ForDeletion]. A volume without a known use gets one without a
+// slot if a guest that can reach it cannot be read. Parallel deletions share the reads, but not their result, which may
+// rest on reads that are too early for the later deletion.
+func (v *View) UsesBeforeDeletion(ctx context.Context, node string, owner int, volids []string) ([]ForeignUse, error) {
+	scope := v.scopeOf(ctx, node, volids)
+	ctx, end := v.BeginScan(v.ForDeletion(ctx))
+	defer end()
+	survey, err := v.readUses(ctx, scope)
+	uses := v.usesAmong(ctx, survey.byOwner[owner], node, volids)
+	for _, guest := range survey.unread {
+		if guest.VMID == owner || (guest.hasLeft && v.hasLeftWithout(ctx, guest.Resource, volids)) {
+			continue
+		}
+		for _, volid := range volids {
+			possible := ForeignUse{Volume: volid, User: guest.knownAs(guest.name, guest.template)}
+			if !slices.ContainsFunc(uses, func(use ForeignUse) bool { return use.Volume == volid }) && v.reaches(ctx, possible, node) {
+				uses = append(uses, possible)
+			}
+		}
 	}
-	survey, err := v.surveyUses(ctx, scope)
-	uses := slices.Clone(survey.byOwner[owner])
-	return slices.DeleteFunc(uses, func(use ForeignUse) bool { return !slices.Contains(volids, use.Volume) || !v.reaches(ctx, use, node) }), err
+	return uses, err
+}
+
+// hasLeftWithout reports whether a guest that has left its node is gone, or has none of the volumes on its new one.
+func (v *View) hasLeftWithout(ctx context.Context, guest Resource, volids []string) bool {
+	config, err := v.c.ConfigElsewhere(ctx, guest)
+	if err != nil || config == nil {
+		return err == nil
+	}
+	return !slices.ContainsFunc(slices.Collect(maps.Values(config.Volumes())), func(volid string) bool { return slices.Contains(volids, volid) })
+}
+
+// scopeOf returns the node whose guests can reach some volumes of a node, or [allNodes].
+func (v *View) scopeOf(ctx context.Context, node string, volids []string) string {
+	if v.areLocal(ctx, volids) {
+		return node
+	}
+	return allNodes
+}
+
+// usesAmong returns the uses that may be of some volumes of a node.
+func (v *View) usesAmong(ctx context.Context, uses []ForeignUse, node string, volids []string) []ForeignUse {
+	return slices.DeleteFunc(slices.Clone(uses), func(use ForeignUse) bool { return !slices.Contains(volids, use.Volume) || !v.reaches(ctx, use, node) })
 }
 
 // reaches reports whether a use may be of the volume that a node has. On a local storage, the same
@@ -190,18 +242,24 @@ func (v *View) readUses(ctx context.Context, node string) (useSurvey, error) {
 	guests = slices.DeleteFunc(slices.Clone(guests), func(guest Resource) bool { return node != allNodes && guest.Node != node })
 	var mu sync.Mutex
 	configs := map[int]*guestconfig.Config{}
+	var unread []unreadGuest
 	read := func(guest Resource) {
-		if v.c.wire.IsUnresponsive(ctx, guest.Node) {
-			return
+		var config *guestconfig.Config
+		var err error
+		if !v.c.wire.IsUnresponsive(ctx, guest.Node) {
+			config, err = v.scannedConfig(ctx, guest)
 		}
-		if config, err := v.scannedConfig(ctx, guest); err == nil {
-			mu.Lock()
-			defer mu.Unlock()
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil && config != nil {
 			configs[guest.VMID] = config
+		} else if !apierrors.IsPermission(err) {
+			unread = append(unread, unreadGuest{guest, apierrors.IsNotFound(err)})
 		}
 	}
 	readEach(guests, read) // One that is listed as a template may be a later guest with its VMID.
-	survey := useSurvey{byOwner: v.usesByOwner(ctx, guests, configs), isLocal: map[int]bool{}}
+	slices.SortFunc(unread, func(a, b unreadGuest) int { return a.VMID - b.VMID })
+	survey := useSurvey{byOwner: v.usesByOwner(ctx, guests, configs), isLocal: map[int]bool{}, unread: unread}
 	for vmid, config := range configs {
 		survey.isLocal[vmid] = v.areLocal(ctx, slices.Collect(maps.Values(config.Volumes())))
 	}

@@ -292,13 +292,17 @@ func (a *Allocator) next(ctx context.Context, found InUse) (int, error) {
 	}
 	a.taking.Add(1)
 	defer a.taking.Add(-1)
-	for ctx.Err() == nil {
+	for atLeast := 1; ctx.Err() == nil; {
 		vmid, isHeld, err := a.holdNext(found)
 		if isHeld || err != nil {
 			return vmid, err
 		}
 		// A VMID is looked up for each waiting create, or each would wait for the lookups of those before it.
-		a.learnBackups(ctx, append(a.unknownAmongNext(found, vmid, int(a.taking.Load())-1), vmid)...)
+		batch := append(a.unknownAmongNext(found, vmid, max(int(a.taking.Load()), atLeast)-1), vmid)
+		a.learnBackups(ctx, batch...)
+		if a.haveBackups(batch) { // A batch that exceeds the concurrent lookups would save no time.
+			atLeast = min(2*len(batch), concurrentLookups)
+		}
 	}
 	return 0, ctx.Err()
 }

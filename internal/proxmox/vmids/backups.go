@@ -42,6 +42,13 @@ func (a *Allocator) learnBackups(ctx context.Context, vmids ...int) {
 	_ = lookups.Wait()
 }
 
+// haveBackups reports whether all of some VMIDs are known to have backups.
+func (a *Allocator) haveBackups(vmids []int) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !slices.ContainsFunc(vmids, func(vmid int) bool { return !a.backedUp[vmid] })
+}
+
 // consider looks up the VMIDs that are allocated after mark, until it has found as many without backups as are needed.
 func (a *Allocator) consider(ctx context.Context, found InUse, mark, needed int) {
 	for ctx.Err() == nil {

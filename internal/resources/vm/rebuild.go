@@ -7,11 +7,14 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guestapply"
 	"terraform-provider-proxmox/internal/engine/guests"
+	"terraform-provider-proxmox/internal/engine/guestschema"
+	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/lifecycle"
 	"terraform-provider-proxmox/internal/lifecycle/vmreinstall"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // vmRebuild is the [guestapply.Rebuilder] of a VM. Its new disks wait in spare slots, and one write swaps them with the
@@ -22,7 +25,12 @@ type vmRebuild struct{ *vmApply }
 func (a *vmApply) rebuild(ctx context.Context) guestapply.Outcome {
 	a.Turn.OnHalt(a.reinstall.unstageEarlier)
 	a.RecordProvisioned() // The rebuild starts the VM, and its last write marks it as finished.
+	others, vmid := runfacts.Of[gathering](a.Client.Facts), a.Guest.VMID
+	if settings.IsNull(a.Plan.Values[guestschema.RollingName]) { // A member would wait for those that wait for its turn.
+		others.expect(vmid)
+	}
 	outcome := a.RunRebuild(ctx, vmRebuild{a})
+	others.leave(vmid)
 	a.DiskSwap.Room.Release()
 	if outcome.IsOpen {
 		a.reinstall.leaveOpen(outcome.Phase)
@@ -158,7 +166,7 @@ func (a vmRebuild) prove(ctx context.Context) error {
 	return a.Turn.AwaitReady(ctx)
 }
 
-// Commit deletes or keeps the old disks, as the plan decided.
+// Commit deletes or keeps the old disks, as the plan decided. It also keeps those that another guest may use.
 func (a vmRebuild) Commit(ctx context.Context) error {
 	if err := a.restore.destroyTemporary(ctx); err != nil {
 		return err

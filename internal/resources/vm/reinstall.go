@@ -91,8 +91,9 @@ func (r *reinstallWork) listedDisks() []string {
 	return vmmodel.ListedDisks(r.Managed, r.Applied)
 }
 
-func (r *reinstallWork) finishSwap(ctx context.Context) error {
-	if err := r.DiskSwap.Finish(ctx, r.currentIDs(slices.Concat(r.Decided.SparedDisks, r.unproven))); err != nil {
+// finishSwap ends the rebuild. The old disks in the argument inUse stay as unused disks, like those that the plan spares.
+func (r *reinstallWork) finishSwap(ctx context.Context, inUse ...string) error {
+	if err := r.DiskSwap.Finish(ctx, append(r.currentIDs(slices.Concat(r.Decided.SparedDisks, r.unproven)), inUse...)); err != nil {
 		return err
 	}
 	vmmodel.PrivateReinstall.Drop(ctx, r.Private, r.Diags)

@@ -12,13 +12,14 @@ import (
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/proxmox/records"
+	"terraform-provider-proxmox/internal/runfacts"
 )
 
 // settleOldDisks deletes or keeps the old disks, as the plan decided.
 func (r *reinstallWork) settleOldDisks(ctx context.Context) error {
 	unseen := r.Decided.OldDisks == guests.DeleteOldDisksOnceReady && r.Power.Status() != guests.PowerRunning
 	if r.Decided.OldDisks != guests.KeepOldDisks && !unseen {
-		return r.finishSwap(ctx)
+		return r.deleteOldDisks(ctx)
 	}
 	err := r.rewriteSwap(ctx, func(swap *vmreinstall.Swap) { swap.Phase = records.SwapKept })
 	if err != nil {
@@ -31,6 +32,48 @@ func (r *reinstallWork) settleOldDisks(ctx context.Context) error {
 	r.RecordLatest(config)
 	saveReinstallPrivate(ctx, r.Private, config, r.State, r.Diags)
 	return nil
+}
+
+// deleteOldDisks ends the rebuild, and spares the old disks that another guest may have attached since the checks.
+func (r *reinstallWork) deleteOldDisks(ctx context.Context) error {
+	uses, err := r.usesOfOldDisks(ctx)
+	if err != nil {
+		return fmt.Errorf("check whether other guests use the old disks: %w", err)
+	}
+	var inUse, users []string
+	for _, use := range uses {
+		inUse, users = append(inUse, use.Volume), append(users, use.String())
+	}
+	if err := r.finishSwap(ctx, inUse...); err != nil || len(uses) == 0 {
+		return err
+	}
+	r.Diags.AddWarning("An old disk is kept, because another guest may use it",
+		fmt.Sprintf("%s. VM %d keeps each such volume as an unused disk, and no later apply deletes it. ", strings.Join(users, "; "), r.Guest.VMID)+
+			"If another guest has it, detach it there. Then remove the unused disk in Proxmox VE or, to keep its data, reassign it (Reassign Owner). "+
+			"Until then, a destroy of the VM follows on_destroy.unknown_disks.")
+	return nil
+}
+
+// usesOfOldDisks scans the other guests afresh for the disks that the end of the rebuild would delete.
+func (r *reinstallWork) usesOfOldDisks(ctx context.Context) ([]proxmox.ForeignUse, error) {
+	var deletable []string
+	for _, deletion := range r.Volumes.Deletes {
+		deletable = append(deletable, deletion.Volume)
+	}
+	if len(deletable) == 0 {
+		return nil, nil
+	}
+	runfacts.Of[gathering](r.Client.Facts).await(ctx, r.Client.Clock, r.Guest.VMID)
+	uses, err := r.Client.View.UsesBeforeDeletion(ctx, r.Guest.Node, r.Guest.VMID, deletable)
+	if err != nil || len(uses) == 0 {
+		return nil, err
+	}
+	config, err := r.Permission.Obtain(ctx)
+	if err != nil {
+		return nil, err
+	}
+	swap, _ := vmreinstall.SwapOf(config) // The plan also names disks that only a rollback deletes, or that are gone by now.
+	return slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return !slices.Contains(swap.Detached(config), use.Volume) }), nil
 }
 
 // dropOutdatedNames writes the record of an unfinished reinstall if it names a volume that is no

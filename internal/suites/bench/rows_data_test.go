@@ -36,6 +36,9 @@ const (
 	finish = gatedWrite + 1
 	// bothPlans is how often an update reads the guests that could have attached one of the volumes that it deletes.
 	bothPlans = 2
+	// beforeDeletion is the scan right before a VM's rebuild deletes its old disks, which another guest may have attached
+	// meanwhile. Ten rebuilds can share it, and its list of guests.
+	beforeDeletion = 1
 )
 
 // plus returns a configuration with further attributes.
@@ -101,13 +104,13 @@ func dataRows() []row {
 	rows := []row{
 		// The copy of the template's disk, the shutdown, the swap, the start, and the deletion of the old disk.
 		changed(ofVM, "reinstall", plus(fullVM, reinstall("1")), set(reinstall("2")), calls{
-			once: 8, perGuest: bothPlans,
+			once: 8, perGuest: bothPlans + beforeDeletion, rescans: beforeDeletion, perTen: beforeDeletion,
 			each: checksOfGuest + gatedTask + gatedTask + gatedWrite + provenTask + agentIsBack + provenTask + finish,
 		}),
 		// The backup goes to a temporary VM, and its storage must not have run full. The shutdown, the swap, the start, the deletion
 		// of the old disk, and that VM's destroy.
 		changed(ofVM, "restore", fullVM, restoreBackup, calls{
-			once: guestChecks, perGuest: bothPlans, perTen: 1,
+			once: guestChecks, perGuest: bothPlans + beforeDeletion, rescans: beforeDeletion, perTen: 1 + beforeDeletion,
 			each: checksOfGuest + checksOfBackup + leftByKill + newGuest + 1 + gatedTask + reassignment + gatedWrite + provenTask + agentIsBack + provenTask + gatedTask + finish,
 		}),
 		// A holder tries the template, and keeps the mount point from the shutdown and destroy until the creation. The start, and the holder's destroy.

@@ -84,6 +84,7 @@ func TestSlowScanIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	const sharedID = "shared-nfs:20000/vm-20000-disk-0.qcow2"
 	seed := object{"storage": "seeds", "user_data": "#!/bin/sh\n"}
+	reinstalled := func(trigger string) object { return stoppedVM.With(t, "reinstall", object{"trigger": trigger}) }
 	user := stoppedVM.With(t, "disks.scsi1", object{"volume": sharedID})
 	for name, test := range map[string]struct {
 		resource    string
@@ -98,6 +99,7 @@ func TestSlowScanIsNotRepeated(t *testing.T) {
 		"replace a volume": {"proxmox_volume", sharedVolume, protocol.Step{Config: sharedVolume, Replace: true}, scans{1, 1}, scans{1, 1}},
 		"attach a volume":  {"proxmox_vm", stoppedVM, protocol.Step{Config: user}, scans{1, 1}, scans{1, 1}},
 		"replace a VM":     {"proxmox_vm", stoppedVM, protocol.Step{Config: stoppedVM, Replace: true}, scans{1, 0}, scans{0, 0}},
+		"reinstall a VM":   {"proxmox_vm", reinstalled("1"), protocol.Step{Config: reinstalled("2")}, scans{1, 0}, scans{2, 0}},
 		"destroy a seed":   {"proxmox_seed_iso", seed, protocol.Step{}, scans{0, 0}, scans{1, 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
