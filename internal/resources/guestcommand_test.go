@@ -368,11 +368,11 @@ func TestRunsAgainInANewSystem(t *testing.T) {
 	together(step{Config: generation(3)}, protocol.Update)
 	f.command.State.Want(t, object{"installation": fmt.Sprint(f.vm.State["uid"], "/3")})
 
-	// A reinstall fails after its swap. Reverting it brings the old system back, and finishing it does not.
+	// A new system that does not start is exchanged for the old one again. The command runs only if the reinstall is repeated.
 	for next, config := range []object{generation(3), generation(5)} {
 		labtest.InjectTask(t, f.Lab.Lab, pvelab.TaskFault{Type: "qmstart", Exit: "start failed"})
 		f.vm.Run(t, step{Config: generation(4 + next)}).Applying.Errors().WantContains(t, "start failed")
-		together(step{Config: config}, protocol.Update)
+		together(step{Config: config}, []protocol.Verb{protocol.NoOp, protocol.Update}[next])
 	}
 
 	succeeds(t, f.vm.Run(t, step{Config: moved, Replace: true}), protocol.Replace)

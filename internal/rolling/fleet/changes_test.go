@@ -136,7 +136,7 @@ func TestReinstallAndRollbackOnAnotherNode(t *testing.T) {
 					return // It may not migrate, which the clone of a local template needs.
 				}
 				f.mustApply(t, nil)
-				old := f.config(t, 0)["scsi0"]
+				old := strings.Replace(f.config(t, 0)["scsi0"], ",shared=0", "", 1) // A rollback drops the mark of a new disk.
 				f.breakTemplate()
 				f.apply(t, 1, object{"template": 9001, "timeouts": object{"update": "20s"}})[0].Applying.WantContains(t, "was rolled back")
 				f.mustApply(t, nil)

@@ -175,7 +175,7 @@ func TestRollbackHasItsOwnTime(t *testing.T) {
 		f.breakTemplate()
 		plan := f.apply(t, 1, object{"template": 9001})[0]
 		plan.Planning.WantContains(t, "it is rolled back to its old disks")
-		plan.Applying.WantContains(t, "was rolled back", "Fix the image")
+		plan.Applying.WantContains(t, "was rolled back", "Correct or revert")
 		if !f.hasFile(firstVMID, "/run/uncordoned") || strings.Contains(f.config(t, 0)["tags"], "in-turn") {
 			t.Errorf("the turn has not ended with after_command: %s", f.config(t, 0)["tags"])
 		}
@@ -204,8 +204,9 @@ func TestNewDisksOfAKilledApply(t *testing.T) {
 		t.Helper()
 		f := newVMs(t, 2, object{"reinstall": object{"trigger": "1"}})
 		volumes = len(f.lab.Volumes())
-		f.lab.InjectFault(t, pvelab.Fault{Method: http.MethodPost, Path: ".*/status/shutdown", Status: http.StatusBadRequest, Text: "killed"})
-		f.apply(t, 1, next)
+		first := f.plan(t, next)[0]
+		f.lab.Restart(t)
+		first.Apply(f.lab.InterruptAt(t, pvelab.Fault{Method: http.MethodPost, Path: ".*/status/shutdown"}))
 		protocol.Must(t, f.lab.Hand.Configure(t.Context(), firstVMID, byhand.Params{"tags": releasedTags}))
 		if now := len(f.lab.Volumes()); now != volumes+1 {
 			t.Fatalf("there are %d volumes, want one more than %d", now, volumes)

@@ -38,7 +38,7 @@ func TestDisconnectTakesATurn(t *testing.T) {
 				}
 				f := newMembers(t, lab, resource, 2, base)
 				plans := f.apply(t, 10, nic(change))
-				if change["link_down"] == nil { // The diff shows that one.
+				if change["link_down"] == nil && change["name"] == nil { // The diff shows the first, and the second lasts only a moment.
 					plans[0].Planning.Warnings().WantContains(t, "go down 1 at a time")
 				}
 				plans[0].Applying.Errors().WantContains(t, "status 503", "revert its configuration")
