@@ -104,6 +104,9 @@ func awaitServers(ctx context.Context, client *proxmox.Client, node string, lack
 // leavingServers has the import IDs of the servers that the plans so far destroy or replace.
 var leavingServers runfacts.Set[string]
 
+// contestedNames has the names of new servers whose plans have found a server of that name on another node.
+var contestedNames runfacts.Set[string]
+
 // namesakeOf returns the other node that has a server of a name, or "".
 func namesakeOf(servers []proxmox.Object, node, name string) string {
 	for _, each := range servers {
@@ -133,6 +136,9 @@ func checkServer(ctx context.Context, c *objects.Change) {
 	}
 	other := namesakeOf(servers, node, name)
 	isOwn := c.State.Text("node") == other && c.State.Text("name") == name
+	if other != "" {
+		contestedNames.Add(c.Client.Facts, name)
+	}
 	switch {
 	case other == "", isOwn:
 	case c.Deletes: // The apply would fail after it has destroyed the old server.
@@ -153,12 +159,14 @@ func createServer(ctx context.Context, client *proxmox.Client, plan settings.Doc
 	}
 	defer unlock()
 	node, name := plan.Text("node"), plan.Text("name")
-	servers, err := listServers(ctx, client, node, false)
-	if err != nil {
-		return err
-	}
-	if other := namesakeOf(servers, node, name); other != "" {
-		return namesakeError(other, name)
+	if contestedNames.Has(client.Facts, name) { // PVE rejects any other namesake itself.
+		servers, err := listServers(ctx, client, node, false)
+		if err != nil {
+			return err
+		}
+		if other := namesakeOf(servers, node, name); other != "" {
+			return namesakeError(other, name)
+		}
 	}
 	_, err = client.Objects.Change(ctx, http.MethodPost, cephServerPath, map[string]string{"node": node, "name": name}, nil)
 	if err != nil {

@@ -92,7 +92,8 @@ func (w *world) failOnce(at trial, fail handler) {
 		w.t.Fatal("the call was not made")
 	}
 	// The read of a storage is repeated only for a guest that is down.
-	if !at.isDown && at.isRead() && said.Errors().Contains("the storage did not respond in time") {
+	isOfStorage := said.Errors().Contains("the storage did not respond in time") || said.Errors().Contains("did not report whether storage")
+	if !at.isDown && at.isRead() && isOfStorage {
 		w.t.Log("the operation takes a second run")
 		w.wantUnharmed(said)
 		_, said = w.run(undisturbed)

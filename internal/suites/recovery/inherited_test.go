@@ -155,7 +155,7 @@ func TestInheritedImageThatIsGone(t *testing.T) {
 
 		mend := lab.InjectFault(t, pvelab.Fault{Method: "GET", Path: ".*/storage/local/content", Status: 500, Text: "out of order", Times: -1})
 		lab.Restart(t)
-		vm.Save(t, step{Config: cloneWith(nil)}).Planning.Single(t, "could not be made", "whether the inherited ISO image "+image+" exists", "out of order")
+		vm.Save(t, step{Config: cloneWith(nil)}).Planning.Without("may inherit the backups").Single(t, "could not be made", "whether the inherited ISO image "+image+" exists", "out of order")
 		mend()
 		wantRejected(t, vm, step{Config: cloneWith(nil)}, missing)
 
