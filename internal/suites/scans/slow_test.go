@@ -193,7 +193,8 @@ func TestGuestThatTakesAVolumeDuringItsMoveIsNoticed(t *testing.T) {
 		"a container": {{http.MethodPut, "/lxc/30100/config", map[string]string{"mp0": source + ",mp=/data"}}},
 		"a new VM":    {{http.MethodPost, "/qemu", map[string]string{"vmid": "30101", "scsi1": source}}},
 		"a snapshot": {
-			attach, {http.MethodPost, "/qemu/30000/snapshot", map[string]string{"snapname": "old"}},
+			attach,
+			{http.MethodPost, "/qemu/30000/snapshot", map[string]string{"snapname": "old"}},
 			{http.MethodPut, "/qemu/30000/config", map[string]string{"delete": "scsi1"}},
 		},
 	} {
