@@ -49,7 +49,9 @@ AT_ONCE := -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
 
 # Each suite links the whole provider, so only two of them run by default. .ci/run adds the others.
 ALL_BUT_SUITES = $(shell go list -e -find ./... | grep -v /internal/suites/)
-TEST_PKG       = $(if $(filter ./...,$(PKG)),$(ALL_BUT_SUITES) ./internal/suites/contract ./internal/suites/tree,$(PKG))
+# The slowest packages start first, or one of them would end the run alone on one core.
+SLOWEST        = ./internal/resources/vm ./internal/resources/container ./internal/engine/guests
+TEST_PKG       = $(if $(filter ./...,$(PKG)),$(SLOWEST) $(ALL_BUT_SUITES) ./internal/suites/contract ./internal/suites/tree,$(PKG))
 
 # Several packages are linked and tested at once, so further threads in each would only spin.
 .PHONY: test
