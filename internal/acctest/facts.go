@@ -49,6 +49,15 @@ func (target *Target) Facts(t *testing.T) Facts {
 	return facts
 }
 
+// Release returns the version of PVE, such as "9.2".
+func (target *Target) Release(t *testing.T) string {
+	t.Helper()
+	var version struct{ Release string }
+	Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/version", nil, &version))
+
+	return version.Release
+}
+
 var (
 	isDisk = regexp.MustCompile(`^(scsi|virtio|sata|ide)\d+$`)
 	size   = regexp.MustCompile(`size=(\d+)([KMGT])`)

@@ -41,6 +41,34 @@ func (target *Target) NeedSharedStorage(t *testing.T) {
 	}
 }
 
+// NeedContent skips the test unless the storage that stands for one of the lab's accepts a type of
+// content, such as "backup".
+func (target *Target) NeedContent(t *testing.T, storage, content string) {
+	t.Helper()
+	var config struct{ Content string }
+	storage = target.Translate(storage)
+	Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/storage/"+storage, nil, &config))
+	if !slices.Contains(strings.Split(config.Content, ","), content) {
+		t.Skipf("needs the content type %s on the storage %s", content, storage)
+	}
+}
+
+// NeedSmallSCSIDisk skips the test unless the template boots from scsi0, and that disk can grow to 10 GiB.
+func (target *Target) NeedSmallSCSIDisk(t *testing.T) {
+	t.Helper()
+	if facts := target.Facts(t); facts.BootDisk != "scsi0" || facts.SizeGiB > 10 {
+		t.Skipf("needs a template that boots from at most 10 GiB in scsi0, not from %d GiB in %s", facts.SizeGiB, facts.BootDisk)
+	}
+}
+
+// NeedContainerTemplate skips the test on a real node without a container template.
+func NeedContainerTemplate(t *testing.T) {
+	t.Helper()
+	if onRealNode() && os.Getenv("PROXMOX_CONTAINER_TEMPLATE") == "" {
+		t.Skip("PROXMOX_CONTAINER_TEMPLATE must name a container template by its volume id")
+	}
+}
+
 // AllowsHA reports whether tests may put guests under HA. That arms the watchdog of a real node.
 func (target *Target) AllowsHA() bool {
 	return target.Lab != nil || os.Getenv("PROXMOX_TEST_HA") == "1"
@@ -52,6 +80,12 @@ func (target *Target) NeedHAAndReplication(t *testing.T) {
 	t.Helper()
 	target.NeedNodes(t, 3)
 	target.NeedStorageType(t, "local-zfs", "zfspool")
+	target.NeedHA(t)
+}
+
+// NeedHA skips the test unless it may put guests under HA.
+func (target *Target) NeedHA(t *testing.T) {
+	t.Helper()
 	if !target.AllowsHA() {
 		t.Skip("needs HA, which arms the nodes' watchdogs: allow it with PROXMOX_TEST_HA=1")
 	}

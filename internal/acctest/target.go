@@ -9,17 +9,14 @@ package acctest
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/labtest"
@@ -65,12 +62,14 @@ func New(t *testing.T, lab ...pvelab.Options) *Target {
 	if os.Getenv("TF_ACC") == "" {
 		t.Skip("TF_ACC is not set")
 	}
-	if os.Getenv("PROXMOX_ENDPOINT") != "" {
+	if onRealNode() {
 		return realNode(t)
 	}
 
 	return startLab(t, append(lab, pvelab.Options{})[0])
 }
+
+func onRealNode() bool { return os.Getenv("PROXMOX_ENDPOINT") != "" }
 
 // OnlyLab is [New] for a test that cannot run on a real node; see [NeedLab].
 func OnlyLab(t *testing.T, reason string, lab ...pvelab.Options) *Target {
@@ -83,7 +82,7 @@ func OnlyLab(t *testing.T, reason string, lab ...pvelab.Options) *Target {
 // NeedLab skips a test on a real node, with the given reason.
 func NeedLab(t *testing.T, reason string) {
 	t.Helper()
-	if os.Getenv("PROXMOX_ENDPOINT") != "" {
+	if onRealNode() {
 		t.Skip("needs the lab: " + reason)
 	}
 }
@@ -92,7 +91,7 @@ func NeedLab(t *testing.T, reason string) {
 // node.
 func EachVersion(t *testing.T, test func(t *testing.T, target *Target), lab ...pvelab.Options) {
 	t.Helper()
-	if os.Getenv("PROXMOX_ENDPOINT") != "" {
+	if onRealNode() {
 		test(t, New(t))
 		return
 	}
@@ -173,32 +172,6 @@ func connectTarget(t *testing.T, target *Target, ca []byte, maxTLSVersion uint16
 	Must(t, os.WriteFile(target.CAFile, append(target.Proxy.CAPEM(), ca...), 0o600)) //nolint:gosec // A folder of the test's own.
 
 	return target
-}
-
-// sweep removes the guests that a failed test left in its VMID range on a real node.
-func (target *Target) sweep(t *testing.T) {
-	t.Helper()
-
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-	defer cancel()
-	guests, err := target.Hand.LiveGuests(ctx)
-	if err != nil {
-		t.Errorf("sweeping: %v", err)
-		return
-	}
-	// Linked clones have to go before their templates, which have the last VMIDs.
-	slices.SortFunc(guests, func(a, b byhand.Guest) int { return cmp.Compare(a.VMID, b.VMID) })
-	for _, guest := range guests {
-		if guest.VMID < target.First || guest.VMID > target.Last {
-			continue
-		}
-		switch err := target.Hand.Destroy(ctx, guest.VMID); {
-		case err != nil && guest.IsStub():
-			t.Logf("PVE left behind the empty guest %d: unlock and destroy it on %s", guest.VMID, guest.Node)
-		case err != nil:
-			t.Errorf("sweeping guest %d: %v", guest.VMID, err)
-		}
-	}
 }
 
 // UnmanagedVMID returns a VMID inside the range for an unmanaged guest. It is in the middle, because

@@ -5,23 +5,27 @@ import (
 	"context"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/pvelab"
 )
 
-// Translate replaces the lab's names in a text with this target's: nodes, storages, container templates
-// and the second bridge. Test configurations are written for the lab and translated on their way to
-// the CLI.
+// Translate replaces the lab's names in a text with this target's: nodes, storages, container templates,
+// the second bridge, and the VMID in "template = 9000". Test configurations are written for the lab and
+// translated on their way to the CLI.
 func (target *Target) Translate(text string) string {
 	if target.translator == nil {
 		return text
 	}
 
-	return target.translator.Replace(text)
+	return labTemplate.ReplaceAllString(target.translator.Replace(text), "${1}"+strconv.Itoa(target.Template))
 }
+
+var labTemplate = regexp.MustCompile(`(\btemplate\s*=\s*)9000\b`)
 
 // namesOf maps the lab's names to those of a real node. If the node has no storage of some kind,
 // its disk storage is used instead.

@@ -1,6 +1,7 @@
 package acctest
 
 import (
+	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/pvelab"
@@ -19,5 +20,12 @@ func TestNamesAreTranslatedOnce(t *testing.T) {
 				t.Errorf("%q is translated to %q, want %q", text, got, want)
 			}
 		}
+	}
+}
+
+func TestOnlyTheTemplatesVMIDIsTranslated(t *testing.T) {
+	target := &Target{Template: 100, translator: strings.NewReplacer()}
+	if got, want := target.Translate("template  = 9000, mtu = 9000, template = 90001"), "template  = 100, mtu = 9000, template = 90001"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -61,7 +61,7 @@ func wantEmptyPlan(t *testing.T, workspace *cli.Workspace) {
 // survive a reinstall.
 func TestAccContainer_ha(t *testing.T) {
 	t.Parallel()
-	needOSTemplate(t)
+	acctest.NeedContainerTemplate(t)
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
 		target.NeedHAAndReplication(t)
 		needTwoOSTemplates(t, target)

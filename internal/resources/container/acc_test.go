@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"strconv"
 	"testing"
 
@@ -27,15 +26,8 @@ const (
 // newTarget returns the target of a test that creates containers.
 func newTarget(t *testing.T, lab ...pvelab.Options) *acctest.Target {
 	t.Helper()
-	needOSTemplate(t)
+	acctest.NeedContainerTemplate(t)
 	return acctest.New(t, lab...)
-}
-
-func needOSTemplate(t *testing.T) {
-	t.Helper()
-	if os.Getenv("PROXMOX_ENDPOINT") != "" && os.Getenv("PROXMOX_CONTAINER_TEMPLATE") == "" {
-		t.Skip("PROXMOX_CONTAINER_TEMPLATE must name a container template, such as " + oldTemplate)
-	}
 }
 
 func needTwoOSTemplates(t *testing.T, target *acctest.Target) {

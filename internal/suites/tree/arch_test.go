@@ -84,7 +84,7 @@ var arrows = map[string][]string{
 	"lazyregexp":  {},
 	"pvelab":      {"scripts"},
 	"scripts":     {},
-	"acctest":     {"provider", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab"},
+	"acctest":     {"provider", "server", "engine", "tfbase", "predict", "privileges", "proxmox", "pvetest", "pvelab", "scripts"},
 	"bench":       {"acctest", "pvelab", "lifecycle", "proxmox"},
 	"live":        {"acctest", "pvelab"},
 	"upstream":    {"convert", "pvelab"},
