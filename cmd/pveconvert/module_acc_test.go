@@ -44,10 +44,12 @@ output "vm" { value = proxmox_virtual_environment_vm.v }
 // TestAccConvertedModuleServesLaterCallers converts a module for one caller, and applies it for another.
 func TestAccConvertedModuleServesLaterCallers(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the module names the lab's node and storages")
+	target := acctest.New(t)
+	target.NeedContent(t, "local", "iso")
 	workspace := target.Workspace(t)
+	target.DestroyAfterwards(t, workspace)
 	call := func(arguments string) string { return "module \"m\" {\n source = \"./m\"\n" + arguments + "\n}\n" }
-	convertInto(t, workspace.Dir(), call(`address = "10.0.0.5/24"`), moduleOfVariables)
+	convertInto(t, workspace.Dir(), call(`address = "10.0.0.5/24"`), target.Translate(moduleOfVariables))
 
 	const result = `output "is" { value = "${length(module.m.vm.network)} ${module.m.vm.seed.interfaces.net0.ipv4.method} ${module.m.vm.seed.slot}" }`
 	acctest.Must(t, workspace.Write(target.Provider()+call("address = \"dhcp\"\nwith_nic = false\npool = \"\"")+result))
@@ -99,9 +101,11 @@ output "vm" { value = proxmox_virtual_environment_vm.v }
 // TestAccSnippetReachesTheSeedOfAModule applies a module that took a snippet's id, and now takes its text.
 func TestAccSnippetReachesTheSeedOfAModule(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the module names the lab's node and storages")
+	target := acctest.New(t)
+	target.NeedContent(t, "local", "iso")
 	workspace := target.Workspace(t)
-	root := target.Provider() + convertInto(t, workspace.Dir(), callerWithSnippet, moduleWithID)
+	target.DestroyAfterwards(t, workspace)
+	root := target.Provider() + convertInto(t, workspace.Dir(), callerWithSnippet, target.Translate(moduleWithID))
 	const result = `output "is" { value = "${module.m["b"].vm.cloud_init.user} ${trimspace(nonsensitive(module.m["a"].vm.seed.user_data))}" }`
 	acctest.Must(t, workspace.Write(root+result))
 	acctest.MustRun(t, workspace, "get")

@@ -32,15 +32,15 @@ const ofWorkspace = bpgRoot + `== main
 -- cluster
 POST /cluster/firewall/groups group=NAME-web
 POST /cluster/firewall/groups/NAME-web type=in&action=ACCEPT&proto=tcp&dport=443&enable=1
-POST /access/groups groupid=NAME-0
-POST /access/groups groupid=NAME-inner
-PUT /access/acl path=/vms&roles=PVEAuditor&groups=NAME-0,NAME-inner&propagate=0
+POST /access/groups groupid=acc-NAME-0
+POST /access/groups groupid=acc-NAME-inner
+PUT /access/acl path=/vms&roles=PVEAuditor&groups=acc-NAME-0,acc-NAME-inner&propagate=0
 PUT /nodes/NODE/firewall/options enable=0
 -- state
 @@cluster_firewall_security_group.web {"id": "NAME-web", "name": "NAME-web"}
-@@group.team[0] {"id": "NAME-0", "group_id": "NAME-0", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+@@group.team[0] {"id": "acc-NAME-0", "group_id": "acc-NAME-0", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
 @@node_firewall.own["NODE"] {"id": "NODE", "node_name": "NODE"}
-module.m["NAME-m"].@@group.inner {"id": "NAME-inner", "group_id": "NAME-inner", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+module.m["NAME-m"].@@group.inner {"id": "acc-NAME-inner", "group_id": "acc-NAME-inner", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
 -- old
 resource "@@cluster_firewall_security_group" "web" {
   name = "${terraform.workspace}-web"
@@ -53,7 +53,7 @@ resource "@@cluster_firewall_security_group" "web" {
 }
 resource "@@group" "team" {
   count    = 1
-  group_id = "${terraform.workspace}-${count.index}"
+  group_id = "acc-${terraform.workspace}-${count.index}"
   acl {
     path    = "/vms"
     role_id = "PVEAuditor"
@@ -76,7 +76,7 @@ terraform {
   }
 }
 resource "@@group" "inner" {
-  group_id = "${terraform.workspace}-inner"
+  group_id = "acc-${terraform.workspace}-inner"
   acl {
     path    = "/vms"
     role_id = "PVEAuditor"
@@ -85,9 +85,10 @@ resource "@@group" "inner" {
 `
 
 func TestAccEachWorkspaceTakesOverItsOwnObjects(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "the old states have fixed names")
-	prod, asTest := strings.NewReplacer("NAME", "prod", "NODE", "pve1").Replace(ofWorkspace), strings.NewReplacer("prod-", "test-", "pve1", "pve2")
+	target := acctest.WithFirewall(t)
+	target.NeedNodes(t, 2)
+	prod := target.Own(target.Translate(strings.NewReplacer("NAME", "prod", "NODE", "pve1").Replace(ofWorkspace)))
+	asTest := strings.NewReplacer("prod-", "test-", target.Node, target.Translate("pve2"))
 	fixture := parseScript(prod).fixture(t)
 	buildCluster(t, target.Hand, filepath.Join(fixture, "cluster.txt"))
 	buildCluster(t, target.Hand, filepath.Join(parseScript(asTest.Replace(prod)).fixture(t), "cluster.txt"))
@@ -107,13 +108,13 @@ func TestAccEachWorkspaceTakesOverItsOwnObjects(t *testing.T) {
 	if output, err := workspace.Run(t.Context(), "plan"); err == nil || !strings.Contains(output, "Add each workspace's own id") {
 		t.Fatalf("the plan ends with %v:\n%s", err, output)
 	}
-	writeText(t, at(convert.HandoverFile), strings.Replace(readText(t, at(convert.HandoverFile)), `"prod" =`, `test = [], prod =`, 1)+`
+	writeText(t, at(convert.HandoverFile), strings.Replace(readText(t, at(convert.HandoverFile)), `"prod" =`, `test = [], prod =`, 1)+target.Own(`
 import {
-  for_each = toset({ test = ["@test-inner:PVEAuditor:/vms"], prod = [] }[terraform.workspace])
+  for_each = toset({ test = ["@acc-test-inner:PVEAuditor:/vms"], prod = [] }[terraform.workspace])
   to       = module.m["test-m"].proxmox_acl.inner
   id       = each.value
 }
-`)
+`))
 	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), switched)
 	acctest.EmptyPlan(t, workspace)
 	for _, call := range target.Proxy.Calls()[calls:] {
@@ -125,13 +126,13 @@ import {
 
 const countedBySecret = bpgRoot + `== main
 -- cluster
-POST /access/groups groupid=static
-POST /access/groups groupid=dynamic
-PUT /access/acl path=/vms&roles=PVEAuditor&groups=static,dynamic&propagate=0
+POST /access/groups groupid=acc-static
+POST /access/groups groupid=acc-dynamic
+PUT /access/acl path=/vms&roles=PVEAuditor&groups=acc-static,acc-dynamic&propagate=0
 PUT /nodes/pve1/firewall/options enable=0
 -- state
-@@group.static[0] {"id": "static", "group_id": "static", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
-@@group.dynamic[0] {"id": "dynamic", "group_id": "dynamic", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+@@group.static[0] {"id": "acc-static", "group_id": "acc-static", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
+@@group.dynamic[0] {"id": "acc-dynamic", "group_id": "acc-dynamic", "acl": [{"path": "/vms", "role_id": "PVEAuditor"}]}
 @@node_firewall.on[0] {"id": "pve1", "node_name": "pve1"}
 -- old
 variable "secret" {
@@ -140,7 +141,7 @@ variable "secret" {
 }
 resource "@@group" "static" {
   count    = var.secret != "" ? 1 : 0
-  group_id = "static"
+  group_id = "acc-static"
   acl {
     path    = "/vms"
     role_id = "PVEAuditor"
@@ -148,7 +149,7 @@ resource "@@group" "static" {
 }
 resource "@@group" "dynamic" {
   count    = var.secret != "" ? 1 : 0
-  group_id = "dynamic"
+  group_id = "acc-dynamic"
   dynamic "acl" {
     for_each = ["/vms"]
     content {
@@ -170,9 +171,8 @@ resource "@@node_firewall" "off" {
 `
 
 func TestAccResourcesWithASensitiveCountAreImported(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "the old state has fixed names")
-	fixture := parseScript(countedBySecret).fixture(t)
+	target := acctest.WithFirewall(t)
+	fixture := parseScript(target.Own(target.Translate(countedBySecret))).fixture(t)
 	buildCluster(t, target.Hand, filepath.Join(fixture, "cluster.txt"))
 	workspace := oldWorkspace(t, target, fixture)
 	follow(t, workspace, "terraform state pull > before.json\npveconvert -state before.json -write .")
@@ -182,11 +182,11 @@ func TestAccResourcesWithASensitiveCountAreImported(t *testing.T) {
 
 const teams = bpgRoot + `== main
 -- cluster
-POST /cluster/firewall/groups group=dev
+POST /cluster/firewall/groups group=acc-dev
 -- state
-@@cluster_firewall_security_group.team["dev"] {"id": "dev", "name": "dev"}
+@@cluster_firewall_security_group.team["acc-dev"] {"id": "acc-dev", "name": "acc-dev"}
 -- old
-variable "teams" { default = ["dev", "ops"] }
+variable "teams" { default = ["acc-dev", "acc-ops"] }
 resource "@@cluster_firewall_security_group" "team" {
   for_each = toset(var.teams)
   name     = each.key
@@ -195,8 +195,8 @@ resource "@@cluster_firewall_security_group" "team" {
 
 func TestAccNewInstanceIsLeftOutOfItsImportBlock(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the old state has fixed names")
-	fixture := parseScript(teams).fixture(t)
+	target := acctest.New(t)
+	fixture := parseScript(target.Own(teams)).fixture(t)
 	buildCluster(t, target.Hand, filepath.Join(fixture, "cluster.txt"))
 	workspace := oldWorkspace(t, target, fixture)
 	follow(t, workspace, "terraform state pull > before.json\npveconvert -state before.json -write .")
@@ -207,7 +207,7 @@ func TestAccNewInstanceIsLeftOutOfItsImportBlock(t *testing.T) {
 	}
 	file := filepath.Join(workspace.Dir(), convert.HandoverFile)
 	acctest.OutputContains(t, readText(t, file), failure)
-	writeText(t, file, strings.Replace(readText(t, file), "toset(var.teams)", `{ for key, value in toset(var.teams) : key => value if key != "ops" }`, 1))
+	writeText(t, file, strings.Replace(readText(t, file), "toset(var.teams)", target.Own(`{ for key, value in toset(var.teams) : key => value if key != "acc-ops" }`), 1))
 	acctest.OutputContains(t, follow(t, workspace, "terraform apply"), "1 imported, 1 added, 0 changed, 0 destroyed")
 	acctest.EmptyPlan(t, workspace)
 }
@@ -231,8 +231,7 @@ resource "@@cluster_firewall_security_group" "ssh" {
 `
 
 func TestAccConvertedGroupFollowsItsSet(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it changes the cluster's firewall")
+	target := acctest.WithFirewall(t)
 	workspace := oldWorkspace(t, target, parseScript(groupWithSet).fixture(t))
 	follow(t, workspace, "pveconvert -write .\nterraform apply")
 	acctest.EmptyPlan(t, workspace)

@@ -147,13 +147,14 @@ resource "terraform_data" "call" {
 // TestAccSavedDeletionOfAGroupWithANewMember checks that the CLI passes on the users that the plan found.
 func TestAccSavedDeletionOfAGroupWithANewMember(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it leaves users behind")
+	target := acctest.New(t)
+	group := target.Own("acc-ops")
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_group" "ops" { name = "ops" }`))
+	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_group" "ops" { name = "`+group+`" }`))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	for user, flag := range map[string]string{"ann@pve": "-destroy", "bob@pve": "-replace=proxmox_group.ops"} {
+	for user, flag := range map[string]string{target.Own("acc-ann@pve"): "-destroy", target.Own("acc-bob@pve"): "-replace=proxmox_group.ops"} {
 		acctest.MustRun(t, workspace, "plan", "-out=saved", flag)
-		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/access/users", byhand.Params{"userid": user, "groups": "ops"}, nil))
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/access/users", byhand.Params{"userid": user, "groups": group}, nil))
 		if output, err := workspace.Run(t.Context(), "apply", "saved"); err == nil || !strings.Contains(output, user) {
 			t.Fatalf("%s: the apply does not fail for %s: %v\n%s", flag, user, err, output)
 		}

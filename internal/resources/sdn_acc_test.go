@@ -10,8 +10,7 @@ import (
 
 // TestAccSDN_renameZone follows the advice of the plan's warnings, on the shipped example.
 func TestAccSDN_renameZone(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it leaves changes of the SDN that are not applied")
+	target := acctest.WithSDN(t)
 	workspace := target.Workspace(t)
 	configuration := target.Provider() + objecttest.Examples(t, "", []string{"sdn_subnet"})
 	acctest.Must(t, workspace.Write(configuration))

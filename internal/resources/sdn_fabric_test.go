@@ -160,7 +160,7 @@ func TestTyposOfAFabricNodeWarn(t *testing.T) {
 // TestAccFabric_renumber follows the advice of the plan's warnings, and checks what is applied.
 func TestAccFabric_renumber(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it changes the network of the nodes")
+	target := acctest.OnlyLab(t, "a node needs FRR and the spare interface eth1")
 	workspace := target.Workspace(t)
 	write := func(protocol, network string) {
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`

@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,8 +43,7 @@ func wantFailure(t *testing.T, workspace *cli.Workspace, words string, args ...s
 }
 
 func TestAccRenamedFirewall(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "enables the cluster's firewall")
+	target := acctest.WithFirewall(t)
 	workspace := target.Workspace(t)
 	write := func(blocks string) { acctest.Must(t, workspace.Write(target.Provider()+blocks)) }
 	settle := func(flags ...string) {
@@ -50,7 +51,11 @@ func TestAccRenamedFirewall(t *testing.T) {
 		acctest.MustRun(t, workspace, append([]string{"plan", "-out=saved"}, flags...)...)
 		acctest.MustRun(t, workspace, "apply", "saved")
 		acctest.EmptyPlan(t, workspace)
-		wantField(t, target.Lab, "/cluster/firewall/options", "enable", "1")
+		var options struct{ Enable json.Number }
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/cluster/firewall/options", nil, &options))
+		if options.Enable != "1" {
+			t.Errorf("enable of the cluster's firewall is %q, want 1", options.Enable)
+		}
 	}
 	write(firewallBlocks("old", "exit 0"))
 	settle()
@@ -78,15 +83,15 @@ func TestAccRenamedFirewall(t *testing.T) {
 
 func TestAccImportedAndDestroyed(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "checks only the CLI's calls")
-	workspace := target.Workspace(t)
+	target := acctest.New(t)
+	workspace, pool := target.Workspace(t), target.Own("acc-web")
 	write := func(name, more string) {
-		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf("resource \"proxmox_pool\" %q { name = \"web\" }\n", name)+more))
+		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf("resource \"proxmox_pool\" %q { name = %q }\n", name, pool)+more))
 	}
 	forget := func(name string) string {
 		return "removed {\n from = proxmox_pool." + name + "\n lifecycle { destroy = false }\n}\n"
 	}
-	const importing = "import {\n to = proxmox_pool.second\n id = \"web\"\n}\n"
+	importing := fmt.Sprintf("import {\n to = proxmox_pool.second\n id = %q\n}\n", pool)
 	write("first", "")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 
@@ -97,7 +102,7 @@ func TestAccImportedAndDestroyed(t *testing.T) {
 	acctest.EmptyPlan(t, workspace)
 
 	write("third", "")
-	acctest.MustRun(t, workspace, "import", "proxmox_pool.third", "web")
+	acctest.MustRun(t, workspace, "import", "proxmox_pool.third", pool)
 	wantFailure(t, workspace, "another resource still manages it", "plan")
 	write("third", forget("second"))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -105,8 +110,7 @@ func TestAccImportedAndDestroyed(t *testing.T) {
 }
 
 func TestAccDestroyAfterARename(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "enables the cluster's firewall")
+	target := acctest.WithFirewall(t)
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+firewallBlocks("old", "exit 0")))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -134,39 +138,43 @@ func TestAccNamesakesInTwoClusters(t *testing.T) {
 
 func TestAccElementLeavesAList(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "checks only the CLI's calls")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	write := func(repeat, id, more string) {
-		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf("resource \"proxmox_user\" \"all\" {\n %s\n user_id = %s\n}\n", repeat, id)+more))
+		acctest.Must(t, workspace.Write(target.Provider()+target.Own(fmt.Sprintf("resource \"proxmox_user\" \"all\" {\n %s\n user_id = %s\n}\n", repeat, id)+more)))
 	}
-	write("count = 2", `["ann@pve", "bob@pve"][count.index]`, "")
+	write("count = 2", `["acc-ann@pve", "acc-bob@pve"][count.index]`, "")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	write("count = 1", `["bob@pve"][count.index]`, "")
+	write("count = 1", `["acc-bob@pve"][count.index]`, "")
 	wantFailure(t, workspace, "use for_each", "plan")
-	write(`for_each = toset(["bob@pve"])`, "each.key", "moved {\n from = proxmox_user.all[1]\n to = proxmox_user.all[\"bob@pve\"]\n}")
+	write(`for_each = toset(["acc-bob@pve"])`, "each.key", "moved {\n from = proxmox_user.all[1]\n to = proxmox_user.all[\"acc-bob@pve\"]\n}")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 0 changed, 1 destroyed")
 	acctest.EmptyPlan(t, workspace)
 }
 
-// rotatedToken has a dependent, for which the CLI holds the old token's destroy back until the new one exists.
-const rotatedToken = `
+// rotatedToken creates a user, and configures its token. That has a dependent, for which the CLI holds the old
+// token's destroy back until the new one exists.
+func rotatedToken(t *testing.T, target *acctest.Target) string {
+	t.Helper()
+	return fmt.Sprintf(`
 variable "year" { default = "2030" }
 resource "proxmox_user_token" "ci" {
   for_each = toset([var.year])
-  user_id  = "terraform@pve"
+  user_id  = %q
   name     = "deploy"
   lifecycle { create_before_destroy = true }
 }
 resource "terraform_data" "vault" { input = proxmox_user_token.ci[var.year].secret }
-`
+`, target.NewUser(t))
+}
 
 func TestAccAnotherWorkspacesPlanDeletesNothing(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "creates a token")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	workspace.StayOnOneMachine()
 	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider.
-	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	for _, command := range []string{
 		"apply -auto-approve", "workspace new other", "plan -out=other", "workspace select default", "plan -var=year=2031 -out=own", "workspace select other",
 	} {
@@ -181,6 +189,7 @@ func TestAccAnotherWorkspacesPlanDeletesNothing(t *testing.T) {
 func TestAccRotationsInTwoClusters(t *testing.T) {
 	t.Parallel()
 	sites := []*acctest.Target{acctest.OnlyLab(t, "needs two clusters"), acctest.OnlyLab(t, "needs two clusters", pvelab.Options{Standalone: true})}
+	tokens := []string{rotatedToken(t, sites[0]), rotatedToken(t, sites[1])}
 	workspace := sites[0].Workspace(t)
 	workspace.StayOnOneMachine()
 	state := filepath.Join(workspace.Dir(), "terraform.tfstate")
@@ -190,7 +199,7 @@ func TestAccRotationsInTwoClusters(t *testing.T) {
 				acctest.Must(t, os.Rename(fmt.Sprint(state, i), state))
 			}
 			workspace.Setenv("PROXMOX_ENDPOINT", site.Endpoint)
-			acctest.Must(t, workspace.Write(strings.Replace(site.Provider(), "endpoint ", "# endpoint ", 1)+rotatedToken))
+			acctest.Must(t, workspace.Write(strings.Replace(site.Provider(), "endpoint ", "# endpoint ", 1)+tokens[i]))
 			acctest.MustRun(t, workspace, strings.Fields(strings.ReplaceAll(command, "SITE", fmt.Sprint("plan", i)))...)
 			acctest.Must(t, os.Rename(state, fmt.Sprint(state, i)))
 		}
@@ -199,11 +208,11 @@ func TestAccRotationsInTwoClusters(t *testing.T) {
 
 func TestAccSavedPlanDeletesOnlyWhatItShowed(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "creates a token")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	workspace.StayOnOneMachine()
 	workspace.Setenv("TF_IN_AUTOMATION", "1")
-	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	run := func(command string) string { return acctest.MustRun(t, workspace, strings.Fields(command)...) }
 	const rotated = "1 added, 1 changed, 1 destroyed"
 	run("apply -auto-approve")
@@ -238,10 +247,10 @@ func TestAccSavedPlanDeletesOnlyWhatItShowed(t *testing.T) {
 
 func TestAccSavedRotationNeedsNoLocalFiles(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "creates a token")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	workspace.Setenv("TF_IN_AUTOMATION", "1")
-	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.MustRun(t, workspace, "plan", "-var=year=2031", "-out=tfplan")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "tfplan"), "1 added, 1 changed, 1 destroyed")
@@ -249,7 +258,7 @@ func TestAccSavedRotationNeedsNoLocalFiles(t *testing.T) {
 
 func TestAccEncryptedRotationNamesTheWayOut(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "creates a token")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	if !acctest.IsOpenTofu(t, workspace) {
 		t.Skip("only OpenTofu encrypts plans")
@@ -262,7 +271,7 @@ key_provider "pbkdf2" "test" {
 method "aes_gcm" "test" { keys = key_provider.pbkdf2.test }
 plan { method = method.aes_gcm.test }
 `)
-	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken))
+	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=year=2029")
 	acctest.MustRun(t, workspace, "plan", "-out=tfplan")
 	wantFailure(t, workspace, "first plan and apply with `-target=<old address>`", "apply", "tfplan")

@@ -22,13 +22,15 @@ locals {
 }
 `
 
-// families are objects that are named by local.name, with their dependents. Each of the lists shows that name.
-var families = map[string]struct {
+// family is an object that is named by local.name, with its dependents. Each of the lists shows that name.
+type family struct {
 	config string
 	lists  []string
 	// mayStay is set if the name can also turn out unchanged.
 	mayStay bool
-}{
+}
+
+var families = map[string]family{
 	"a user and a role with one grant": {mayStay: true, lists: []string{"/access/users", "/access/roles", "/access/acl"}, config: `
 resource "proxmox_role" "role" {
   name       = local.name
@@ -72,7 +74,7 @@ resource "proxmox_pool_storage" "member" {
 }
 
 resource "proxmox_group" "team" {
-  name = "team"
+  name = "acc-team"
 }
 
 resource "proxmox_acl" "grant" {
@@ -80,7 +82,9 @@ resource "proxmox_acl" "grant" {
   role      = "PVEAuditor"
   path      = "/pool/${proxmox_pool.pool.name}"
 }`},
-	"a VNet with a subnet": {mayStay: true, lists: []string{"/cluster/sdn/vnets"}, config: `
+}
+
+var vnetWithSubnet = family{mayStay: true, lists: []string{"/cluster/sdn/vnets"}, config: `
 resource "proxmox_sdn_apply" "last" {}
 
 resource "proxmox_sdn_zone" "zone" {
@@ -102,8 +106,9 @@ resource "proxmox_sdn_subnet" "subnet" {
 
 resource "proxmox_sdn_apply" "all" {
   triggers = [proxmox_sdn_zone.zone, proxmox_sdn_vnet.vnet, proxmox_sdn_subnet.subnet]
-}`},
-	"a security group in use": {lists: []string{"/cluster/firewall/groups", "/nodes/pve1/firewall/rules"}, config: `
+}`}
+
+var securityGroupInUse = family{lists: []string{"/cluster/firewall/groups", "/nodes/pve1/firewall/rules"}, config: `
 resource "proxmox_firewall" "group" {
   scope   = { security_group = local.name }
   foreign = true
@@ -115,42 +120,54 @@ resource "proxmox_firewall" "node" {
   scope   = { node = "pve1" }
   foreign = true
   rules   = [{ direction = "group", action = proxmox_firewall.group.scope.security_group }]
-}`},
-}
+}`}
 
 func TestAccUnknownNameWithDependentsIsOneApply(t *testing.T) {
 	t.Parallel()
 	for name, family := range families {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.OnlyLab(t, "it changes the cluster's SDN and firewall")
-			workspace := target.Workspace(t)
-			apply := func(name string, revision int) {
-				t.Helper()
-				acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(unknownName, name, revision)+family.config))
-				if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(acctest.Unwrap(output), "has deleted these ACL entries") {
-					t.Errorf("the apply reports an ACL entry that it restores:\n%s", output)
-				}
-			}
-			wantRenamed := func() {
-				t.Helper()
-				acctest.EmptyPlan(t, workspace)
-				for _, path := range family.lists {
-					var list any
-					acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, path, nil, &list))
-					if text := fmt.Sprint(list); strings.Contains(text, "oldname") || !strings.Contains(text, "newname") {
-						t.Errorf("%s has the old name, or lacks the new one: %s", path, text)
-					}
-				}
-			}
-			apply("oldname", 1)
-			apply("newname", 1)
-			wantRenamed()
-			if family.mayStay {
-				apply("newname", 2)
-				wantRenamed()
-			}
+			target := acctest.New(t)
+			family.rename(t, target, target.Own("acc-"))
 		})
+	}
+}
+
+func TestAccUnknownNameOfAVNetIsOneApply(t *testing.T) {
+	vnetWithSubnet.rename(t, acctest.WithSDN(t), "") // The name of a VNet has at most eight characters.
+}
+
+func TestAccUnknownNameOfASecurityGroupIsOneApply(t *testing.T) {
+	securityGroupInUse.rename(t, acctest.WithFirewall(t), "acc-")
+}
+
+func (f family) rename(t *testing.T, target *acctest.Target, prefix string) {
+	t.Helper()
+	workspace := target.Workspace(t)
+	apply := func(name string, revision int) {
+		t.Helper()
+		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(unknownName, prefix+name, revision)+target.Own(f.config)))
+		if output := acctest.MustRun(t, workspace, "apply", "-auto-approve"); strings.Contains(acctest.Unwrap(output), "has deleted these ACL entries") {
+			t.Errorf("the apply reports an ACL entry that it restores:\n%s", output)
+		}
+	}
+	wantRenamed := func() {
+		t.Helper()
+		acctest.EmptyPlan(t, workspace)
+		for _, path := range f.lists {
+			var list any
+			acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, target.Translate(path), nil, &list))
+			if text := fmt.Sprint(list); strings.Contains(text, prefix+"oldname") || !strings.Contains(text, prefix+"newname") {
+				t.Errorf("%s has the old name, or lacks the new one: %s", path, text)
+			}
+		}
+	}
+	apply("oldname", 1)
+	apply("newname", 1)
+	wantRenamed()
+	if f.mayStay {
+		apply("newname", 2)
+		wantRenamed()
 	}
 }
 

@@ -62,13 +62,13 @@ resource "proxmox_container" "dns" { hostname = "dns" }
 
 // withOldState copies a state from testdata into a workspace. The CLI needs a binary for each
 // provider in a state but never calls the old providers for a resource, so this provider's binary
-// serves as all of them.
-func withOldState(t *testing.T, workspace *cli.Workspace, file string) {
+// serves as all of them. renames are pairs of an old and a new text.
+func withOldState(t *testing.T, workspace *cli.Workspace, file string, renames ...string) {
 	t.Helper()
 	state, err := os.ReadFile(filepath.Join("testdata", file))
 	acctest.Must(t, err)
 	host := cmp.Or(os.Getenv("TF_ACC_PROVIDER_HOST"), "registry.terraform.io")
-	inState := strings.ReplaceAll(string(state), `provider[\"`, `provider[\"`+host+"/")
+	inState := strings.ReplaceAll(strings.NewReplacer(renames...).Replace(string(state)), `provider[\"`, `provider[\"`+host+"/")
 	acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "terraform.tfstate"), []byte(inState), 0o600))
 	rc := fmt.Sprintf("provider_installation {\n dev_overrides {\n %q = %[2]q\n \"bpg/proxmox\" = %[2]q\n \"telmate/proxmox\" = %[2]q\n }\n}\n",
 		acctest.Source, filepath.Dir(workspace.ProviderPath()))
@@ -138,12 +138,13 @@ func metaData(t *testing.T, hand *byhand.Hand, vmid int) string {
 }
 
 func TestAccMoveUnderASharedName(t *testing.T) {
-	target := acctest.OnlyLab(t, "the old state has a fixed pool")
-	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": "prod"}, nil))
+	target := acctest.New(t)
+	pool := target.Own("acc-prod")
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPost, "/pools", byhand.Params{"poolid": pool}, nil))
 	workspace := target.Workspace(t)
-	withOldState(t, workspace, "shared-name.json")
+	withOldState(t, workspace, "shared-name.json", "pools/prod", "pools/"+pool, `"poolid": "prod"`, `"poolid": "`+pool+`"`)
 
-	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_pool" "prod" { name = "prod" }`))
+	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_pool" "prod" { name = "`+pool+`" }`))
 	output, _ := workspace.Apply(t.Context())
 	acctest.OutputContains(t, output, "another provider wrote it")
 
@@ -152,7 +153,7 @@ moved {
   from = proxmox_pool.prod
   to   = proxmox_pool.production
 }
-resource "proxmox_pool" "production" { name = "prod" }`))
+resource "proxmox_pool" "production" { name = "`+pool+`" }`))
 	output, err := workspace.Apply(t.Context())
 	if err != nil && strings.HasPrefix(acctest.MustRun(t, workspace, "version"), "OpenTofu v1.11.") {
 		acctest.OutputContains(t, output, "another provider wrote it", "terraform state rm")
@@ -163,17 +164,19 @@ resource "proxmox_pool" "production" { name = "prod" }`))
 }
 
 func TestAccQueryGeneratesAdoptions(t *testing.T) {
-	target := acctest.OnlyLab(t, "it adopts every unmanaged VM in the range")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	acctest.NeedActions(t, workspace)
-	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, target.First, byhand.Params{"scsi0": "local-lvm:1"}))
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, target.First, byhand.Params{"scsi0": target.Translate("local-lvm:1")}))
 	acctest.Must(t, workspace.Write(target.Provider()))
 	query := "list \"proxmox_vm\" \"found\" {\n provider = proxmox\n config {\n unmanaged = true\n }\n}\n"
 	acctest.Must(t, os.WriteFile(filepath.Join(workspace.Dir(), "main.tfquery.hcl"), []byte(query), 0o600))
 
 	acctest.MustRun(t, workspace, "query", "-generate-config-out=found.tf")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "1 imported, 0 added, 1 changed, 0 destroyed")
-	if _, marked := settingsOf(t, target.Hand, target.First); !marked {
+	config, err := target.Hand.Config(t.Context(), target.First)
+	acctest.Must(t, err)
+	if !strings.Contains(config["description"], "terraform-proxmox-uid=") {
 		t.Error("the VM has no marker")
 	}
 	acctest.EmptyPlan(t, workspace)

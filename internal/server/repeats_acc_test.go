@@ -10,7 +10,7 @@ import (
 func TestAccEachWarningIsPrintedOnce(t *testing.T) {
 	t.Parallel()
 	const ofProvider, ofPlan = "Unknown keys have no effect", "Another VM has the same name"
-	target := acctest.OnlyLab(t, "leaves a VM")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	write := func(more string) {
 		acctest.Must(t, workspace.Write(target.Provider()+`
@@ -18,7 +18,7 @@ locals {
   memory = { mib = 512, colour = "red" }
 }
 resource "proxmox_vm" "web" {
-  name     = "web"
+  name     = "`+target.Own("acc-web")+`"
   template = 9000
   power    = "stopped"
   memory   = local.memory
@@ -50,7 +50,7 @@ resource "proxmox_vm" "web" {
 // The plan that the apply repeats knows nothing of the old guests, so it must not find other words or other warnings.
 func TestAccReplacementRepeatsNoWarning(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "needs several nodes")
+	target := acctest.OnlyLab(t, "the bridge has to be VLAN-aware on only one node")
 	acctest.Must(t, target.Lab.Faults().MakeVLANAware("pve1"))
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+`

@@ -58,9 +58,9 @@ resource "proxmox_vm" "adopted" {
 }
 
 func TestAccTaintedObjectWithoutRefresh(t *testing.T) {
-	target := acctest.OnlyLab(t, "leaves its pool")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+`resource "proxmox_pool" "it" { name = "acc-tainted" }`))
+	acctest.Must(t, workspace.Write(target.Provider()+target.Own(`resource "proxmox_pool" "it" { name = "acc-tainted" }`)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.MustRun(t, workspace, "taint", "proxmox_pool.it")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-refresh=false"), "must be replaced")

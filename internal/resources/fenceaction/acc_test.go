@@ -139,14 +139,15 @@ func TestAccFence_stop(t *testing.T) {
 // TestAccFence_ha checks that the fence lapses when HA restarts the VM, and that the plan shows it.
 func TestAccFence_ha(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "HA would arm the watchdog of a node that others use")
 
-	labtest.EachVersion(t, func(t *testing.T, version string) {
-		target := newSite(t, acctest.New(t, pvelab.Options{Version: version, Speed: 200}))
+	acctest.EachVersion(t, func(t *testing.T, on *acctest.Target) {
+		on.NeedHA(t)
+		target := newSite(t, on)
+		sid := fmt.Sprint("vm:", target.vmid)
 		request := func(method, path, state string) func() {
 			params := byhand.Params{"state": state}
 			if method == http.MethodPost {
-				params["sid"] = "vm:101"
+				params["sid"] = sid
 			}
 			return func() { acctest.Must(t, target.Hand.Call(context.Background(), method, path, params, nil)) }
 		}
@@ -157,14 +158,14 @@ func TestAccFence_ha(t *testing.T) {
 				{Config: target.stop(""), ConfigStateChecks: []statecheck.StateCheck{is("state", "fenced")}},
 				{
 					PreConfig: func() {
-						request(http.MethodPut, "/cluster/ha/resources/vm:101", "started")()
+						request(http.MethodPut, "/cluster/ha/resources/"+sid, "started")()
 						power(t, target.Hand, target.vmid, "running")
 					},
 					Config: target.stop(""), ConfigPlanChecks: empty(), ConfigStateChecks: []statecheck.StateCheck{is("state", "lapsed")},
 				},
 			},
 		})
-	})
+	}, pvelab.Options{Speed: 200})
 }
 
 // TestAccFence_links takes a running VM's link down and brings it up again.

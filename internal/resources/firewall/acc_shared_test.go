@@ -39,7 +39,7 @@ func refused(t *testing.T, target *acctest.Target, workspace *cli.Workspace, con
 
 func TestAccFirewall_cluster(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "enabling the cluster's firewall would affect other users")
+	target := acctest.OnlyLab(t, "its rules lock the provider out")
 	const at, on = "/cluster/firewall", "options = { enabled = true, policy_in = \"DROP\", log_rate_limit = \"enable=1,rate=2/second,burst=5\" }\n"
 	const web = `{ direction = "in", action = "ACCEPT", macro = "HTTPS" },`
 	const ssh = `{ direction = "in", action = "ACCEPT", macro = "SSH", source = "127.0.0.0/8" },`

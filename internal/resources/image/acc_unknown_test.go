@@ -12,13 +12,16 @@ import (
 // neither the image nor what depends on it, and that its secrets are not logged.
 func TestAccImage_unknownURL(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the lab serves images.example.com")
+	target := acctest.New(t)
+	target.NeedContent(t, "local", "import")
+	url := target.Serve(t, map[string]string{"acc-unknown-url.raw": strings.Repeat("x", 1<<20)}) + "acc-unknown-url.raw?sig=example-signature"
 	workspace := target.Workspace(t)
+	target.DestroyAfterwards(t, workspace)
 	workspace.Setenv("TF_LOG_PROVIDER", "debug")
 	applyRound := func(round int) string {
-		acctest.Must(t, workspace.Write(target.Provider("template_range = { first = 9200, last = 9299 }")+fmt.Sprintf(`
+		acctest.Must(t, workspace.Write(target.ProviderWithTemplates()+fmt.Sprintf(`
 resource "terraform_data" "url" {
-  input            = sensitive("https://images.example.com/cloud.qcow2?sig=example-signature")
+  input            = sensitive(%q)
   triggers_replace = %d
 }
 
@@ -39,7 +42,7 @@ resource "proxmox_vm" "a" {
   template = proxmox_template.a.vmid
   power    = "stopped"
   lifecycle { replace_triggered_by = [proxmox_image.a] }
-}`, round)))
+}`, url, round)))
 		return acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	}
 	if output := applyRound(1); !strings.Contains(output, "download-url") || strings.Contains(output, "example-signature") {

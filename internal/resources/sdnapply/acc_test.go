@@ -14,8 +14,7 @@ func TestMain(m *testing.M) { acctest.Main(m) }
 
 // TestAccSDNApply_savedPlan depends on what the CLI passes from a saved plan to its apply on another machine.
 func TestAccSDNApply_savedPlan(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it reloads the network of all nodes")
+	target := acctest.WithSDN(t)
 	workspace := target.Workspace(t)
 	example := target.Provider() + objecttest.Examples(t, "", []string{"sdn_apply"})
 	for _, each := range []struct{ zone, configuration, refusal string }{
@@ -31,7 +30,7 @@ func TestAccSDNApply_savedPlan(t *testing.T) {
 			t.Errorf("%s: the late zone was not refused:\n%s", each.zone, output)
 		}
 		var running []struct{ Zone string }
-		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/nodes/pve1/sdn/zones", nil, &running))
+		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/nodes/"+target.Node+"/sdn/zones", nil, &running))
 		for _, found := range running {
 			if found.Zone == each.zone {
 				t.Errorf("%s: the late zone was activated", each.zone)
@@ -63,8 +62,7 @@ func wantNothingPending(t *testing.T, target *acctest.Target) {
 
 // TestAccSDNApply_earlierRun has objects that an earlier run has left pending, which the apply of a saved plan does not plan again.
 func TestAccSDNApply_earlierRun(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it reloads the network of all nodes")
+	target := acctest.WithSDN(t)
 	workspace := target.Workspace(t)
 	example := strings.Replace(target.Provider()+objecttest.Examples(t, "", []string{"sdn_apply"}), "depends_on =", "lifecycle { create_before_destroy = true }\ndepends_on =", 1)
 	acctest.Must(t, workspace.Write(example))
@@ -83,8 +81,7 @@ func TestAccSDNApply_earlierRun(t *testing.T) {
 
 // TestAccSDNApply_replace depends on the CLI's order: it destroys the resource, updates the VNet, and creates the resource.
 func TestAccSDNApply_replace(t *testing.T) {
-	t.Parallel()
-	target := acctest.OnlyLab(t, "it reloads the network of all nodes")
+	target := acctest.WithSDN(t)
 	workspace := target.Workspace(t)
 	acctest.Must(t, workspace.Write(target.Provider()+objecttest.Examples(t, "", []string{"sdn_apply"})))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

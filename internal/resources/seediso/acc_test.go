@@ -411,38 +411,47 @@ func TestAccSeedISO_nodeOffline(t *testing.T) {
 func TestAccSeedISO_leastPrivilege(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the token has the roles of the documentation")
-	target.TokenID, target.TokenSecret = target.Lab.Token("least")
+	target, _ := acctest.New(t).WithBootstrapToken(t, nil)
 	b := newBench(t, target)
+	other := target.Translate("shared-nfs")
+	if other == b.storage {
+		other = target.LocalStorage(t, true)
+	}
+	if other == b.storage {
+		t.Skip("needs a second storage for ISO images")
+	}
+	target.NeedContent(t, other, "iso")
+	path, uploadOnly := "/storage/"+other, target.Own("acc-UploadOnly")
+	user, _, _ := strings.Cut(target.TokenID, "!")
 	seed := b.apply(userData)
 	b.apply(`user_data = "#!/bin/sh\n"`)
 	acctest.MustRun(t, b.Workspace, "destroy", "-auto-approve")
 	b.wantVolumes(text(seed, "uid"))
 
 	// The token lacks the seed role on other storages, and the plan reports that.
-	acctest.Must(t, b.Write(b.Provider()+block("shared-nfs", userData)))
-	b.refused("Cannot store seeds on shared-nfs: the API token lacks privileges",
-		"Datastore.AllocateTemplate on /storage/shared-nfs, to upload ISO images", "Datastore.Allocate on /storage/shared-nfs, to delete ISO images")
+	acctest.Must(t, b.Write(b.Provider()+block(other, userData)))
+	b.refused("Cannot store seeds on "+other+": the API token lacks privileges",
+		"Datastore.AllocateTemplate on "+path+", to upload ISO images", "Datastore.Allocate on "+path+", to delete ISO images")
 	// A storage where the token may upload and then loses the privilege to delete.
 	ctx := context.Background()
 	grant := func(role, kind, holder string) {
 		acctest.Must(t, b.Hand.Call(ctx, http.MethodPut, "/access/acl", byhand.Params{
-			"path": "/storage/shared-nfs", "roles": role, kind: holder,
+			"path": path, "roles": role, kind: holder,
 		}, nil))
 	}
-	grant("PVEDatastoreAdmin", "users", "terraform@pve")
+	grant("PVEDatastoreAdmin", "users", user)
 	acctest.Must(t, b.Hand.Call(ctx, http.MethodPost, "/access/roles", byhand.Params{
-		"roleid": "UploadOnly", "privs": "Datastore.AllocateTemplate,Datastore.Audit",
+		"roleid": uploadOnly, "privs": "Datastore.AllocateTemplate,Datastore.Audit",
 	}, nil))
-	grant("UploadOnly", "tokens", target.TokenID)
-	b.refused("the API token lacks a privilege", "Datastore.Allocate on /storage/shared-nfs")
+	grant(uploadOnly, "tokens", target.TokenID)
+	b.refused("the API token lacks a privilege", "Datastore.Allocate on "+path)
 	grant("PVEDatastoreAdmin", "tokens", target.TokenID)
 	acctest.MustRun(t, b.Workspace, "apply", "-auto-approve")
 	acctest.Must(t, b.Hand.Call(ctx, http.MethodPut, "/access/acl", byhand.Params{
-		"path": "/storage/shared-nfs", "roles": "PVEDatastoreAdmin", "tokens": target.TokenID, "delete": 1,
+		"path": path, "roles": "PVEDatastoreAdmin", "tokens": target.TokenID, "delete": 1,
 	}, nil))
 	output, err := b.Destroy(ctx)
-	for _, words := range []string{"lacks Datastore.Allocate on /storage/shared-nfs", "dedicated storage"} {
+	for _, words := range []string{"lacks Datastore.Allocate on " + path, "dedicated storage"} {
 		if said := acctest.Unwrap(output); err == nil || !strings.Contains(said, words) {
 			t.Errorf("the error of a deletion on another storage does not contain %q: %v\n%s", words, err, output)
 		}

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"terraform-provider-proxmox/internal/acctest"
 	"terraform-provider-proxmox/internal/acctest/byhand"
@@ -58,8 +57,8 @@ func onZFS(target *acctest.Target, name, body string) string {
 // TestAccVM_ha covers the lifecycle of a VM with HA and replication.
 func TestAccVM_ha(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it requires ZFS")
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
+		target.NeedHAAndReplication(t)
 		ctx := context.Background()
 		config := func(body string) string { return onZFS(target, "acc-ha", body) }
 		workspace, vm := applied(t, target, config(`
@@ -73,7 +72,7 @@ func TestAccVM_ha(t *testing.T) {
 		if len(made) != 2 {
 			t.Errorf("the replication jobs are %v, want 2", made)
 		}
-		has(t, "the job", made["pve2"], map[string]string{"schedule": "*/5", "comment": "a copy"})
+		has(t, "the job", made[target.Translate("pve2")], map[string]string{"schedule": "*/5", "comment": "a copy"})
 		acctest.EmptyPlan(t, workspace)
 
 		// Each setting is updated in place, and reset to PVE's default when removed.
@@ -86,16 +85,16 @@ func TestAccVM_ha(t *testing.T) {
 		if len(made) != 1 {
 			t.Errorf("the replication jobs are %v, want 1", made)
 		}
-		has(t, "the job", made["pve2"], map[string]string{"rate": "10", "disable": "1", "comment": "<nil>", "schedule": "<nil>"})
+		has(t, "the job", made[target.Translate("pve2")], map[string]string{"rate": "10", "disable": "1", "comment": "<nil>", "schedule": "<nil>"})
 		acctest.EmptyPlan(t, workspace)
 
 		// Drift is detected and corrected.
 		acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, "/cluster/ha/resources/"+sid, nil, nil))
-		acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/cluster/replication/"+fmt.Sprint(made["pve2"]["id"]), byhand.Params{"rate": 5}, nil))
+		acctest.Must(t, target.Hand.Call(ctx, http.MethodPut, "/cluster/replication/"+fmt.Sprint(made[target.Translate("pve2")]["id"]), byhand.Params{"rate": 5}, nil))
 		output := acctest.MustRun(t, workspace, applyArgs...)
 		wantInOutput(t, output, "+ ha", "rate_mbps", "0 added, 1 changed")
 		has(t, "HA", service(t, target, sid), map[string]string{"request_state": "started", "max_relocate": "2"})
-		has(t, "the job", jobs(t, target, vmid)["pve2"], map[string]string{"rate": "10"})
+		has(t, "the job", jobs(t, target, vmid)[target.Translate("pve2")], map[string]string{"rate": "10"})
 		acctest.EmptyPlan(t, workspace)
 
 		// HA follows power and ha.state.
@@ -138,19 +137,18 @@ func TestAccVM_ha(t *testing.T) {
 // and the job reverses direction.
 func TestAccVM_haMoves(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS")
+	target := acctest.New(t)
+	target.NeedHAAndReplication(t)
 	config := onZFS(target, "acc-ha-moves", `
   allowed_nodes = ["pve1", "pve2"]
   ha            = {}
   replication   = { pve2 = {} }
 `)
 	workspace, vm := applied(t, target, config)
-	move(t, target, vmidOf(vm), "pve2")
-	for end := time.Now().Add(time.Minute); jobs(t, target, vmidOf(vm))["pve1"] == nil && time.Now().Before(end); {
-		time.Sleep(20 * time.Millisecond)
-	}
+	move(t, target, vmidOf(vm), target.Translate("pve2"))
+	acctest.Eventually(t, "the job reverses its direction", func() bool { return jobs(t, target, vmidOf(vm))[target.Node] != nil })
 	acctest.EmptyPlan(t, workspace)
-	if jobs(t, target, vmidOf(vm))["pve1"] == nil {
+	if jobs(t, target, vmidOf(vm))[target.Node] == nil {
 		t.Errorf("the replication jobs are %v, want one with the target pve1", jobs(t, target, vmidOf(vm)))
 	}
 	acctest.MustRun(t, workspace, destroyArgs...)
@@ -162,8 +160,11 @@ func TestAccVM_haMoves(t *testing.T) {
 // TestAccVM_invalidHAFailsPlan checks that invalid HA and replication settings fail the plan.
 func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, "it requires ZFS")
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
+		target.NeedNodes(t, 2)
+		target.NeedSharedStorage(t)
+		target.NeedStorageType(t, "local-zfs", "zfspool")
+		target.NeedStorageType(t, "local-lvm", "lvmthin")
 		workspace := target.Workspace(t)
 		tries := map[string]string{
 			`replication = { pve1 = {} }`:                           "to its own node, pve1",
@@ -173,7 +174,7 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 			"storage = \"local-lvm\"\nreplication = { pve2 = {} }":  "Volumes on local-lvm cannot be replicated",
 			"power = \"running\"\nha = { state = \"disabled\" }":    "HA would keep the guest stopped",
 		}
-		if strings.HasSuffix(t.Name(), "8.4") {
+		if target.Release(t) == "8.4" {
 			tries[`ha = { failback = true }`] = "does not support ha.failback"
 			tries[`ha = { group = "nowhere" }`] = "no HA group"
 		} else {
@@ -184,7 +185,7 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 				body = "storage = \"local-zfs\"\n" + body
 			}
 			acctest.Must(t, workspace.Write(target.Provider()+vmBlock("test", target, "acc-refused", "node = \"pve1\"\n"+body)))
-			planFails(t, workspace, want)
+			planFails(t, workspace, target.Translate(want))
 		}
 		// HA requires more privileges than a VM.
 		other := restricted(t, target, "Plain", "VM.Audit,VM.Allocate,VM.Clone,VM.Config.Options,VM.PowerMgmt,VM.Config.Disk,Datastore.Audit,Datastore.AllocateSpace,SDN.Use")
@@ -196,7 +197,8 @@ func TestAccVM_invalidHAFailsPlan(t *testing.T) {
 // TestAccVM_haImported checks that an import takes over HA and replication.
 func TestAccVM_haImported(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS")
+	target := acctest.New(t)
+	target.NeedHAAndReplication(t)
 	config := onZFS(target, "acc-ha-imported", "ha = { max_restart = 2 }\nreplication = { pve2 = {}, pve3 = { comment = \"x\" } }")
 	workspace, vm := applied(t, target, config)
 	acctest.MustRun(t, workspace, "state", "rm", address)
@@ -212,7 +214,8 @@ func TestAccVM_haImported(t *testing.T) {
 // and not at all if no VM uses them.
 func TestAccVM_haBudget(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires ZFS", pvelab.Options{Speed: fast})
+	target := acctest.New(t, pvelab.Options{Speed: fast})
+	target.NeedHAAndReplication(t)
 	config := func(body string) string {
 		blocks := target.Provider()
 		for i := range 4 {

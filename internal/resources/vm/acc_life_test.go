@@ -69,7 +69,8 @@ func TestAccVM_unknownDisks(t *testing.T) {
 // and stops nothing.
 func TestAccVM_haOrReplicationBlocksDestroy(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "replication requires a ZFS storage")
+	target := acctest.New(t)
+	target.NeedHAAndReplication(t)
 	ctx := context.Background()
 	config := func(body string) string {
 		return target.Provider() + vmBlock("test", target, "acc-managed", "storage = \"local-zfs\"\n"+body)
@@ -77,7 +78,7 @@ func TestAccVM_haOrReplicationBlocksDestroy(t *testing.T) {
 	workspace, vm := applied(t, target, config(""))
 	vmid := vmidOf(vm)
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/replication",
-		byhand.Params{"id": fmt.Sprintf("%d-0", vmid), "type": "local", "target": "pve2", "schedule": "*/15"}, nil))
+		byhand.Params{"id": fmt.Sprintf("%d-0", vmid), "type": "local", "target": target.Translate("pve2"), "schedule": "*/15"}, nil))
 	expectCommandFails(t, workspace, destroyArgs, fmt.Sprintf("job %d-0", vmid))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodDelete, fmt.Sprintf("/cluster/replication/%d-0", vmid), byhand.Params{"force": 1}, nil))
 	acctest.Must(t, target.Hand.Call(ctx, http.MethodPost, "/cluster/ha/resources", byhand.Params{"sid": fmt.Sprintf("vm:%d", vmid)}, nil))

@@ -7,27 +7,10 @@ import (
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/proxy"
 	"terraform-provider-proxmox/internal/acctest/tier"
 	"terraform-provider-proxmox/pvelab"
 )
-
-// backedUp backs up a VM manually, and returns the backup's ID.
-func backedUp(t *testing.T, target *acctest.Target, vmid int) string {
-	t.Helper()
-	ctx := context.Background()
-	node, err := target.Hand.Node(ctx, vmid)
-	acctest.Must(t, err)
-	acctest.Must(t, target.Hand.Task(ctx, "POST", "/nodes/"+node+"/vzdump", byhand.Params{"vmid": vmid, "storage": "local", "compress": "zstd"}))
-	var found []struct{ VolID string }
-	acctest.Must(t, target.Hand.List(ctx, "/nodes/"+node+"/storage/local/content", byhand.Params{"content": "backup", "vmid": vmid}, &found))
-	if len(found) != 1 {
-		t.Fatalf("VM %d has the backups %v, want exactly one", vmid, found)
-	}
-
-	return found[0].VolID
-}
 
 // restored configures a VM from a backup, with some settings of its own.
 func restored(target *acctest.Target, name, backup, body string) string {
@@ -36,22 +19,19 @@ resource "proxmox_vm" "test" {
   name         = %q
   node         = "pve1"
   restore_from = %q
-  cpu          = { cores = 3 }
+  cpu          = { cores = 2 }
   %s
 }
 `, name, backup, body)
 }
 
-const noBackups = "the test bed's QEMU cannot create backups"
-
 // TestAccVM_restore creates a VM from the backup of one that still exists. Both are managed, and
 // they share neither address nor uid.
 func TestAccVM_restore(t *testing.T) {
 	t.Parallel()
-	acctest.NeedLab(t, noBackups)
 	acctest.EachVersion(t, func(t *testing.T, target *acctest.Target) {
-		original, vm := applied(t, target, plain(target, "acc-original", `description = "what it is for"`))
-		backup := backedUp(t, target, vmidOf(vm))
+		original, vm := applied(t, target, plain(target, "acc-original", "description = \"what it is for\"\ncpu = { cores = 1 }"))
+		backup := target.BackUp(t, vmidOf(vm))
 
 		copied, restoredVM := applied(t, target, restored(target, "acc-copy", backup, ""))
 		acctest.EmptyPlan(t, copied)
@@ -65,8 +45,8 @@ func TestAccVM_restore(t *testing.T) {
 		acctest.Must(t, err)
 		after, err := target.Hand.Config(context.Background(), vmidOf(restoredVM))
 		acctest.Must(t, err)
-		if after["cores"] != "3" || after["memory"] != before["memory"] || !strings.HasPrefix(after["description"], "what it is for") {
-			t.Errorf("the restored VM has %v, want 3 cores and the original's memory and description", after)
+		if after["cores"] != "2" || after["memory"] != before["memory"] || !strings.HasPrefix(after["description"], "what it is for") {
+			t.Errorf("the restored VM has %v, want 2 cores and the original's memory and description", after)
 		}
 		if after["net0"] == before["net0"] || after["smbios1"] == before["smbios1"] {
 			t.Errorf("the restored VM has net0 %s and smbios1 %s, want both to differ from the original's", after["net0"], after["smbios1"])
@@ -84,7 +64,7 @@ func TestAccVM_restore(t *testing.T) {
 		acctest.EmptyPlan(t, copied)
 
 		// A different backup replaces the VM only with replace = "auto".
-		newer := backedUp(t, target, vmidOf(restoredVM))
+		newer := target.BackUp(t, vmidOf(restoredVM))
 		wantInOutput(t, apply(t, copied, restored(target, "acc-copy", newer, `replace = "never"`)), "0 destroyed", "A backup is not restored without a new restore_trigger")
 		replaceable := restored(target, "acc-copy", newer, `replace = "auto"`)
 		wantInOutput(t, apply(t, copied, replaceable), "1 added", "1 destroyed")
@@ -102,9 +82,9 @@ func TestAccVM_restore(t *testing.T) {
 func TestAccVM_restoreKilled(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	unmanaged, check := bystander(t, target)
-	backup := backedUp(t, target, unmanaged)
+	backup := target.BackUp(t, unmanaged)
 	calls, more := 0, true
 	for ; more; calls++ {
 		name := fmt.Sprintf("acc-restore-killed-%d", calls)
@@ -119,9 +99,9 @@ func TestAccVM_restoreKilled(t *testing.T) {
 // restore leaves none behind.
 func TestAccVM_restoreFaults(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, noBackups, pvelab.Options{Speed: fast})
+	target := acctest.New(t, pvelab.Options{Speed: fast})
 	unmanaged, _ := bystander(t, target)
-	backup := backedUp(t, target, unmanaged)
+	backup := target.BackUp(t, unmanaged)
 	for name, drop := range map[string]pvelab.Drop{"before": pvelab.DropBefore, "after": pvelab.DropAfter} {
 		hits := target.Proxy.Inject(proxy.Fault{Method: "POST", Path: createPath, Drop: drop}).Hits
 		workspace, vm := applied(t, target, restored(target, "acc-restore-"+name, backup, ""))
@@ -134,20 +114,25 @@ func TestAccVM_restoreFaults(t *testing.T) {
 		acctest.MustRun(t, workspace, destroyArgs...)
 	}
 
-	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(restored(target, "acc-restore-fails", backup, "")))
-	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
-	target.Lab.Faults().FillStorage("local-lvm", true)
-	expectCommandFails(t, workspace, []string{"apply", "create.plan"}, "reached threshold")
-	guests, err := target.Hand.Guests(context.Background())
-	acctest.Must(t, err)
-	for _, guest := range guests {
-		if target.InRange(guest.VMID) && guest.VMID != unmanaged {
-			t.Errorf("VM %d %q is left behind", guest.VMID, guest.Name)
-		}
-	}
-	target.Lab.Faults().FillStorage("local-lvm", false)
-	acctest.MustRun(t, workspace, applyArgs...)
-	acctest.MustRun(t, workspace, destroyArgs...)
 	checkNoOrphanedVolumes(t, target, unmanaged)
+
+	t.Run("full storage", func(t *testing.T) {
+		acctest.NeedLab(t, "a storage has to be full")
+		workspace := target.Workspace(t)
+		acctest.Must(t, workspace.Write(restored(target, "acc-restore-fails", backup, "")))
+		acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
+		target.Lab.Faults().FillStorage("local-lvm", true)
+		expectCommandFails(t, workspace, []string{"apply", "create.plan"}, "reached threshold")
+		guests, err := target.Hand.Guests(context.Background())
+		acctest.Must(t, err)
+		for _, guest := range guests {
+			if target.InRange(guest.VMID) && guest.VMID != unmanaged {
+				t.Errorf("VM %d %q is left behind", guest.VMID, guest.Name)
+			}
+		}
+		target.Lab.Faults().FillStorage("local-lvm", false)
+		acctest.MustRun(t, workspace, applyArgs...)
+		acctest.MustRun(t, workspace, destroyArgs...)
+		checkNoOrphanedVolumes(t, target, unmanaged)
+	})
 }

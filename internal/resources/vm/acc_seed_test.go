@@ -376,10 +376,9 @@ func TestAccVM_cdromOfSeed(t *testing.T) {
 func TestAccVM_seedLeastPrivilege(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it requires a token with the documented roles")
-	target.TokenID, target.TokenSecret = target.Lab.Token("least")
+	target, pool := acctest.New(t).WithBootstrapToken(t, nil)
 	workspace := target.Workspace(t)
-	lines := []string{`pool = "terraform"`, `storage = "shared-nfs"`}
+	lines := []string{fmt.Sprintf("pool = %q", pool), `storage = "shared-nfs"`}
 	applyVMLines(t, target, workspace, "acc-seed-least", append(lines, seedLine("seeds", seedUser, seedAddress))...)
 	applyVMLines(t, target, workspace, "acc-seed-least", append(lines, seedLine("seeds", "#!/bin/sh\n", seedAddress))...)
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve")

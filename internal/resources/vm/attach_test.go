@@ -80,7 +80,7 @@ func TestHostDeviceAndRestore(t *testing.T) {
 	d := newDevice(t, "9.2")
 	d.lab.LoginAsRoot(t)
 	d.apply(t, config(nil))
-	backup := backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
+	backup := (&acctest.Target{Hand: d.lab.Hand, Node: "pve1"}).BackUp(t, 20000)
 	for slot, want := range map[string]string{"scsi0": "restores it from the backup as a volume", "scsi1": "keep the original VM stopped"} {
 		_, diagnostics := d.lab.Manage(t, "proxmox_vm").Plan(t, block{
 			"name": "copy", "vmid": 20001, "node": "pve1", "restore_from": backup, "disks": block{slot: block{"host_device": "/dev/sdb"}},

@@ -179,7 +179,7 @@ func TestLUNIsNotRestored(t *testing.T) {
 		d := withSAN(t)
 		vm := onLUN(block{"backup": included}, nil)
 		d.apply(t, vm)
-		vm["restore_from"] = backedUp(t, &acctest.Target{Hand: d.lab.Hand}, 20000)
+		vm["restore_from"] = (&acctest.Target{Hand: d.lab.Hand, Node: "pve1"}).BackUp(t, 20000)
 		d.Tainted = true
 		if included {
 			d.Run(t, protocol.Step{Config: vm}).Planning.Errors().Single(t, "only LUNs", "Set the storage attribute")

@@ -2,6 +2,7 @@ package destroying
 
 import (
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,14 +16,15 @@ import (
 func TestAccGuestsLeaveAPoolThatTheSameApplyDeletes(t *testing.T) {
 	t.Parallel()
 
-	target := acctest.OnlyLab(t, "It adds an unmanaged VM to a pool.")
+	acctest.NeedContainerTemplate(t)
+	target, unmanaged := acctest.New(t).Narrowed()
 	workspace := target.Workspace(t)
 	inPool := func(name string) string {
-		return target.Provider() + strings.ReplaceAll(`
+		return target.Provider() + strings.NewReplacer("POOL", target.Own("acc-"+name), "VMID", strconv.Itoa(target.First)).Replace(`
 resource "proxmox_pool" "POOL" { name = "POOL" }
 resource "proxmox_vm" "web" {
   name     = "web"
-  vmid     = 20000
+  vmid     = VMID
   template = 9000
   power    = "stopped"
   pool     = proxmox_pool.POOL.name
@@ -36,7 +38,7 @@ resource "proxmox_container" "db" {
   depends_on  = [proxmox_vm.web]
 }
 output "uid" { value = proxmox_vm.web.uid }
-`, "POOL", name)
+`)
 	}
 	for _, name := range []string{"first", "second"} {
 		acctest.Must(t, workspace.Write(inPool(name)))
@@ -54,20 +56,21 @@ output "uid" { value = proxmox_vm.web.uid }
 
 	acctest.Must(t, workspace.Write(inPool("fourth")))
 	acctest.MustRun(t, workspace, "plan", "-out=saved")
-	config, err := target.Hand.Config(t.Context(), 20000)
+	config, err := target.Hand.Config(t.Context(), target.First)
 	acctest.Must(t, err)
 	ours, _, _ := strings.Cut(acctest.MustRun(t, workspace, "output", "-raw", "uid"), "\n")
-	acctest.Must(t, target.Hand.Configure(t.Context(), 20000, byhand.Params{"description": strings.ReplaceAll(config["description"], ours, records.NewUID())}))
+	acctest.Must(t, target.Hand.Configure(t.Context(), target.First, byhand.Params{"description": strings.ReplaceAll(config["description"], ours, records.NewUID())}))
+	third := target.Own("acc-third")
 	staysFor := func(cause string, apply ...string) {
 		output, err := workspace.Run(t.Context(), apply...)
-		if pool, _ := target.Hand.Pool(t.Context(), 20000); err == nil || pool != "third" {
+		if pool, _ := target.Hand.Pool(t.Context(), target.First); err == nil || pool != third {
 			t.Errorf("the VM is in the pool %q, although %s: %s", pool, cause, output)
 		}
 	}
 	staysFor("it is another state's since the plan", "apply", "saved")
 
-	acctest.Must(t, target.Hand.Configure(t.Context(), 20000, byhand.Params{"description": config["description"]}))
-	acctest.Must(t, target.Hand.CreateVM(t.Context(), "pve1", 100, byhand.Params{"pool": "third"}))
+	acctest.Must(t, target.Hand.Configure(t.Context(), target.First, byhand.Params{"description": config["description"]}))
+	acctest.Must(t, target.Hand.CreateVM(t.Context(), target.Node, unmanaged, byhand.Params{"pool": third}))
 	staysFor("an unmanaged VM keeps the old one", "apply", "-auto-approve")
 }
 
@@ -75,15 +78,17 @@ output "uid" { value = proxmox_vm.web.uid }
 func TestAccDiskGoesToAnotherVM(t *testing.T) {
 	t.Parallel()
 
-	target := acctest.OnlyLab(t, "It names a volume of the lab.")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	const disk, copied = `disks = { scsi1 = { size_gib = 1, storage = "local-zfs", on_removal = "destroy" } }`,
-		`disks = { scsi1 = { import_from = "local-zfs:vm-20000-disk-0", storage = "local-zfs" } }`
+		`disks = { scsi1 = { import_from = "VOLUME", storage = "local-zfs" } }`
+	volume := ""
 	for _, step := range [][3]string{{"running", disk, ""}, {"stopped", disk, copied}, {"running", "", copied}} {
-		acctest.Must(t, workspace.Write(target.Provider()+strings.NewReplacer("POWER", step[0], "GIVEN", step[1], "TAKEN", step[2]).Replace(`
+		taken := strings.ReplaceAll(step[2], "VOLUME", volume)
+		acctest.Must(t, workspace.Write(target.Provider()+strings.NewReplacer("POWER", step[0], "GIVEN", step[1], "TAKEN", taken, "VMID", strconv.Itoa(target.First)).Replace(`
 resource "proxmox_vm" "from" {
   name     = "from"
-  vmid     = 20000
+  vmid     = VMID
   template = 9000
   storage  = "local-lvm"
   power    = "POWER"
@@ -100,5 +105,10 @@ resource "proxmox_vm" "to" {
 			t.Errorf("the plan warns of a VM that it stops first: %s", output)
 		}
 		acctest.EmptyPlan(t, workspace)
+		if volume == "" {
+			config, err := target.Hand.Config(t.Context(), target.First)
+			acctest.Must(t, err)
+			volume, _, _ = strings.Cut(config["scsi1"], ",")
+		}
 	}
 }

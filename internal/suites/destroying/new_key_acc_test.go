@@ -43,9 +43,8 @@ resource "proxmox_vm" "web" {
 // TestAccNewKeyInTwoApplies follows the guide's safe way, with a new guest that is broken at first.
 func TestAccNewKeyInTwoApplies(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "It breaks a template.")
-	breakTemplate(target)
-	workspace := asPlugin(t, target, `
+	target, broken := withBrokenTemplate(t)
+	workspace := asPlugin(t, target, fmt.Sprintf(`
 variable "releases" { type = map(number) }
 resource "proxmox_vm" "app" {
   for_each        = var.releases
@@ -54,24 +53,25 @@ resource "proxmox_vm" "app" {
   agent           = { enabled = true }
   wait_for        = "agent"
   on_wait_timeout = "fail"
-  timeouts        = { create = each.value == 9001 ? "5s" : "5m" }
-}`)
-	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=releases={blue=9000}")
-	if output, err := workspace.Apply(t.Context(), "-var=releases={blue=9000,green=9001}"); err == nil {
+  timeouts        = { create = each.value == %d ? %q : "5m" }
+}`, broken, brokenTimeout(target, "5s")))
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", fmt.Sprintf("-var=releases={blue=%d}", target.Template))
+	if output, err := workspace.Apply(t.Context(), fmt.Sprintf("-var=releases={blue=%d,green=%d}", target.Template, broken)); err == nil {
 		t.Fatalf("the apply succeeds with a broken guest:\n%s", output)
 	}
 	target.One(t, "app-blue")
-	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=releases={blue=9000,green=9000}")
-	workspace.Setenv("TF_VAR_releases", "{green=9000}")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", fmt.Sprintf("-var=releases={blue=%d,green=%[1]d}", target.Template))
+	workspace.Setenv("TF_VAR_releases", fmt.Sprintf("{green=%d}", target.Template))
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "0 added, 0 changed, 1 destroyed")
 	acctest.EmptyPlan(t, workspace)
 }
 
 func TestAccReplacementWarnsOnceOfItsFirewall(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "It needs two templates.")
+	target, second := acctest.New(t).Narrowed()
+	target.CopyTemplate(t, second, "acc-second")
 	workspace := asPlugin(t, target, fmt.Sprintf(`
-variable "template" { default = 9000 }
+variable "template" { default = %d }
 resource "proxmox_vm" "db" {
   name     = "db"
   vmid     = %d
@@ -83,22 +83,22 @@ resource "proxmox_vm" "db" {
 resource "proxmox_firewall" "db" {
   scope = { vm = proxmox_vm.db.vmid }
   rules = [{ direction = "in", action = "ACCEPT", macro = "SSH" }]
-}`, target.First))
-	for _, flags := range []string{"-replace=proxmox_vm.db", "-replace=proxmox_vm.db -target=proxmox_vm.db", "-var=template=9001 -target=proxmox_vm.db"} {
+}`, target.Template, target.First))
+	for _, flags := range []string{"-replace=proxmox_vm.db", "-replace=proxmox_vm.db -target=proxmox_vm.db", fmt.Sprint("-target=proxmox_vm.db -var=template=", second)} {
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
 		output := acctest.MustRun(t, workspace, strings.Fields("apply -auto-approve -json "+flags)...)
 		if strings.Count(output, "Warning: A replaced guest may lose its firewall") != 1 {
 			t.Errorf("%s: want the warning once:\n%s", flags, output)
 		}
 	}
-	workspace.Setenv("TF_VAR_template", "9001")
+	workspace.Setenv("TF_VAR_template", fmt.Sprint(second))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.EmptyPlan(t, workspace)
 }
 
 func TestAccDeposedGuestWarnsOfItsFirewallUnderTarget(t *testing.T) {
 	t.Parallel()
-	workspace := asPlugin(t, acctest.OnlyLab(t, "It leaves a VM."), `
+	workspace := asPlugin(t, acctest.New(t), `
 resource "proxmox_vm" "db" {
   name     = "db"
   template = 9000
@@ -116,12 +116,13 @@ resource "proxmox_firewall" "db" {
 
 func TestAccLostStateIsWarnedOfWithCreateBeforeDestroy(t *testing.T) {
 	t.Parallel()
-	workspace := asPlugin(t, acctest.OnlyLab(t, "It leaves a VM."), `
+	target := acctest.New(t)
+	workspace := asPlugin(t, target, target.Own(`
 resource "proxmox_vm" "db" {
-  name     = "db"
+  name     = "acc-db"
   template = 9000
   lifecycle { create_before_destroy = true }
-}`)
+}`))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.MustRun(t, workspace, "state", "rm", "proxmox_vm.db")
 	acctest.Eventually(t, "the plan warns", func() bool {

@@ -3,12 +3,10 @@ package destroying
 import (
 	"fmt"
 	"maps"
-	"net/http"
 	"strings"
 	"testing"
 
 	"terraform-provider-proxmox/internal/acctest"
-	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/cli"
 )
 
@@ -25,23 +23,23 @@ func TestAccNewSource(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, acctest.OnlyLab(t, "It needs several templates."))
+			test(t, acctest.New(t))
 		})
 	}
 }
 
 func rebuildTemplate(t *testing.T, target *acctest.Target) {
 	t.Helper()
-	build := func(vmid int) {
-		acctest.Must(t, target.Hand.Clone(t.Context(), 9000, vmid, "golden", byhand.Params{"full": 1}))
-		acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/pve1/qemu/%d/template", vmid), nil))
-	}
-	build(9010)
+	target.NeedSmallSCSIDisk(t)
+	target, newer := target.Narrowed()
+	target, older := target.Narrowed()
+	golden := target.Own("acc-golden")
+	target.CopyTemplate(t, older, golden)
 	workspace := asPlugin(t, target, `
 variable "names" { default = "a b c d" }
 variable "round" { default = "1" }
 data "proxmox_template" "debian" {
-  name          = "golden"
+  name          = "`+golden+`"
   allow_missing = true
 }
 resource "terraform_data" "round" {
@@ -65,12 +63,13 @@ output "templates" { value = join(" ", [for key, vm in proxmox_vm.web : "${key}=
 		})
 		return acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	}
-	applyFrom(9010)
+	applyFrom(older)
 
-	acctest.Must(t, target.Hand.Destroy(t.Context(), 9010))
-	build(9011)
-	output := applyFrom(9011)
-	acctest.OutputContains(t, output, "0 added, 0 changed, 0 destroyed", "a=9010 b=9010 c=9010 d=9010", "and 3 more similar warnings", "reinstall", "-replace", `replace = "auto"`)
+	acctest.Must(t, target.Hand.Destroy(t.Context(), older))
+	target.CopyTemplate(t, newer, golden)
+	output := applyFrom(newer)
+	acctest.OutputContains(t, output, "0 added, 0 changed, 0 destroyed", fmt.Sprintf("a=%d b=%[1]d c=%[1]d d=%[1]d", older),
+		"and 3 more similar warnings", "reinstall", "-replace", `replace = "auto"`)
 	if strings.Count(output, keepsSource) != 1 {
 		t.Errorf("want one folded warning:\n%s", output)
 	}
@@ -79,13 +78,14 @@ output "templates" { value = join(" ", [for key, vm in proxmox_vm.web : "${key}=
 	workspace.Setenv("TF_VAR_round", "2")
 	acctest.MustRun(t, workspace, "taint", `proxmox_vm.web["b"]`)
 	output = acctest.MustRun(t, workspace, "apply", "-auto-approve", `-replace=proxmox_vm.web["a"]`)
-	acctest.OutputContains(t, output, "5 added, 1 changed, 3 destroyed", "a=9011 b=9011 c=9011 d=9010 e=9011")
+	acctest.OutputContains(t, output, "5 added, 1 changed, 3 destroyed", fmt.Sprintf("a=%d b=%[1]d c=%[1]d d=%d e=%[1]d", newer, older))
 	acctest.EmptyPlan(t, workspace)
 	wantQuietDestroy(t, target, workspace)
 }
 
 func editForNewImage(t *testing.T, target *acctest.Target) {
 	t.Helper()
+	acctest.NeedLab(t, "the new image has to boot with UEFI")
 	workspace := asPlugin(t, target, `
 variable "is_new" { default = false }
 variable "replace" { default = null }
@@ -106,7 +106,9 @@ resource "proxmox_vm" "v" {
 
 func keepLinkedClones(t *testing.T, target *acctest.Target) {
 	t.Helper()
-	workspace := asPlugin(t, target, `
+	guests := *target
+	guests.Last -= 5
+	workspace := asPlugin(t, &guests, `
 variable "size" { default = 4 }
 variable "replace" { default = null }
 resource "proxmox_template" "t" {
@@ -124,7 +126,7 @@ resource "proxmox_vm" "v" {
   power        = "stopped"
   replace      = var.replace
 }`)
-	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9199")
+	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", fmt.Sprintf("%d-%d", guests.Last+1, target.Last))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	wantRefusedPlan(t, workspace, "-var=size=5", "its linked clones stay", "c-0", "c-1")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=size=5", "-var=replace=auto"), "3 added, 0 changed, 3 destroyed")
@@ -134,6 +136,7 @@ resource "proxmox_vm" "v" {
 // addFirstTemplate plans null for a configured template, which the CLI accepts only in some plans.
 func addFirstTemplate(t *testing.T, target *acctest.Target) {
 	t.Helper()
+	acctest.NeedLab(t, "it compares the contents of disks")
 	workspace := asPlugin(t, target, `
 variable "template" { default = null }
 variable "description" { default = null }

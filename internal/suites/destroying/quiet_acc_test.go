@@ -2,6 +2,7 @@ package destroying
 
 import (
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -12,11 +13,11 @@ import (
 // TestAccDestroyDoesNotWarnOfItself fails if the CLI no longer plans a destroy after those of its dependents.
 func TestAccDestroyDoesNotWarnOfItself(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "It maps a USB device.")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+`
+	acctest.Must(t, workspace.Write(target.Provider()+target.Own(`
 resource "proxmox_usb_mapping" "stick" {
-  name    = "stick"
+  name    = "acc-stick"
   devices = [{ node = "pve1", id = "0627:0001" }]
 }
 resource "proxmox_vm" "home" {
@@ -27,14 +28,14 @@ resource "proxmox_vm" "home" {
   usb      = { usb0 = { mapping = proxmox_usb_mapping.stick.name } }
 }
 resource "proxmox_group" "family" {
-  name = "family"
+  name = "acc-family"
 }
 resource "proxmox_acl" "family" {
   principal = "@${proxmox_group.family.name}"
   role      = "PVEAuditor"
   path      = "/vms/${proxmox_vm.home.vmid}"
 }
-`))
+`)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	warningsOf := func(command ...string) []string {
 		output := acctest.Unwrap(acctest.MustRun(t, workspace, append(command, "-parallelism=1")...))
@@ -57,17 +58,17 @@ resource "proxmox_acl" "family" {
 // TestAccRenamesTakeTheirUsersAlong replaces objects whose users refer to them, and one ACL entry that does not.
 func TestAccRenamesTakeTheirUsersAlong(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "It maps a USB device.")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	acctest.Must(t, workspace.Write(target.Provider()+`
+	acctest.Must(t, workspace.Write(target.ProviderWithTemplates()+target.Own(`
 variable "n" { default = 1 }
 resource "proxmox_usb_mapping" "stick" {
-  name    = "stick${var.n}"
+  name    = "acc-stick${var.n}"
   devices = [{ node = "pve1", id = "0627:0001" }]
   lifecycle { create_before_destroy = true }
 }
 resource "proxmox_pool" "prod" {
-  name = "prod${var.n}"
+  name = "acc-prod${var.n}"
   lifecycle { create_before_destroy = true }
 }
 resource "proxmox_vm" "home" {
@@ -84,17 +85,17 @@ resource "proxmox_template" "base" {
 }
 resource "proxmox_vm" "linked" {
   name         = "linked"
-  vmid         = 20050
+  vmid         = `+strconv.Itoa(target.First+20)+`
   template     = proxmox_template.base.vmid
   linked_clone = true
   replace      = "auto"
   power        = "stopped"
 }
 resource "proxmox_group" "ops" {
-  name = "ops${var.n}"
+  name = "acc-ops${var.n}"
 }
 resource "proxmox_user" "ci" {
-  user_id = "ci@pve"
+  user_id = "acc-ci@pve"
   groups  = [proxmox_group.ops.name]
 }
 resource "proxmox_user_token" "deploy" {
@@ -108,13 +109,13 @@ resource "proxmox_acl" "audit" {
   role      = "PVEAuditor"
   path      = "/vms"
 }
-`))
-	workspace.Setenv("PROXMOX_TEMPLATE_RANGE", "9100-9199")
+`)))
+	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider.
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	workspace.Setenv("TF_VAR_n", "2")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "Ignore those that this plan also changes or destroys")
 	acctest.EmptyPlan(t, workspace)
 
-	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/storage", "roles": "PVEAuditor", "groups": "ops2"}, nil))
+	acctest.Must(t, target.Hand.Call(t.Context(), http.MethodPut, "/access/acl", byhand.Params{"path": "/storage", "roles": "PVEAuditor", "groups": target.Own("acc-ops2")}, nil))
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "plan", "-json", "-var=n=3"), "PVEAuditor on /storage")
 }

@@ -18,7 +18,7 @@ import (
 // with a namesake and a dependent is guarded.
 const releaseHCL = `
 resource "proxmox_vm" "replaced" {
-  name     = "replaced"
+  name     = "acc-replaced"
   COMMON
   lifecycle {
     create_before_destroy = true
@@ -27,20 +27,20 @@ resource "proxmox_vm" "replaced" {
 }
 resource "proxmox_vm" "guarded" {
   for_each = toset([var.release])
-  name     = "guarded"
+  name     = "acc-guarded"
   COMMON
   lifecycle { create_before_destroy = true }
 }
 resource "proxmox_vm" "unguarded" {
   for_each = toset([var.release])
-  name     = "unguarded-${each.key}"
+  name     = "acc-unguarded-${each.key}"
   COMMON
   lifecycle { create_before_destroy = true }
 }
-resource "proxmox_pool" "renamed" { name = "pool-${var.pool}" }
+resource "proxmox_pool" "renamed" { name = "acc-pool-${var.pool}" }
 resource "proxmox_user_token" "rotated" {
   for_each = toset([var.release])
-  user_id  = "terraform@pve"
+  user_id  = "USER"
   name     = "deploy"
   comment  = "token-${each.key}"
   lifecycle { create_before_destroy = true }
@@ -48,28 +48,28 @@ resource "proxmox_user_token" "rotated" {
 resource "terraform_data" "record" { input = [proxmox_vm.guarded[var.release].vmid, proxmox_user_token.rotated[var.release].secret] }
 `
 
-const commonHCL = `template = var.release == "broken" ? 9001 : 9000
+const commonHCL = `template = var.release == "broken" ? BROKEN : WORKING
   replace  = "auto"
   tags     = [var.release]
   agent    = { enabled = true }
   wait_for = "agent"
-  timeouts = { create = var.release == "broken" ? "8s" : "5m" }`
+  timeouts = { create = var.release == "broken" ? "TIMEOUT" : "5m" }`
 
 const releaseJSON = `{"resource": {
   "proxmox_vm": {
-    "replaced": {"name": "replaced", COMMON, "lifecycle": {"create_before_destroy": true, "replace_triggered_by": ["proxmox_pool.renamed"]}},
-    "guarded": {"for_each": "${toset([var.release])}", "name": "guarded", COMMON, "lifecycle": {"create_before_destroy": true}},
-    "unguarded": {"for_each": "${toset([var.release])}", "name": "unguarded-${each.key}", COMMON, "lifecycle": {"create_before_destroy": true}}
+    "replaced": {"name": "acc-replaced", COMMON, "lifecycle": {"create_before_destroy": true, "replace_triggered_by": ["proxmox_pool.renamed"]}},
+    "guarded": {"for_each": "${toset([var.release])}", "name": "acc-guarded", COMMON, "lifecycle": {"create_before_destroy": true}},
+    "unguarded": {"for_each": "${toset([var.release])}", "name": "acc-unguarded-${each.key}", COMMON, "lifecycle": {"create_before_destroy": true}}
   },
-  "proxmox_pool": {"renamed": {"name": "pool-${var.pool}"}},
+  "proxmox_pool": {"renamed": {"name": "acc-pool-${var.pool}"}},
   "proxmox_user_token": {"rotated": {
-    "for_each": "${toset([var.release])}", "user_id": "terraform@pve", "name": "deploy", "comment": "token-${each.key}", "lifecycle": {"create_before_destroy": true}
+    "for_each": "${toset([var.release])}", "user_id": "USER", "name": "deploy", "comment": "token-${each.key}", "lifecycle": {"create_before_destroy": true}
   }},
   "terraform_data": {"record": {"input": ["${proxmox_vm.guarded[var.release].vmid}", "${proxmox_user_token.rotated[var.release].secret}"]}}
 }}`
 
-const commonJSON = `"template": "${var.release == \"broken\" ? 9001 : 9000}", "tags": ["${var.release}"], "agent": {"enabled": true}, "wait_for": "agent",
-  "replace": "auto", "timeouts": {"create": "${var.release == \"broken\" ? \"8s\" : \"5m\"}"}`
+const commonJSON = `"template": "${var.release == \"broken\" ? BROKEN : WORKING}", "tags": ["${var.release}"], "agent": {"enabled": true}, "wait_for": "agent",
+  "replace": "auto", "timeouts": {"create": "${var.release == \"broken\" ? \"TIMEOUT\" : \"5m\"}"}`
 
 // circumstances are what must not change the outcome of an apply.
 type circumstances struct {
@@ -85,9 +85,9 @@ func TestAccOutcomeIsTheSameInAllCircumstances(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			target := acctest.OnlyLab(t, "It breaks a template.")
-			breakTemplate(target)
-			workspace := c.prepare(t, target)
+			target, broken := withBrokenTemplate(t)
+			user := target.NewUser(t)
+			workspace := c.prepare(t, target, broken, user)
 			for _, step := range []struct {
 				flags    string
 				refusals int
@@ -99,7 +99,7 @@ func TestAccOutcomeIsTheSameInAllCircumstances(t *testing.T) {
 				{"-var=release=broken -var=pool=b -destroy", 0, ""},
 			} {
 				output, _ := c.apply(t, workspace, step.flags)
-				got := strings.Join(append(guestsOf(t, target), objectsOf(t, target)...), " ")
+				got := strings.Join(append(guestsOf(t, target), objectsOf(t, target, user)...), " ")
 				if got != step.want || strings.Count(output, "Error: ") != step.refusals {
 					t.Fatalf("%s: got %q, want %q and %d refusals:\n%s", step.flags, got, step.want, step.refusals, output)
 				}
@@ -108,13 +108,16 @@ func TestAccOutcomeIsTheSameInAllCircumstances(t *testing.T) {
 	}
 }
 
-func (c circumstances) prepare(t *testing.T, target *acctest.Target) *cli.Workspace {
+func (c circumstances) prepare(t *testing.T, target *acctest.Target, broken int, user string) *cli.Workspace {
 	t.Helper()
 	const variables = "variable \"release\" {}\nvariable \"pool\" {}\n"
 	root, file, text := variables, "release.tf", strings.ReplaceAll(releaseHCL, "COMMON", commonHCL)
 	if c.asJSON {
 		file, text = "release.tf.json", strings.ReplaceAll(releaseJSON, "COMMON", commonJSON)
 	}
+	text = strings.NewReplacer(
+		"BROKEN", fmt.Sprint(broken), "WORKING", fmt.Sprint(target.Template), "TIMEOUT", brokenTimeout(target, "8s"), "USER", user,
+	).Replace(target.Own(text))
 	if c.inModule {
 		requirements, _, _ := strings.Cut(target.Provider(), `provider "proxmox"`)
 		root += "module \"app\" {\n source = \"./app\"\n count = 1\n release = var.release\n pool = var.pool\n}"
@@ -143,12 +146,26 @@ func (c circumstances) apply(t *testing.T, workspace *cli.Workspace, flags strin
 	return workspace.Run(t.Context(), "apply", parallelism, "saved")
 }
 
-// breakTemplate keeps the guest agent from starting in the clones of template 9001.
-func breakTemplate(target *acctest.Target) {
-	target.Lab.Faults().BreakSystem(target.Lab.Contents(9001)["virtio0"], true)
+// withBrokenTemplate returns a target, and a template in whose clones the guest agent does not start.
+func withBrokenTemplate(t *testing.T) (target *acctest.Target, broken int) {
+	t.Helper()
+	target, broken = acctest.New(t).Narrowed()
+	target.BlankTemplate(t, broken)
+	if target.Lab != nil { // The lab boots any disk.
+		target.Lab.Faults().BreakSystem(target.Lab.Contents(broken)["scsi0"], true)
+	}
+	return target, broken
 }
 
-// guestsOf returns the name and tags of each guest in the VMID range, sorted.
+// brokenTimeout returns a time in which a clone of the broken template is created and started.
+func brokenTimeout(target *acctest.Target, onLab string) string {
+	if target.Lab == nil {
+		return "2m"
+	}
+	return onLab
+}
+
+// guestsOf returns the name, without the test's prefix, and tags of each guest in the VMID range, sorted.
 func guestsOf(t *testing.T, target *acctest.Target) (found []string) {
 	t.Helper()
 	all, err := target.Hand.LiveVMs(t.Context())
@@ -157,7 +174,7 @@ func guestsOf(t *testing.T, target *acctest.Target) (found []string) {
 		if guest.VMID >= target.First && guest.VMID <= target.Last {
 			config, err := target.Hand.Config(t.Context(), guest.VMID)
 			acctest.Must(t, err)
-			found = append(found, config["name"]+":"+config["tags"])
+			found = append(found, strings.TrimPrefix(config["name"], target.Own("acc-"))+":"+config["tags"])
 		}
 	}
 	slices.Sort(found)
@@ -165,14 +182,14 @@ func guestsOf(t *testing.T, target *acctest.Target) (found []string) {
 }
 
 // objectsOf returns the names of a release's pools, and the comments of its tokens.
-func objectsOf(t *testing.T, target *acctest.Target) (found []string) {
+func objectsOf(t *testing.T, target *acctest.Target, user string) (found []string) {
 	t.Helper()
-	for _, path := range []string{"/pools", "/access/users/terraform@pve/token"} {
+	for _, path := range []string{"/pools", "/access/users/" + user + "/token"} {
 		var all []struct{ PoolID, Comment string }
 		acctest.Must(t, target.Hand.Call(t.Context(), http.MethodGet, path, nil, &all))
 		for _, each := range all {
-			if name := cmp.Or(each.PoolID, each.Comment); strings.HasPrefix(name, "pool-") || strings.HasPrefix(name, "token-") {
-				found = append(found, name)
+			if pool, isOwn := strings.CutPrefix(each.PoolID, target.Own("acc-")); isOwn || each.PoolID == "" {
+				found = append(found, cmp.Or(pool, each.Comment))
 			}
 		}
 	}

@@ -50,8 +50,12 @@ resource "proxmox_container" "app" {
 func TestAccPlanShowsLittleBesideTheChange(t *testing.T) {
 	t.Parallel()
 	const mostLines, widestApplied = 24, 100 + len("configured settings, encoded; safe to ignore: ")
-	target := acctest.OnlyLab(t, "the guests use the lab's storages and disks")
+	target := acctest.New(t)
+	acctest.NeedContainerTemplate(t)
+	target.NeedSmallSCSIDisk(t)
+	target.NeedContent(t, "local", "iso")
 	workspace := target.Workspace(t)
+	target.DestroyAfterwards(t, workspace)
 	config := target.Provider() + fmt.Sprintf(everydayGuests, target.Template, firstKey)
 	acctest.Must(t, workspace.Write(config))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

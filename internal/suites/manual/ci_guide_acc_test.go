@@ -59,7 +59,7 @@ func wantShown(t *testing.T, got, text string) {
 
 func TestAccCheckPlan(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the guests use the lab's storages")
+	target := acctest.OnlyLab(t, "the output is compared with the guide's")
 	needJQ(t)
 	workspace := applied(t, target, ciGuests)
 	check := func(downtime, loss string, args ...string) scriptRun {
@@ -81,7 +81,7 @@ func TestAccCheckPlan(t *testing.T) {
 
 func TestAccCheckPlanReadsTheSavedPlan(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the guest uses the lab's template")
+	target := acctest.New(t)
 	needJQ(t)
 	workspace := applied(t, target, `
 variable "power" { default = "running" }
@@ -100,7 +100,7 @@ resource "proxmox_vm" "web" {
 
 func TestAccCheckPlanWithDisksBackupsAndStorages(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the guests use the lab's storages")
+	target := acctest.OnlyLab(t, "its storage would leave a directory on each node")
 	needJQ(t)
 	workspace := applied(t, target, `
 variable "edit" { default = false }
@@ -150,7 +150,8 @@ resource "proxmox_storage" "files" {
 
 func TestAccCheckPlanWithOddKeys(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the guests use the lab's storages")
+	target := acctest.New(t)
+	acctest.NeedContainerTemplate(t)
 	needJQ(t)
 	const keys, odd = `-var=keys=["a", "a\"].x\n* $(date)"]`, `proxmox_vm.web["a\"].x\n* $(date)"]`
 	workspace := applied(t, target, ciGuests, keys)
@@ -192,7 +193,7 @@ resource "proxmox_vm" "web" {
 
 func TestAccCheckPlanWithActions(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the backup uses the lab's storage")
+	target := acctest.New(t)
 	needJQ(t)
 	acctest.NeedActions(t, target.Workspace(t))
 	const invoke = "-invoke=action.proxmox_backup.db"
@@ -208,6 +209,7 @@ action "proxmox_backup" "db" {
     keep    = { last = 1 }
   }
 }`)
+	target.DeleteNewBackups(t, target.One(t, "db").VMID)
 	runScript(t, workspace, checkPlanScript, nil, invoke).want(t, 2, "NOT ALLOWED: downtime: action.proxmox_backup.db: plan to invoke")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", invoke)
 	runScript(t, workspace, checkPlanScript, []string{"ALLOW_DOWNTIME=*"}, invoke).want(t, 2, "NOT ALLOWED: data loss: ", "The backup prunes older backups")
@@ -261,11 +263,13 @@ resource "proxmox_firewall" "far" {
 
 func TestAccDriftReportAfterAReboot(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the guests use the lab's storages")
+	target := acctest.New(t)
+	acctest.NeedContainerTemplate(t)
+	target.NeedSmallSCSIDisk(t)
 	needJQ(t)
 	workspace := applied(t, target, `
-variable "mib" { default = 2048 }
-locals { old = var.mib == 2048 }
+variable "mib" { default = 512 }
+locals { old = var.mib == 512 }
 resource "proxmox_vm" "web" {
   name       = "web"
   template   = 9000
@@ -289,23 +293,23 @@ resource "proxmox_vm" "db" {
   template = 9000
   power    = "running"
 }`)
-	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=mib=4096")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=mib=768")
 	target.PowerByHand(t, "web", "reboot")
 	cache := acctest.Resource(t, workspace, "proxmox_container.cache").Values["vmid"].(float64)
-	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/pve1/lxc/%.0f/status/reboot", cache), nil))
-	runScript(t, workspace, driftScript, nil, "-var=mib=4096").want(t, 0)
+	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPost, fmt.Sprintf("/nodes/%s/lxc/%.0f/status/reboot", target.Node, cache), nil))
+	runScript(t, workspace, driftScript, nil, "-var=mib=768").want(t, 0)
 
-	target.ConfigureByHand(t, "web", byhand.Params{"cores": 3, "scsi5": "local-lvm:1"})
+	target.ConfigureByHand(t, "web", byhand.Params{"cores": 3, "scsi5": target.Translate("local-lvm:1")})
 	target.PowerByHand(t, "db", "stop")
-	runScript(t, workspace, driftScript, nil, "-var=mib=4096").want(t, 2, "proxmox_vm.web: changed: devices, reboot_required", "proxmox_vm.db: changed: status")
-	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=mib=8192")
-	runScript(t, workspace, driftScript, nil, "-var=mib=8192").want(t, 0)
+	runScript(t, workspace, driftScript, nil, "-var=mib=768").want(t, 2, "proxmox_vm.web: changed: devices, reboot_required", "proxmox_vm.db: changed: status")
+	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=mib=1024")
+	runScript(t, workspace, driftScript, nil, "-var=mib=1024").want(t, 0)
 }
 
 // TestAccConditionals plans each line that the guide on settings shows as working or failing.
 func TestAccConditionals(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "the guide shows the lab's storages")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	plan := func(line string) (string, error) {
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`

@@ -14,7 +14,8 @@ func TestAccReadmePlanIsShort(t *testing.T) {
 	t.Parallel()
 	const most = 30
 
-	target := acctest.OnlyLab(t, "the README's VM is a clone of the lab's template")
+	target := acctest.New(t)
+	target.NeedSmallSCSIDisk(t)
 	workspace := target.Workspace(t)
 	vm := regexp.MustCompile(`(?ms)^resource "proxmox_vm" "first" .*?^}`).FindString(string(checkout.Read(t, "README.md")))
 	acctest.Must(t, workspace.Write(target.Provider()+vm))

@@ -20,7 +20,8 @@ func TestAccRevokeAKey(t *testing.T) {
 		deploy, ann, bob = key + "1 deploy", key + "2 ann", key + "3 bob"
 		upgrades         = "also upgrades all packages"
 	)
-	target := acctest.OnlyLab(t, "the guide names the lab's template")
+	target := acctest.New(t)
+	target.NeedCloudInit(t)
 	workspace := target.Workspace(t)
 	apply := func(configuration, member string) string {
 		acctest.Must(t, workspace.Write(target.Provider()+configuration))

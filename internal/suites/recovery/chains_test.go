@@ -143,7 +143,7 @@ func TestTPMSnapshotsThatPVEDeletes(t *testing.T) {
 
 // The order of a destroy and of create_before_destroy is the CLI's.
 func TestAccSnapshotOfARunningTPM(t *testing.T) {
-	acctest.NeedLab(t, "the test adds a storage")
+	acctest.NeedLab(t, "it needs a spare LVM volume group, and reads the snapshots of a volume")
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: 1000})
 	_, err := target.Lab.Do("POST", "/storage", map[string]string{"storage": "vg", "type": "lvm", "vgname": "vg0", "content": "images", "snapshot-as-volume-chain": "1"})

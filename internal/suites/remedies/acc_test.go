@@ -14,7 +14,8 @@ import (
 // configuration before a destroy.
 func TestAccFleet(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it names the lab's node and volumes")
+	target := acctest.New(t)
+	target.NeedSmallSCSIDisk(t)
 	workspace := target.Workspace(t)
 	write := func(scratch string) {
 		acctest.Must(t, workspace.Write(target.Provider()+fmt.Sprintf(`resource "proxmox_vm" "a" {
@@ -34,7 +35,7 @@ func TestAccFleet(t *testing.T) {
 	if strings.Count(plan, "- scsi1: ") != 3 || strings.Contains(plan, `- "scsi0"`) || strings.Contains(plan, `- "net0"`) {
 		t.Errorf("want three deleted volumes, and no other removal:\n%s", plan)
 	}
-	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPut, fmt.Sprintf("/nodes/pve1/qemu/%d/resize", target.First), params{"disk": "scsi0", "size": "+10G"}))
+	acctest.Must(t, target.Hand.Task(t.Context(), http.MethodPut, fmt.Sprintf("/nodes/%s/qemu/%d/resize", target.Node, target.First), params{"disk": "scsi0", "size": "+10G"}))
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "destroy", "-auto-approve"), "3 destroyed")
 }
 
@@ -42,7 +43,7 @@ func TestAccFleet(t *testing.T) {
 // OpenTofu refreshes such a guest, and never plans it.
 func TestAccForgottenGuest(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it leaves a protected guest")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	const protected = `resource "proxmox_vm" %q {
   name       = "acc-db"
@@ -62,7 +63,7 @@ func TestAccForgottenGuest(t *testing.T) {
 // TestAccMessagesFitTheCommand checks the messages that depend on the CLI's command line.
 func TestAccMessagesFitTheCommand(t *testing.T) {
 	t.Parallel()
-	target := acctest.OnlyLab(t, "it leaves a guest")
+	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	workspace.Setenv("PROXMOX_CHECK_KEYS", "") // The provider runs in a process of its own.
 	write := func(template int) {
@@ -74,7 +75,7 @@ func TestAccMessagesFitTheCommand(t *testing.T) {
 }
 `, template)))
 	}
-	write(9000)
+	write(target.Template)
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	write(999999)
 	for flag, wantsHint := range map[string]bool{"-lock=false": false, "-destroy": true} {
