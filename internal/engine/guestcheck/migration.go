@@ -131,10 +131,9 @@ func whyVolumesBlockMigration(ctx context.Context, c *guestplan.Change) (refusal
 }
 
 // whyOtherUsersBlockMigration returns why the guest cannot migrate if another guest has one of its local volumes
-// attached, or "". It ignores guests that this run destroys.
+// attached, or "". A guest counts even if the run destroys it, because the CLI may do so after the migration.
 func whyOtherUsersBlockMigration(ctx context.Context, c *guestplan.Change) (refusal string, _ error) {
 	uses, err := lifecycle.UsesOfLocalVolumes(ctx, c.Client, proxmox.Guest{Kind: c.Kind.Kind, VMID: c.State.VMID(), Node: c.State.Node()})
-	uses = slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return c.Data.Run().Guest(use.User.VMID).IsDestroyed })
 	return lifecycle.MigrationBlockedByUses(uses), err
 }
 

@@ -35,13 +35,15 @@ func rejectLinkedClones(ctx context.Context, r *guests.Resource, vmid int, diags
 		name, isMarked := Identify(ctx, r.Data.Client, clone)
 		// The run may finish the interrupted destroy of this clone.
 		isLeftover := clone.Node == "" && r.Data.CloneRange.Contains(clone.VMID)
-		if !isMarked && !isLeftover && !r.Data.Run().Guest(clone.VMID).IsDestroyed {
+		// Only a destroy plans a clone before its template. One with restore_marker needs no marker for that.
+		goesFirst := r.Data.Command.Destroys && r.Data.Run().Guest(clone.VMID).IsDestroyed
+		if !isMarked && !isLeftover && !goesFirst {
 			unmanaged = append(unmanaged, proxmox.NameGuest(r.Kind.Kind, clone.VMID, name, clone.Node))
 		}
 	}
 	if len(unmanaged) > 0 {
 		diags.AddError(fmt.Sprintf("Cannot destroy template %d: it has linked clones that this provider does not manage", vmid),
-			strings.Join(unmanaged, "\n")+"\n\nMake them full copies by moving their disks to another storage, or destroy them. "+
+			strings.Join(unmanaged, "\n")+"\n\nMake them full copies by moving their disks to another storage, or destroy them first. "+
 				"To leave the template in place, remove it from the state instead.")
 	}
 }

@@ -21,7 +21,12 @@ func ReadPlanned(ctx context.Context, client *proxmox.Client, node string) (Netw
 		network[name] = each
 	}
 	maps.DeleteFunc(network, func(name string, _ proxmox.Object) bool {
-		return planned[name] == nil && run.Of(client.Facts).IsDestroyed(run.ResourceID{Type: "network_interface", ID: node + "/" + name})
+		return planned[name] == nil && run.Of(client.Facts).IsDestroyed(InterfaceID(node, name))
 	})
 	return network, nil
+}
+
+// InterfaceID identifies an interface in the records of a run.
+func InterfaceID(node, name string) run.ResourceID {
+	return run.ResourceID{Type: "network_interface", ID: node + "/" + name}
 }

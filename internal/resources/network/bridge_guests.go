@@ -86,10 +86,10 @@ func guardSubnet(ctx context.Context, c *objects.Change, b nodeBridge, use inuse
 }
 
 // refuseSubnetsOfDeletedBridges is the other half of [guardSubnet].
-func (e *networkEdit) refuseSubnetsOfDeletedBridges(ctx context.Context, current, changed netmodel.Network) {
+func (e *networkEdit) refuseSubnetsOfDeletedBridges(ctx context.Context, network proxmox.NetworkConfig, current, changed layout) {
 	for name := range current {
 		refuse, isDeleted := subnetRefusals.Get(e.data.Client.Facts, nodeBridge{node: e.node, name: name})
-		if isDeleted && netmodel.MovesSubnet(current, changed, name) {
+		if isDeleted && netmodel.MovesSubnet(netmodel.Of(network), netmodel.Network(changed), name) {
 			refuse(ctx, e.diags)
 		}
 	}

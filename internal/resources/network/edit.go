@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/proxmox"
@@ -108,7 +109,7 @@ func (e *networkEdit) pathOf(name string) path.Path {
 
 // idOf returns the id under which the run records the deletion of an interface.
 func (e *networkEdit) idOf(name string) run.ResourceID {
-	return run.ResourceID{Type: interfaceResource, ID: e.node + "/" + name}
+	return netmodel.InterfaceID(e.node, name)
 }
 
 // actual returns an interface of the node as an entry, in the spelling of its plan. It is empty if the node lacks the interface.

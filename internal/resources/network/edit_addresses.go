@@ -34,20 +34,23 @@ func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout,
 // refuseConflictsWithSDN rejects an interface that needs the name, a port or the VLAN of a VNet, also with allow_lockout.
 // If that VNet is already applied, the run may yet delete it, so the apply decides.
 func (e *networkEdit) refuseConflictsWithSDN(ctx context.Context, current, final layout) {
+	applied, _, _ := netmodel.ReadSDN(ctx, e.data.Client) // modelOf reports an error.
+	conflictsWith := func(sdn netmodel.SDN) []netmodel.Conflict {
+		return final.model().WithSDN(sdn, e.node).ConflictsSince(current.model().WithSDN(sdn, e.node))
+	}
 	conflicts := e.modelOf(ctx, final).ConflictsSince(e.modelOf(ctx, current))
+	if e.followsDeletion {
+		conflicts = append(conflicts, conflictsWith(applied)...)
+	}
 	if len(conflicts) == 0 {
 		return
 	}
-	applied, _, _ := netmodel.ReadSDN(ctx, e.data.Client) // modelOf has reported an error.
-	conflictsWith := func(sdn netmodel.SDN) []string {
-		return final.model().WithSDN(sdn, e.node).ConflictsSince(current.model().WithSDN(sdn, e.node))
-	}
 	if e.isApplying || len(conflictsWith(applied)) == 0 {
-		e.diags.AddError(netmodel.ConflictSummary(e.node), conflicts[0])
+		e.diags.AddError(netmodel.ConflictSummary(e.node), conflicts[0].Text)
 		return
 	}
 	obstacle := run.Obstacle{
-		Summary: netmodel.ConflictSummary(e.node), Detail: conflicts[0],
+		Summary: netmodel.ConflictSummary(e.node), Detail: conflicts[0].Text,
 		IsLifted: func() bool { return len(conflictsWith(applied.Planned(e.data.Client))) == 0 },
 	}
 	e.leaveToApply(ctx, obstacle, e.followsDeletion, "The apply fails unless a VNet is deleted or changed first",

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"terraform-provider-proxmox/internal/engine/netmodel"
 	"terraform-provider-proxmox/internal/engine/netreload"
 	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/tfbase/explain"
@@ -53,7 +52,7 @@ func (e *networkEdit) checkNetwork(ctx context.Context, network proxmox.NetworkC
 	e.warnOfTypos(current, changes)
 	e.warnOfSecondStanzas(current)
 	e.refuseDeletedLines(current, changes)
-	e.refuseSubnetsOfDeletedBridges(ctx, netmodel.Of(network), netmodel.Network(changes))
+	e.refuseSubnetsOfDeletedBridges(ctx, network, current, changes)
 	guests := e.readGuests(ctx, current, final)
 	e.checkAddresses(ctx, current, final, guests)
 	before, after := e.modelOf(ctx, current), e.modelOf(ctx, final)
@@ -68,13 +67,13 @@ func (e *networkEdit) isKnown() bool {
 const changeInOneReload = `manage the interfaces with proxmox_node_network, which reloads once: see "Move the node's address" in the guide "Bridges, VLANs and SDN".`
 
 // leaveToApply warns of an obstacle that another resource of the run may yet lift. isTooLate makes it an error, for the
-// half of a replacement that the apply would reject after the old interfaces are gone.
+// half of a replacement that the apply would reject after the old interfaces are gone, whatever the other plans do.
 func (e *networkEdit) leaveToApply(ctx context.Context, obstacle run.Obstacle, isTooLate bool, summary, advice string) {
-	if obstacle.IsLifted() {
+	if isTooLate {
+		e.diags.AddError(obstacle.Summary, obstacle.Detail+"\n\nThe replacement deletes first, so remove the cause in an earlier apply.")
 		return
 	}
-	if isTooLate {
-		e.diags.AddError(obstacle.Summary, obstacle.Detail)
+	if obstacle.IsLifted() {
 		return
 	}
 	e.data.Run().RecordObstacle(obstacle)
@@ -129,7 +128,7 @@ func (e *networkEdit) mayBeRepaired(final layout, broken violation) bool {
 		case slices.Contains(own, name):
 			return false
 		case other == nil:
-			return view.ChangesInterface(e.node, name) || e.data.Run().IsDestroyed(e.idOf(name))
+			return view.ChangesInterface(e.node, name) || (e.data.Run().IsDestroyed(e.idOf(name)) && !e.changesNode)
 		}
 		comesLater := slices.ContainsFunc(portsIn(other), func(port string) bool { return e.planned[port].Exists() && !e.prior[port].Exists() })
 		return !comesLater && !slices.Contains(final.with(layout{name: other}).violations(), broken)

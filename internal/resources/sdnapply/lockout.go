@@ -51,6 +51,7 @@ func (c lockoutCheck) run(ctx context.Context, nodes []string) {
 		}
 		before, after := network.WithSDN(applied, node), network.WithSDN(configured, node)
 		if err == nil && !reflect.DeepEqual(before, after) {
+			c.checkConflicts(ctx, node, after.ConflictsSince(before), configured)
 			c.checkNode(ctx, node, before, after)
 			c.checkGuests(ctx, node, before, after)
 			c.warnOfMTU(configured.OversizedZones(network, node))
@@ -74,8 +75,7 @@ func (c lockoutCheck) networkOf(ctx context.Context, node string, sdn netmodel.S
 }
 
 func (c lockoutCheck) checkNode(ctx context.Context, node string, before, after netmodel.Network) {
-	if conflicts := after.ConflictsSince(before); len(conflicts) > 0 {
-		c.diags.AddError(netmodel.ConflictSummary(node), conflicts[0])
+	if c.diags.HasError() {
 		return
 	}
 	vitals, _ := netmodel.ReadVitals(ctx, c.client, node) // The SDN needs no privilege to read the cluster's addresses.

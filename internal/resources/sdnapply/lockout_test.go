@@ -154,7 +154,7 @@ func TestVNetsThatNeedTheSameDevice(t *testing.T) {
 			w.applyByHand()
 			w.wantRefusal(example().allowingLockout(), "conflict on node pve1", "other1", "web")
 			w.wantRefusal(qinq(20, "802.1q"), "conflict on node pve1", "z_lab")
-			w.wantRefusal(example().with(vnet, o{"name": "vmbr1", "tag": 30}).with(subnet, o{"vnet": "vmbr1"}), "vmbr1 is the name of both")
+			newWorkspace(t).wantStop(example().with(vnet, o{"name": "vmbr1", "tag": 30}).with(subnet, o{"vnet": "vmbr1"}), "vmbr1 is the name of both")
 			w.settleQuietly(example().with(vnet, o{"tag": 30}))
 		})
 	}

@@ -266,16 +266,18 @@ func volumeUse(c *objects.Change) inuse.GuestUse {
 	return use
 }
 
-// isStray reports whether no guest is known to own a volume and to refer to it.
-func isStray(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) bool {
-	config := configOfOwner(ctx, client, volume)
-	return config == nil || !config.RefersTo(volume.VolID)
+// referringOwner returns the configuration of the guest that is known to own a volume and to refer to it, or nil.
+func referringOwner(ctx context.Context, client *proxmox.Client, volume proxmox.Volume) *guestconfig.Config {
+	if config := configOfOwner(ctx, client, volume); config != nil && config.RefersTo(volume.VolID) {
+		return config
+	}
+	return nil
 }
 
 // blockerOf returns the owner of a volume if it is known to refer to that volume, or else nil.
 func blockerOf(ctx context.Context, c *objects.Change, volume proxmox.Volume) *objects.Blocker {
-	config := configOfOwner(ctx, c.Client, volume)
-	if config == nil || !config.RefersTo(volume.VolID) {
+	config := referringOwner(ctx, c.Client, volume)
+	if config == nil {
 		return nil
 	}
 	return volumeUse(c).Losing(c.Loss(), contentFor(config.Kind)).BlockerOf(config)

@@ -102,7 +102,7 @@ func checkZpoolUnused(ctx context.Context, c *objects.Change) error {
 			user = objects.Users("file", "file", []string{volume.VolID})[0]
 		}
 		users, names = append(users, user), append(names, volume.VolID)
-		if !c.Rechecks && isStray(ctx, c.Client, volume) {
+		if !c.Rechecks && referringOwner(ctx, c.Client, volume) == nil {
 			strays = append(strays, user)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
+	"terraform-provider-proxmox/internal/provider"
 )
 
 // change is one resource of a run. A nil config destroys it.
@@ -26,6 +27,8 @@ type unordered struct {
 	changes, dependents []change
 	// planFails or applyFails has words of the error, if the run has one.
 	planFails, applyFails string
+	// takesTwoApplies is set if the way out of planFails is to apply all but the last resource first.
+	takesTwoApplies bool
 }
 
 const (
@@ -50,6 +53,12 @@ func onBridge(name string) o { return stoppedVM(o{"network": o{"net0": o{"bridge
 type scene struct {
 	*protocol.Lab
 	t *testing.T
+}
+
+func newScene(t *testing.T) scene {
+	t.Helper()
+	block := o{"vmid_range": o{"first": 20000, "last": 20099}, "template_range": o{"first": 21000, "last": 21009}, "defaults": o{"node": "pve1"}}
+	return scene{protocol.NewLab(t, provider.New("test")(), "full", block), t}
 }
 
 func (s scene) new(kind string, config o) change { return change{s.Manage(s.t, kind), config} }
@@ -120,6 +129,24 @@ func (s scene) vnetUnderVM() (apply, vm change) {
 	return s.new(sdnApplyKind, waiting(o{})), vm
 }
 
+// lentDisk returns a VM, and another one that has its disk attached.
+func (s scene) lentDisk() (owner, user change) {
+	owner = s.existing("proxmox_vm", stoppedVM(o{"name": "owner", "vmid": 20000, "disks": o{"scsi0": volume("local-lvm")}}))
+	user = s.existing("proxmox_vm", stoppedVM(o{"vmid": 20001}))
+	protocol.Must(s.t, s.Hand.Configure(s.t.Context(), 20001, byhand.Params{"scsi1": "local-lvm:vm-20000-disk-0"}))
+	return owner, user
+}
+
+// vnetBesideBridge returns a bridge on eth0.20, and the changes that give that VLAN to a new VNet.
+func (s scene) vnetBesideBridge() (old, vnet, apply change) {
+	objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "lan", "type": "vlan", "bridge": "vmbr0"})
+	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPut, "/cluster/sdn", nil))
+	old = s.existing(bridgeKind, bridge("vmbr7", "eth0.20"))
+	return old, s.new("proxmox_sdn_vnet", o{"name": "web", "zone": "lan", "tag": 20}), s.new(sdnApplyKind, o{})
+}
+
+const usedElsewhere = "another guest uses its volumes"
+
 var unorderedRuns = map[string]func(scene) unordered{
 	"a bridge beside one that activates a pending change": func(s scene) unordered {
 		s.withForeignBridge()
@@ -147,6 +174,16 @@ var unorderedRuns = map[string]func(scene) unordered{
 		vm.resource.Tainted = true
 		s.withForeignBridge()
 		return unordered{changes: []change{s.new(bridgeKind, bridge("vmbr7"))}, dependents: []change{vm}, planFails: ofSomeoneElse}
+	},
+	"a replaced VM that the CLI plans before the bridge that activates a pending change": func(s scene) unordered {
+		vm := s.existing("proxmox_vm", onBridge("vmbr0"))
+		vm.resource.Tainted = true
+		s.withForeignBridge()
+		late := []change{s.new(bridgeKind, bridge("vmbr7")), vm, s.new(bridgeKind, waiting(bridge("vmbr8")))}
+		_, said := unordered{dependents: late}.plan(s, nil)
+		said.Errors().Single(s.t, "apply that resource first, with -target")
+		s.applyInTwoRuns([]change{late[2], late[0], vm})
+		return unordered{changes: []change{late[0], vm, late[2].to(bridge("vmbr8"))}}
 	},
 	"a replaced VM that depends on a storage which an unmanaged VM keeps": func(s scene) unordered {
 		nas := o{"name": "nas", "content": []any{"images", "iso"}, "nfs": o{"server": "192.0.2.1", "export": "/a"}}
@@ -258,6 +295,47 @@ var unorderedRuns = map[string]func(scene) unordered{
 	"a removed bridge under an unmanaged VM in the range": func(s scene) unordered {
 		return unordered{changes: []change{s.bridgeUnderUnmarkedVM()}, applyFails: "it is in use"}
 	},
+	"a removed VM whose disk another removed VM has": func(s scene) unordered {
+		owner, user := s.lentDisk()
+		return unordered{changes: []change{owner.to(nil), user.to(nil)}}
+	},
+	"a removed VM whose disk a VM that stays has": func(s scene) unordered {
+		owner, user := s.lentDisk()
+		return unordered{changes: []change{owner.to(nil), user}, planFails: usedElsewhere}
+	},
+	"a removed VM whose disk the VM of another state has": func(s scene) unordered {
+		owner, _ := s.lentDisk()
+		return unordered{changes: []change{owner.to(nil)}, applyFails: usedElsewhere}
+	},
+	"a moved disk that a removed VM has": func(s scene) unordered {
+		owner, user := s.lentDisk()
+		moved := owner.to(owner.config.With(s.t, "disks.scsi0.storage", "shared-nfs"))
+		return unordered{changes: []change{user.to(nil), moved}, planFails: usedElsewhere, takesTwoApplies: true}
+	},
+	"a migrated disk that a removed VM has": func(s scene) unordered {
+		owner, user := s.lentDisk()
+		moved := owner.to(objecttest.With(owner.config, o{"node": "pve2"}))
+		return unordered{changes: []change{user.to(nil), moved}, planFails: "would lose a local volume", takesTwoApplies: true}
+	},
+	"a removed template and its removed clone without a marker": func(s scene) unordered {
+		template := s.existing("proxmox_template", o{"name": "base", "vmid": 21000, "disks": o{"scsi0": volume("shared-nfs")}})
+		clone := s.existing("proxmox_vm", stoppedVM(o{"vmid": 20000, "template": 21000, "linked_clone": true, "restore_marker": true}))
+		protocol.Must(s.t, s.Hand.Configure(s.t.Context(), 20000, byhand.Params{"delete": "description"}))
+		return unordered{changes: []change{clone.to(nil), template.to(nil)}, planFails: "it has linked clones", takesTwoApplies: true}
+	},
+	"a VNet on the VLAN of a removed bridge": func(s scene) unordered {
+		old, vnet, apply := s.vnetBesideBridge()
+		return unordered{changes: []change{old.to(nil), vnet, apply}}
+	},
+	"a VNet on the VLAN of a bridge that stays": func(s scene) unordered {
+		_, vnet, apply := s.vnetBesideBridge()
+		return unordered{changes: []change{vnet}, dependents: []change{apply}, applyFails: "both need eth0.20"}
+	},
+	"a bridge that is replaced onto the VLAN of a removed VNet": func(s scene) unordered {
+		vnet, old := s.vnetOnVLAN(), s.existing(bridgeKind, bridge("vmbr7"))
+		changes := []change{vnet.to(nil), s.new(sdnApplyKind, o{}), old.to(bridge("vmbr8", "eth0.20"))}
+		return unordered{changes: changes, planFails: "in an earlier apply", takesTwoApplies: true}
+	},
 	"an ISO image in a drive that gets another address": func(s scene) unordered {
 		source := filepath.Join(s.t.TempDir(), "a.iso")
 		protocol.Must(s.t, os.WriteFile(source, make([]byte, 1<<16), 0o600))
@@ -322,6 +400,26 @@ func (s scene) apply(plans []*protocol.Saved) (failed protocol.Diagnostics, writ
 	return failed, writes
 }
 
+// applyInTwoRuns applies all but the last change, as -target does, and then the last one, which must leave an empty plan.
+func (s scene) applyInTwoRuns(changes []change) {
+	last := changes[len(changes)-1]
+	for _, part := range [][]change{changes[:len(changes)-1], {last}} {
+		plans, said := unordered{dependents: part}.plan(s, nil)
+		if len(said.Errors()) > 0 {
+			s.t.Fatal(said)
+		}
+		if failed, _ := s.apply(plans); len(failed) > 0 {
+			s.t.Fatal(failed)
+		}
+	}
+	if last.config == nil {
+		return
+	}
+	if plans, said := (unordered{dependents: []change{last}}).plan(s, nil); plans[0].Verb != protocol.NoOp {
+		s.t.Errorf("the next plan is %v: %s", plans[0].Verb, said)
+	}
+}
+
 func hasVerdict(failed protocol.Diagnostics, words string) bool {
 	return (len(failed) == 0) == (words == "") && failed.Contains(words)
 }
@@ -332,7 +430,7 @@ func TestEveryOrderHasTheSameVerdict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			protocol.OnFakeClock(t, func(t *testing.T) {
-				s := scene{objecttest.GuestLab(t), t}
+				s := newScene(t)
 				run := arrange(s)
 				var plans []*protocol.Saved
 				for order := range orders(len(run.changes)) {
@@ -343,6 +441,9 @@ func TestEveryOrderHasTheSameVerdict(t *testing.T) {
 					if run.applyFails != "" && !said.Contains("apply fails") {
 						t.Errorf("in the order %v, the plan does not warn: %s", order, said)
 					}
+				}
+				if run.takesTwoApplies {
+					s.applyInTwoRuns(slices.Concat(run.changes, run.dependents))
 				}
 				if run.planFails != "" {
 					return
@@ -365,13 +466,15 @@ func TestKnownAnswerNeedsNoWarning(t *testing.T) {
 		"a bridge on the VLAN of a removed VNet":                  {0, 1, 2},
 		"a metadata server with the name of a removed one":        {0, 1},
 		"a ZFS pool and its removed VM":                           {0, 1},
+		"a removed VM whose disk another removed VM has":          {1, 0},
+		"a VNet on the VLAN of a removed bridge":                  {0, 1, 2},
 		"volume chains and a removed VM":                          {1, 0},
 		"a removed bridge that an imported VM leaves":             {1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			protocol.OnFakeClock(t, func(t *testing.T) {
-				s := scene{objecttest.GuestLab(t), t}
+				s := newScene(t)
 				if _, said := unorderedRuns[name](s).plan(s, order); said.Contains("apply fails") {
 					t.Error(said)
 				}
