@@ -78,6 +78,9 @@ func Plan(unbounded context.Context, r *guests.Resource, req resource.ModifyPlan
 	checkReplacement(ctx, r, d, req, resp)
 	d.reportLostMarker()
 	d.announceUnsavedRebuild()
+	if d.rejectBootHardware() {
+		return
+	}
 	d.checkNewSources(ctx)
 	d.checkSkippedBackup()
 	checker{d, planner}.checkOnActualNode(ctx)

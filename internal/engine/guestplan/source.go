@@ -69,13 +69,15 @@ func (d *Draft) keepSource(ctx context.Context, at path.Path) {
 	}
 }
 
-// checkNewSources reports that the guest keeps its source, and rejects what would only work with the new one.
+// keepsOldSource reports whether the guest stays although its configured source is another one.
+func (d *Draft) keepsOldSource() bool {
+	return len(d.newSources) > 0 && !d.isReplaced() && !d.isInDestroy()
+}
+
+// checkNewSources reports that the guest keeps its source, and rejects that for a linked clone whose template goes.
 func (d *Draft) checkNewSources(ctx context.Context) {
-	if len(d.newSources) == 0 || d.isReplaced() || d.isInDestroy() {
+	if !d.keepsOldSource() {
 		return
-	}
-	if !d.isAskedToStay() {
-		d.rejectBootHardware()
 	}
 	for _, source := range d.newSources {
 		if d.namesClonedGuest(source.at) {
@@ -127,15 +129,19 @@ func (c *Change) bootDisk() string {
 }
 
 // rejectBootHardware rejects the edits that were probably meant for the new image, and with which the old system may not
-// boot.
-func (d *Draft) rejectBootHardware() {
+// boot. It reports whether it has, because further checks would judge those edits as changes of the old system.
+func (d *Draft) rejectBootHardware() bool {
+	if !d.keepsOldSource() || d.isAskedToStay() {
+		return false
+	}
 	i := slices.IndexFunc(d.newSources, func(s newSource) bool {
 		return s.at.String() != guestschema.RestoreFromName && (d.dataDiskOf(s) == "" || d.Differs("boot_order"))
 	})
 	if i < 0 || !d.Changes() {
-		return
+		return false
 	}
-	if edits := d.bootEdits(); len(edits) > 0 {
+	edits := d.bootEdits()
+	if len(edits) > 0 {
 		at := d.newSources[i].at
 		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot change the boot hardware of %s while its source differs", d.Kind.Describe(d.State)),
 			fmt.Sprintf("The new %s does not change an existing VM, and its present system may not boot after the change of %s.\n\n"+
@@ -143,6 +149,7 @@ func (d *Draft) rejectBootHardware() {
 				`To give the VM the new system, set reinstall = {}, which erases its system disk, or replace = "auto", which destroys it with all its disks; -replace needs that too.`,
 				at, strings.Join(edits, ", "))+pastRefusal)
 	}
+	return len(edits) > 0
 }
 
 // bootEdits returns the changed attributes that decide whether and from where a VM boots.

@@ -98,9 +98,9 @@ resource "proxmox_vm" "v" {
   replace  = var.replace
 }`)
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
-	wantRefusedPlan(t, workspace, "-var=is_new=true", "together with its source", "bios", `disks["scsi0"]`)
+	wantRefusedPlan(t, workspace, "-var=is_new=true", "while its source differs", "bios", `disks["scsi0"]`)
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var=is_new=true", "-var=replace=auto"), "1 added, 0 changed, 1 destroyed")
-	wantRefusedPlan(t, workspace, "-var=is_new=false", "together with its source")
+	wantRefusedPlan(t, workspace, "-var=is_new=false", "while its source differs")
 	wantQuietDestroy(t, target, workspace)
 }
 

@@ -95,7 +95,7 @@ var remedies = []struct {
 		kept := slices.DeleteFunc(dataSlots(r.address), func(slot string) bool { return get(r.block, "mount_points."+slot) == nil })
 		r.edit("reinstall", object{"keep": kept})
 	}},
-	{regexp.MustCompile(`without replacing it|from the backup of another guest|its linked clones stay|together with its source|To create an empty guest, set`), func(r refusal) {
+	{regexp.MustCompile(`without replacing it|from the backup of another guest|its linked clones stay|while its source differs|To create an empty guest, set`), func(r refusal) {
 		r.edit("replace", "auto")
 	}},
 	{regexp.MustCompile(`(?s)which alone restores nothing.*give restore_trigger a value`), func(r refusal) {
