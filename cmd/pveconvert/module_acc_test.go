@@ -49,7 +49,7 @@ func TestAccConvertedModuleServesLaterCallers(t *testing.T) {
 	workspace := target.Workspace(t)
 	target.DestroyAfterwards(t, workspace)
 	call := func(arguments string) string { return "module \"m\" {\n source = \"./m\"\n" + arguments + "\n}\n" }
-	convertInto(t, workspace.Dir(), call(`address = "10.0.0.5/24"`), target.Translate(moduleOfVariables))
+	convertInto(t, target, workspace.Dir(), call(`address = "10.0.0.5/24"`), moduleOfVariables)
 
 	const result = `output "is" { value = "${length(module.m.vm.network)} ${module.m.vm.seed.interfaces.net0.ipv4.method} ${module.m.vm.seed.slot}" }`
 	acctest.Must(t, workspace.Write(target.Provider()+call("address = \"dhcp\"\nwith_nic = false\npool = \"\"")+result))
@@ -105,7 +105,7 @@ func TestAccSnippetReachesTheSeedOfAModule(t *testing.T) {
 	target.NeedContent(t, "local", "iso")
 	workspace := target.Workspace(t)
 	target.DestroyAfterwards(t, workspace)
-	root := target.Provider() + convertInto(t, workspace.Dir(), callerWithSnippet, target.Translate(moduleWithID))
+	root := target.Provider() + convertInto(t, target, workspace.Dir(), callerWithSnippet, moduleWithID)
 	const result = `output "is" { value = "${module.m["b"].vm.cloud_init.user} ${trimspace(nonsensitive(module.m["a"].vm.seed.user_data))}" }`
 	acctest.Must(t, workspace.Write(root+result))
 	acctest.MustRun(t, workspace, "get")
@@ -117,8 +117,9 @@ func TestAccSnippetReachesTheSeedOfAModule(t *testing.T) {
 	}
 }
 
-// convertInto converts a root module and its module m, copies m into dir, and returns the root's text.
-func convertInto(t *testing.T, dir, root, module string) string {
+// convertInto converts a root module and its module m, copies m into dir with the target's names, and returns the
+// root's text.
+func convertInto(t *testing.T, target *acctest.Target, dir, root, module string) string {
 	t.Helper()
 	old := t.TempDir()
 	acctest.Must(t, os.Mkdir(filepath.Join(old, "m"), 0o700))
@@ -129,6 +130,9 @@ func convertInto(t *testing.T, dir, root, module string) string {
 		t.Fatalf("more than vmid_range is left to do:\n%s", &out)
 	}
 	acctest.Must(t, os.Remove(filepath.Join(old, "m", convert.HandoverFile)))
+	converted, err := os.ReadFile(filepath.Join(old, "m", "main.tf"))
+	acctest.Must(t, err)
+	acctest.Must(t, os.WriteFile(filepath.Join(old, "m", "main.tf"), []byte(target.Translate(string(converted))), 0o600))
 	acctest.Must(t, os.CopyFS(filepath.Join(dir, "m"), os.DirFS(filepath.Join(old, "m"))))
 	text, err := os.ReadFile(filepath.Join(old, "main.tf"))
 	acctest.Must(t, err)

@@ -3,7 +3,10 @@ package acctest
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
+
+	"terraform-provider-proxmox/internal/acctest/byhand"
 )
 
 // StorageType returns the type of the storage that stands for one of the lab's, such as "zfspool".
@@ -46,4 +49,25 @@ func (target *Target) Volumes(t *testing.T, storage string) (volids []string) {
 	slices.Sort(volids)
 
 	return volids
+}
+
+// BackupLists returns how many lists show all backups of the cluster: one for a shared storage, and one for each node of a
+// local one. A run reads them once for all its new guests.
+func (target *Target) BackupLists(t *testing.T) int {
+	t.Helper()
+	var listed []struct {
+		ID, Storage, Content string
+		Shared               int
+	}
+	Must(t, target.Hand.Call(t.Context(), http.MethodGet, "/cluster/resources", byhand.Params{"type": "storage"}, &listed))
+	lists := map[string]bool{}
+	for _, each := range listed {
+		if each.Shared == 1 {
+			each.ID = each.Storage
+		}
+		if strings.Contains(each.Content, "backup") {
+			lists[each.ID] = true
+		}
+	}
+	return len(lists)
 }

@@ -64,7 +64,7 @@ func TestAccContainer_callBudget(t *testing.T) {
 	}
 	acctest.Must(t, workspace.Write(sized(1)))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
-	spent("create", 12, "apply", "create.plan")
+	spent("create", 8+target.BackupLists(t), "apply", "create.plan")
 	acctest.Must(t, workspace.Write(sized(2)))
 	acctest.MustRun(t, workspace, "plan", "-out", "update.plan")
 	spent("in-place change", 3, "apply", "update.plan")

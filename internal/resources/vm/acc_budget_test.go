@@ -55,8 +55,7 @@ func TestAccVM_callBudget(t *testing.T) {
 	acctest.Must(t, workspace.Write(config(1, "")))
 	acctest.MustRun(t, workspace, "plan", "-out", "create.plan")
 	count := counted(t, target, workspace, "apply", "create.plan")
-	// Four of the calls list the storages and their backups, once for all new guests.
-	within(t, "create", count.ExcludingPolls(), 14, count)
+	within(t, "create", count.ExcludingPolls(), 11+target.BackupLists(t), count)
 
 	acctest.Must(t, workspace.Write(config(1, `power = "stopped"`)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")

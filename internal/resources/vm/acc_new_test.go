@@ -50,8 +50,7 @@ func TestAccVM_createFromImage(t *testing.T) {
 	// During a slow boot, each failed ping but the first may be followed by a check that the VM still runs.
 	waits += min(count.Requests["GET /nodes/{node}/qemu/{vmid}/status/current"], max(waits-2, 0))
 	// Three of the calls check the template that owns the image: one read, and two for the quorum.
-	// Four list the storages and their backups, once for all new guests.
-	budget := 17
+	budget := 14 + target.BackupLists(t)
 	if target.StorageType(t, target.Facts(t).Storage) == "lvmthin" {
 		budget++ // The provider checks that the copy has not filled the thin pool.
 	}
