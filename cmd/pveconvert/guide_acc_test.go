@@ -185,7 +185,7 @@ func follow(t *testing.T, workspace *cli.Workspace, script string) (output strin
 	return output
 }
 
-// guestsOf returns the configuration of each guest but the templates, without the marker.
+// guestsOf returns the configuration of each guest but the templates, without the provider's lines.
 func guestsOf(t *testing.T, hand *byhand.Hand, marked bool) map[int]map[string]string {
 	t.Helper()
 	guests, err := hand.Guests(t.Context())
@@ -204,7 +204,7 @@ func guestsOf(t *testing.T, hand *byhand.Hand, marked bool) map[int]map[string]s
 		if markerLine.MatchString(config["description"]) != marked {
 			t.Errorf("guest %d has the notes %q, want a marker: %t", guest.VMID, config["description"], marked)
 		}
-		config["description"] = strings.TrimSpace(markerLine.ReplaceAllString(config["description"], ""))
+		config["description"] = strings.TrimSpace(markerLine.ReplaceAllString(byhand.WithoutRecord(config["description"]), ""))
 		delete(config, "digest")
 		all[guest.VMID] = config
 	}
