@@ -14,7 +14,6 @@ import (
 	"terraform-provider-proxmox/internal/engine/guestnet"
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/losses"
-	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
 	"terraform-provider-proxmox/internal/engine/successor"
 	"terraform-provider-proxmox/internal/lifecycle"
@@ -27,7 +26,6 @@ import (
 	"terraform-provider-proxmox/internal/runfacts"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/explain"
-	"terraform-provider-proxmox/internal/tfbase/handover"
 	"terraform-provider-proxmox/internal/tfbase/run"
 )
 
@@ -275,8 +273,8 @@ func (d *Deletion) checkGone(ctx context.Context) error {
 	return inspection.Err(guest)
 }
 
-// recheckUses checks again that no other guest uses a volume of the guest that is to be destroyed, unless the run
-// destroys that guest too. It skips the check if the plan has recently found no user.
+// recheckUses checks again that no other guest uses a volume of the guest that is to be destroyed: see
+// [guests.Resource.ForeignUses]. It skips the check if the plan has made it recently.
 func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 	vmid := d.State.VMID()
 	r.Data.Run().RecordDestroyed(run.GuestID(vmid))
@@ -284,16 +282,13 @@ func recheckUses(ctx context.Context, r *guests.Resource, d *Deletion) {
 	if time.Since(time.Unix(checked, 0)).Abs() < guests.UsesCheckedFor {
 		return
 	}
-	uses := slices.DeleteFunc(guests.UsesOf(ctx, r.Data, vmid, nil, d.Diags), func(use proxmox.ForeignUse) bool {
-		user := objects.Blocker{VMID: use.User.VMID, Tie: run.Tie{LastsUntilDestroy: true}}
-		return r.Data.Run().Guest(user.VMID).IsDestroyed || user.WillLeave(ctx, r.Data)
-	})
-	if len(uses) == 0 {
+	refusals := r.ForeignUses(ctx, vmid, d.Diags)
+	if len(refusals) == 0 {
 		return
 	}
 	// If another guest has the VMID by now, the volumes are that guest's, and the destroy leaves them.
 	if _, inspection, err := d.kind.Inspect(ctx, d.Client, d.State, d.private, d.Diags); err != nil || inspection.Ownership != proxmox.Unmanaged {
-		guests.UsedElsewhere(uses).Report(d.kind.Describe(d.State), handover.WhyNoPromises(ctx), d.Diags)
+		refusals[0].Report(d.kind.Describe(d.State), "", d.Diags)
 	}
 }
 

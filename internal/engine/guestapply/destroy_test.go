@@ -175,7 +175,7 @@ func TestDestroyKeepsWhatItMustNotDelete(t *testing.T) {
 			err:     "from which its replacement is to be cloned", stays: true,
 		},
 		"another guest has attached its disk": {prepare: (*doomed).lendDisk, err: "another guest uses its volumes", stays: true},
-		"the destroy of that guest has begun": {
+		"the destroy of that guest has left it in place": {
 			prepare: func(g *doomed) {
 				g.lendDisk()
 				user := *g
@@ -184,6 +184,7 @@ func TestDestroyKeepsWhatItMustNotDelete(t *testing.T) {
 				_, _, end := user.begin()
 				end()
 			},
+			err: "another guest uses its volumes", stays: true,
 		},
 		"its storage was deleted": {
 			prepare: func(g *doomed) { clienttest.AsRoot(g.T, g.lab, http.MethodDelete, "/storage/local-lvm") },

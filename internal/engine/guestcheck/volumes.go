@@ -145,7 +145,6 @@ func ReplicationTargets(ctx context.Context, c *guestplan.Change) ([]string, err
 
 // RejectUsedElsewhere rejects an update that deletes or renames a volume that another guest has attached. The argument
 // slots has the volumes that the update replaces or moves. The volumes that on_removal destroys are checked too.
-// A user counts even if the run destroys it, because the CLI may do so after the update.
 func RejectUsedElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.Findings, slots []string) {
 	var volids []string
 	for _, slot := range slices.Concat(slots, c.Decided.DeletedSlots) {
@@ -156,9 +155,9 @@ func RejectUsedElsewhere(ctx context.Context, c *guestplan.Change, f *guestplan.
 	if len(volids) == 0 {
 		return
 	}
-	if uses := guests.UsesOf(ctx, c.Data, c.State.VMID(), volids, &f.Diagnostics); len(uses) > 0 {
+	if users := guests.UsersOf(ctx, c.Data, c.State.VMID(), volids, &f.Diagnostics); len(users) > 0 {
 		f.AddError("Cannot update "+c.Kind.Describe(c.State)+": another guest uses its volumes",
-			guests.DescribeUses(uses)+" This update would delete, replace or move the volume. "+guests.DetachFirst)
+			strings.Join(users, "; ")+". This update would delete, replace or move the volume. "+guests.DetachFirst)
 	}
 }
 

@@ -49,7 +49,7 @@ func planDestroy(ctx context.Context, r *guests.Resource, req resource.ModifyPla
 			}
 		}
 		if wasRead {
-			saveUsesChecked(ctx, loss, resp.Private, diags)
+			saveUsesChecked(ctx, resp.Private, diags)
 			return loss
 		}
 	}
@@ -102,7 +102,7 @@ func checkLoss(ctx context.Context, r *guests.Resource, l losses.Loss, diags *di
 		refusals = []guests.Refusal{r.Kind.NoTemplate()}
 	default:
 		guest.Adopting = false
-		refusals = append(refusalsOf(r.Kind, guests.WithProvenVolumes(ctx, client, guest, config), config), judgeVolumeUsers(ctx, r, &l, diags)...)
+		refusals = append(refusalsOf(r.Kind, guests.WithProvenVolumes(ctx, client, guest, config), config), r.ForeignUses(ctx, guest.VMID, diags)...)
 		if refused, found := guests.UnmanagedServices(ctx, client, guest, guests.ListedHA(ctx, client, guest.VMID)); found {
 			refusals = append(refusals, refused)
 		}
@@ -154,10 +154,8 @@ func refusalsOf(k *guests.Kind, guest run.ManagedGuest, config *guestconfig.Conf
 	return refusals
 }
 
-// saveUsesChecked records when the plan of a destroy found that no other guest uses the guest's volumes, which saves the
-// apply that check. loss may be nil.
-func saveUsesChecked(ctx context.Context, loss *losses.Loss, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
-	if loss == nil || !loss.HasUsers {
-		guests.PlannedUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
-	}
+// saveUsesChecked records when the plan of a destroy checked that no other guest uses the guest's volumes: see
+// [guests.Resource.ForeignUses].
+func saveUsesChecked(ctx context.Context, private tfbase.PrivateWriter, diags *diag.Diagnostics) {
+	guests.PlannedUsesChecked.Set(ctx, private, time.Now().Unix(), diags)
 }

@@ -56,16 +56,11 @@ func rejectStayingClones(ctx context.Context, r *guests.Resource, template int, 
 		return
 	}
 	clones, _ := guests.LinkedClonesOf(ctx, r.Kind, r.Data.Client, template, func(string) bool { return true }) // checkLinkedClones reports the error.
-	var names []string
-	for _, clone := range clones {
-		clone.Type = string(r.Kind.Kind)
-		names = append(names, clone.Describe())
-	}
 	report := func(ctx context.Context, diags *diag.Diagnostics) {
 		tfbase.OnceInPlans(ctx, r.Data.Client.Facts, fmt.Sprint("kept clones of ", template), func() {
 			diags.AddError(fmt.Sprintf("Cannot destroy template %d: this plan keeps a linked clone of it", template),
 				fmt.Sprintf("Proxmox VE does not destroy a template while these depend on it:\n%s\n\n"+
-					"Keep the template until you have made them full copies, by moving their disks to another storage. Or destroy them too.", losses.Bullets(names))+pastRefusal)
+					"Keep the template until you have made them full copies, by moving their disks to another storage. Or destroy them too.", listClones(ctx, r.Data.Client, r.Kind, clones))+pastRefusal)
 		})
 	}
 	for _, clone := range clones {
@@ -73,6 +68,17 @@ func rejectStayingClones(ctx context.Context, r *guests.Resource, template int, 
 			report(ctx, diags)
 		}
 	}
+}
+
+// listClones returns a line for each linked clone, with its name even if it is new.
+func listClones(ctx context.Context, client *proxmox.Client, kind *guests.Kind, clones []proxmox.Resource) string {
+	names := make([]string, len(clones))
+	for i, clone := range clones {
+		clone.Type = string(kind.Kind)
+		name, _ := Identify(ctx, client, clone)
+		names[i] = proxmox.NameGuest(kind.Kind, clone.VMID, name, clone.Node)
+	}
+	return losses.Bullets(names)
 }
 
 // tieToTemplate returns the volumes of a linked clone that are based on a template. There are none if the clone cannot be read.

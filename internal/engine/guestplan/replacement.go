@@ -31,7 +31,7 @@ func (d *Draft) trackReplacement(ctx context.Context, r *guests.Resource) {
 		if guest := r.Data.Run().TakeManaged(old); guest != nil {
 			var wasRead bool
 			if d.loss, wasRead = checkLoss(ctx, r, losses.Loss{Guest: *guest, Replaced: true, KeepsID: vmid == old}, d.Diags); wasRead {
-				saveUsesChecked(ctx, d.loss, d.Private, d.Diags)
+				saveUsesChecked(ctx, d.Private, d.Diags)
 			}
 		}
 		return

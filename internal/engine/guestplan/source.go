@@ -11,8 +11,8 @@ import (
 
 	"terraform-provider-proxmox/internal/engine/guests"
 	"terraform-provider-proxmox/internal/engine/guestschema"
-	"terraform-provider-proxmox/internal/engine/losses"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/guestconfig"
 	"terraform-provider-proxmox/internal/tfbase"
 	"terraform-provider-proxmox/internal/tfbase/handover"
@@ -192,19 +192,13 @@ func (d *Draft) rejectStayingLinkedClone(ctx context.Context, at path.Path) {
 	}
 	// The template's own plan warns if the clones cannot be listed.
 	clones, _ := guests.LinkedClonesOf(ctx, d.Kind, d.Client, template, func(string) bool { return true })
-	var names []string
-	isLinked := false
-	for _, clone := range clones {
-		clone.Type = string(d.Kind.Kind)
-		names, isLinked = append(names, clone.Describe()), isLinked || clone.VMID == d.State.VMID()
-	}
-	if !isLinked {
+	if !slices.ContainsFunc(clones, func(clone proxmox.Resource) bool { return clone.VMID == d.State.VMID() }) {
 		return
 	}
 	tfbase.OnceInPlans(ctx, d.Data.Facts, fmt.Sprint("staying clones of ", template), func() {
 		d.Diags.AddAttributeError(at, fmt.Sprintf("Cannot replace template %d: its linked clones stay", template),
 			fmt.Sprintf("A new template does not change an existing guest, and Proxmox VE does not destroy a template while these depend on it:\n%s\n\n"+
 				"To keep them, first make them full copies by moving their disks to another storage, or keep the old template as a resource of its own. "+
-				`To destroy them with all their disks and clone them again, set replace = "auto" on them, also for -replace or replace_triggered_by.`, losses.Bullets(names))+pastRefusal)
+				`To destroy them with all their disks and clone them again, set replace = "auto" on them, also for -replace or replace_triggered_by.`, listClones(ctx, d.Client, d.Kind, clones))+pastRefusal)
 	})
 }

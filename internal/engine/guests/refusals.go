@@ -118,28 +118,29 @@ const (
 	UsesCheckedFor = 2 * time.Minute
 )
 
-// UsesOf returns each use of a guest's volumes by another guest. The argument selected limits the search to some volumes,
-// and is nil for all of them.
-func UsesOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected []string, diags *diag.Diagnostics) []proxmox.ForeignUse {
+// UsersOf describes each use of a guest's volumes by another guest. One that this run destroys counts too, because the CLI
+// may do so later, and that destroy may fail. The argument selected limits the search to some volumes, and is nil for all.
+func UsersOf(ctx context.Context, data *tfbase.ProviderData, vmid int, selected []string, diags *diag.Diagnostics) []string {
 	uses, err := data.Client.View.ForeignUses(ctx, vmid, selected...)
 	explain.AddWarning(diags, "check whether other guests use the volumes that are deleted", err)
-	return slices.DeleteFunc(uses, func(use proxmox.ForeignUse) bool { return selected != nil && !slices.Contains(selected, use.Volume) })
-}
-
-// DescribeUses returns a sentence that names each use.
-func DescribeUses(uses []proxmox.ForeignUse) string {
-	described := make([]string, len(uses))
-	for i, use := range uses {
-		described[i] = use.String()
+	var kept []string
+	for _, use := range uses {
+		if selected == nil || slices.Contains(selected, use.Volume) {
+			kept = append(kept, use.String())
+		}
 	}
-	return strings.Join(described, "; ") + "."
+	return kept
 }
 
 // DetachFirst is the remedy if another guest uses a volume that would be deleted.
-const DetachFirst = "Detach the volume from the other guest, or destroy that guest, in a separate apply first. " +
-	"To keep the data, reassign the volume in Proxmox VE (Reassign Owner)."
+const DetachFirst = "Detach the volume from the other guest, or destroy that guest first, in a separate apply or with -target. " +
+	"To give it the data, detach the volume there, and then reassign it in Proxmox VE (Reassign Owner)."
 
-// UsedElsewhere returns the refusal to destroy a guest whose volumes other guests have attached.
-func UsedElsewhere(uses []proxmox.ForeignUse) Refusal {
-	return Refusal{"another guest uses its volumes", DescribeUses(uses) + " Proxmox VE deletes a volume with the guest that owns it. " + DetachFirst}
+// ForeignUses returns a refusal to destroy a guest if another guest has one of its volumes attached.
+func (r *Resource) ForeignUses(ctx context.Context, vmid int, diags *diag.Diagnostics) []Refusal {
+	users := UsersOf(ctx, r.Data, vmid, nil, diags)
+	if len(users) == 0 {
+		return nil
+	}
+	return []Refusal{{"another guest uses its volumes", strings.Join(users, "; ") + ". Proxmox VE deletes a volume with the guest that owns it. " + DetachFirst}}
 }

@@ -31,8 +31,6 @@ type Loss struct {
 	// without being destroyed. The two cases look alike, because in both OpenTofu refreshes the guest without planning
 	// it.
 	MayBeForgotten bool
-	// HasUsers is set if other guests have volumes of this guest attached.
-	HasUsers bool
 	// Restores is set if the new guest is restored from a backup.
 	Restores bool
 	// RestoresOwnBackup is set if the new guest is restored from a backup that is known to be a backup of this guest.

@@ -22,6 +22,9 @@ func (c lockoutCheck) checkConflicts(ctx context.Context, node string, conflicts
 	for _, each := range conflicts {
 		_, isVital := vitals.LinkOn(present, present[each.With])
 		mayEnd := each.With != "" && slices.Contains(withPresent, each) && !isVital
+		if mayEnd && !c.isPlan {
+			each.Text += " If this apply deletes or changes " + each.With + ", apply again."
+		}
 		if c.data == nil || !mayEnd {
 			c.diags.AddError(netmodel.ConflictSummary(node), each.Text)
 			return

@@ -297,15 +297,11 @@ var unorderedRuns = map[string]func(scene) unordered{
 	},
 	"a removed VM whose disk another removed VM has": func(s scene) unordered {
 		owner, user := s.lentDisk()
-		return unordered{changes: []change{owner.to(nil), user.to(nil)}}
+		return unordered{changes: []change{user.to(nil), owner.to(nil)}, planFails: usedElsewhere, takesTwoApplies: true}
 	},
 	"a removed VM whose disk a VM that stays has": func(s scene) unordered {
 		owner, user := s.lentDisk()
 		return unordered{changes: []change{owner.to(nil), user}, planFails: usedElsewhere}
-	},
-	"a removed VM whose disk the VM of another state has": func(s scene) unordered {
-		owner, _ := s.lentDisk()
-		return unordered{changes: []change{owner.to(nil)}, applyFails: usedElsewhere}
 	},
 	"a moved disk that a removed VM has": func(s scene) unordered {
 		owner, user := s.lentDisk()
@@ -466,7 +462,6 @@ func TestKnownAnswerNeedsNoWarning(t *testing.T) {
 		"a bridge on the VLAN of a removed VNet":                  {0, 1, 2},
 		"a metadata server with the name of a removed one":        {0, 1},
 		"a ZFS pool and its removed VM":                           {0, 1},
-		"a removed VM whose disk another removed VM has":          {1, 0},
 		"a VNet on the VLAN of a removed bridge":                  {0, 1, 2},
 		"volume chains and a removed VM":                          {1, 0},
 		"a removed bridge that an imported VM leaves":             {1, 0},

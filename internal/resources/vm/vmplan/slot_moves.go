@@ -139,8 +139,12 @@ func rejectRenamedBootDisk(c *guestplan.Change, f *guestplan.Findings, fresh []s
 		order = slices.DeleteFunc(order, func(slot string) bool { return !slices.Contains(disks, slot) })
 		for _, to := range fresh {
 			if bootsFirst := slices.Index(order, to) == 0; bootsFirst || isFirstOfBus(to) || c.SeemsRenamed(from, to) {
+				remedy := guestplan.MoveRemedy(from, to)
+				if c.ReplacesDisk(from) {
+					remedy = fmt.Sprintf("A reinstall puts the new system into %s, whatever slot its source has, so name the entry %[1]s.", from)
+				}
 				f.AddAttributeError(settings.At("disks").AtMapKey(to), fmt.Sprintf("%s would be a new volume without the data of the boot disk %s", to, from),
-					fmt.Sprintf("Changing the slot does not move a volume. %s To add a new disk, keep the entry of %s.", guestplan.MoveRemedy(from, to), from))
+					fmt.Sprintf("Changing the slot does not move a volume. %s To add a new disk, keep the entry of %s.", remedy, from))
 				return
 			}
 		}
