@@ -143,7 +143,7 @@ func rejectRenamedBootDisk(c *guestplan.Change, f *guestplan.Findings, fresh []s
 				if c.ReplacesDisk(from) {
 					remedy = fmt.Sprintf("A reinstall puts the new system into %s, whatever slot its source has, so name the entry %[1]s.", from)
 				}
-				f.AddAttributeError(settings.At("disks").AtMapKey(to), fmt.Sprintf("%s would be a new volume without the data of the boot disk %s", to, from),
+				f.RejectLoss(c, settings.At("disks").AtMapKey(to), fmt.Sprintf("%s would be a new volume without the data of the boot disk %s", to, from),
 					fmt.Sprintf("Changing the slot does not move a volume. %s To add a new disk, keep the entry of %s.", remedy, from))
 				return
 			}
