@@ -47,7 +47,8 @@ func (r *Resource) eject(ctx context.Context, state model, diags *diag.Diagnosti
 
 func addInUse(ctx context.Context, diags *diag.Diagnostics, volid string, vms []proxmox.VolumeUser) {
 	remedy := `Remove the drive from cdrom, or set volume_id = "none", which works in the apply that deletes the image. ` +
-		"To give a VM a new version, let volume_id refer to the proxmox_image. Change a VM of another workspace first, in an apply of its own." +
+		"To give a VM a new version, let volume_id refer to the proxmox_image. If that is a new resource, use two applies, " +
+		"and keep the old one in the first. Change a VM of another workspace first, in an apply of its own." +
 		handover.WhyNoPromises(ctx)
 	if slices.ContainsFunc(vms, func(vm proxmox.VolumeUser) bool { return vm.UID == "" }) {
 		remedy = "Eject " + volid + " from the unmanaged VMs in Proxmox VE, and apply again. To keep the file for them, take it out of the state with a removed block."

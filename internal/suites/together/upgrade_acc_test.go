@@ -1,6 +1,7 @@
 package together
 
 import (
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -30,6 +31,14 @@ func TestAccUpgradeFrom8To9(t *testing.T) {
 		guests("group = proxmox_ha_group.a.name", `group = "far-away"`)
 	e.settle(false, before)
 	powerChanges, placed := len(e.target.Lab.PowerChanges()), e.guests()
+	settingsOfVM := func() map[string]string {
+		at := slices.IndexFunc(placed, func(guest byhand.Guest) bool { return guest.Node == "pve1" })
+		config, err := e.target.Hand.Config(t.Context(), placed[at].VMID)
+		acctest.Must(t, err)
+		config["description"], config["digest"] = byhand.WithoutRecord(config["description"]), ""
+		return config
+	}
+	settings := settingsOfVM()
 
 	acctest.Must(t, e.target.Lab.Faults().Upgrade("pve3"))
 	acctest.EmptyPlan(t, e.workspace)
@@ -56,8 +65,12 @@ func TestAccUpgradeFrom8To9(t *testing.T) {
 		e.write(false, strings.Join(blocks, ""), guests("failback = false", ""))
 		acctest.EmptyPlan(t, e.workspace)
 	})
+	const ofNotes = "PUT /nodes/{node}/qemu/{vmid}/config" // The VM's notes record that failback is now configured.
+	if count.Requests[ofNotes] > 1 || !maps.Equal(settingsOfVM(), settings) {
+		t.Errorf("%d writes have changed the VM from %v to %v", count.Requests[ofNotes], settings, settingsOfVM())
+	}
 	for request := range count.Requests {
-		if !strings.HasPrefix(request, http.MethodGet) {
+		if !strings.HasPrefix(request, http.MethodGet) && request != ofNotes {
 			t.Errorf("the provider has sent %s", request)
 		}
 	}
