@@ -64,7 +64,8 @@ linters:
       disabled-checks: [ifElseChain]
     godot:
       scope: toplevel
-    govet:
+    govet: # .ci/run calls go vet for the others.
+      disable-all: true
       enable: [nilness]
     nolintlint:
       require-explanation: true
