@@ -79,9 +79,14 @@ func TestRenamedBootSlotFailsThePlan(t *testing.T) {
 		d := newDevice(t, labtest.Version())
 		mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry}, disk.from))
 		renamed := disk.vm(block{disk.to: disk.entry}, disk.to).With(t, "reboot", "auto")
-		for _, config := range []block{renamed, merged(renamed, block{"boot_order": nil}), renamed.With(t, "reinstall.trigger", "2")} {
+		for _, config := range []block{renamed, merged(renamed, block{"boot_order": nil})} {
 			d.Save(t, protocol.Step{Config: config}).Planning.Errors().WantContains(t, fmt.Sprintf("add moved_from = %q to %s", disk.from, disk.to))
 		}
+		remedy := "name the entry " + disk.from // A reinstall moves no disk.
+		if renamed["template"] == nil {
+			remedy = "its system disk has no source"
+		}
+		d.wantPlanError(t, renamed.With(t, "reinstall.trigger", "2"), remedy)
 		mustRun(t, d.Resource, disk.vm(block{disk.from: disk.entry, disk.to: disk.entry}, disk.from))
 	}
 }
