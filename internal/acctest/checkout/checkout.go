@@ -1,4 +1,4 @@
-// Package checkout reads the project's own files, for the tests in internal/suites.
+// Package checkout reads the project's own files, for tests.
 package checkout
 
 import (
@@ -10,12 +10,21 @@ import (
 	"testing"
 )
 
-const (
-	// Root is the path from the directory of a suite to the root of the module.
-	Root = "../../.."
-	// Module is the path of the Go module.
-	Module = "terraform-provider-proxmox"
-)
+// Module is the path of the Go module.
+const Module = "terraform-provider-proxmox"
+
+// Root is the module's directory, which is the nearest one above the tested package with a go.mod.
+var Root = findRoot()
+
+func findRoot() string {
+	dir, _ := os.Getwd() // After an error, each read fails with its own.
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			break
+		}
+	}
+	return dir
+}
 
 // FilesMatching returns the module's matching files, relative to its root. It skips hidden
 // directories and nested modules.

@@ -1,12 +1,10 @@
 package objecttest
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"terraform-provider-proxmox/internal/acctest"
+	"terraform-provider-proxmox/internal/acctest/checkout"
 )
 
 // uniqueNames renames the objects in the examples so that they do not collide with anything on a node.
@@ -26,22 +24,7 @@ func Examples(t *testing.T, prefix string, kinds []string) string {
 	t.Helper()
 	var all strings.Builder
 	for _, kind := range kinds {
-		source, err := os.ReadFile(filepath.Join(moduleRoot(t), "examples", "resources", "proxmox_"+kind, "resource.tf"))
-		acctest.Must(t, err)
-		all.Write(source)
+		all.Write(checkout.Read(t, "examples/resources/proxmox_"+kind+"/resource.tf"))
 	}
 	return strings.ReplaceAll(uniqueNames.Replace(all.String()), "acc-", prefix)
-}
-
-// moduleRoot returns the nearest directory with a go.mod, because the packages that use the examples differ in depth.
-func moduleRoot(t *testing.T) string {
-	t.Helper()
-	dir, err := os.Getwd()
-	acctest.Must(t, err)
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			break
-		}
-	}
-	return dir
 }

@@ -20,11 +20,14 @@ import (
 )
 
 const (
-	ciGuide         = "templates/guides/ci.md"
-	settingsGuide   = "templates/guides/vm-settings.md"
+	ciGuide       = "templates/guides/ci.md"
+	settingsGuide = "templates/guides/vm-settings.md"
+	planFinished  = `{"type":"change_summary"}` + "\n"
+)
+
+var (
 	checkPlanScript = checkout.Root + "/examples/ci/check-plan.sh"
 	driftScript     = checkout.Root + "/examples/ci/drift-report.sh"
-	planFinished    = `{"type":"change_summary"}` + "\n"
 )
 
 var finding = regexp.MustCompile(`(?m)^(allowed|NOT ALLOWED): .*`)

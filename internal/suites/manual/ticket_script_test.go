@@ -17,10 +17,9 @@ import (
 	"terraform-provider-proxmox/pvelab"
 )
 
-const (
-	ticketScript = checkout.Root + "/scripts/proxmox-ticket.sh"
-	oddPassword  = ` horse&b=+%41 "\n' $ü `
-)
+var ticketScript = checkout.Root + "/scripts/proxmox-ticket.sh"
+
+const oddPassword = ` horse&b=+%41 "\n' $ü `
 
 // getTicket runs proxmox-ticket.sh, and checks that no program gets a secret in its arguments or its environment.
 func getTicket(t *testing.T, lab *pvelab.Lab, input string, env ...string) scriptRun {
