@@ -34,11 +34,14 @@ func (e *networkEdit) checkAddresses(ctx context.Context, current, final layout,
 // refuseConflictsWithSDN rejects an interface that needs the name, a port or the VLAN of a VNet, also with allow_lockout.
 // If that VNet is already applied, the run may yet delete it, so the apply decides.
 func (e *networkEdit) refuseConflictsWithSDN(ctx context.Context, current, final layout) {
-	applied, _, _ := netmodel.ReadSDN(ctx, e.data.Client) // modelOf reports an error.
+	conflicts := e.modelOf(ctx, final).ConflictsSince(e.modelOf(ctx, current))
+	if len(conflicts) == 0 && !e.followsDeletion {
+		return
+	}
+	applied, _, _ := netmodel.ReadSDN(ctx, e.data.Client) // modelOf has reported an error.
 	conflictsWith := func(sdn netmodel.SDN) []netmodel.Conflict {
 		return final.model().WithSDN(sdn, e.node).ConflictsSince(current.model().WithSDN(sdn, e.node))
 	}
-	conflicts := e.modelOf(ctx, final).ConflictsSince(e.modelOf(ctx, current))
 	if e.followsDeletion {
 		conflicts = append(conflicts, conflictsWith(applied)...)
 	}
