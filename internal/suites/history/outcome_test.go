@@ -41,8 +41,11 @@ func (p *plan) summaries() outcome {
 	var all []string
 	for _, each := range p.output().Errors() {
 		summary := identity.ReplaceAllString(each.Summary, "")
-		// One more call anywhere can change the wait in which the time runs out.
+		// One more call anywhere can change the wait in which the time runs out, and with it whether an undo is tried.
 		if action, cause, _ := strings.Cut(summary, ": "); strings.Contains(cause, "timed out") || strings.Contains(each.Detail, "deadline exceeded") {
+			if strings.HasPrefix(action, "Cannot undo the failed") {
+				continue
+			}
 			summary = action + ": timed out"
 		}
 		all = append(all, summary)
