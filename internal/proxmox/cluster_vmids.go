@@ -45,8 +45,8 @@ func (s *ClusterService) isTaken(ctx context.Context, vmid int) (bool, error) {
 	return false, err
 }
 
-// nextID is the cluster option next-id.
-type nextID struct {
+// NextID is the cluster option next-id. A bound that is 0 has its default.
+type NextID struct {
 	Lower   codec.Int  `json:"lower"`
 	Upper   codec.Int  `json:"upper"`
 	Unique  codec.Bool `json:"unique"`
@@ -59,19 +59,19 @@ const (
 	defaultNextIDUpper = 1_000_000
 )
 
-// nextID reads the option once in a run.
-func (v *View) nextID(ctx context.Context) (nextID, error) {
-	return Remember(ctx, v, "next-id", func(ctx context.Context) (nextID, error) {
+// NextID reads the option once in a run. It is the zero value on a version that cannot enforce it.
+func (v *View) NextID(ctx context.Context) (NextID, error) {
+	return Remember(ctx, v, "next-id", func(ctx context.Context) (NextID, error) {
 		if mayEnforce, err := v.c.Cluster.mayHaveOptionsOf93(ctx); !mayEnforce {
-			return nextID{}, err
+			return NextID{}, err
 		}
-		return clusterOption[nextID](ctx, v, "next-id")
+		return clusterOption[NextID](ctx, v, "next-id")
 	})
 }
 
 // EnforcesNextID reports whether next-id is known to have the flag enforce.
 func (v *View) EnforcesNextID(ctx context.Context) bool {
-	option, err := v.nextID(ctx)
+	option, err := v.NextID(ctx)
 	return err == nil && bool(option.Enforce)
 }
 
@@ -100,17 +100,24 @@ func (v *View) HidesEnforcedNextID(ctx context.Context) bool {
 // WhyVMIDIsNotReusable returns why no guest can get an existing guest's VMID after its destroy, or "". It also returns ""
 // for a token without Sys.Audit on /, from which PVE hides next-id: see [View.HidesEnforcedNextID].
 func (v *View) WhyVMIDIsNotReusable(ctx context.Context, vmid int) (string, error) {
-	option, err := v.nextID(ctx)
-	if err != nil || !option.Enforce {
-		return "", err
+	option, err := v.NextID(ctx)
+	return option.whyForbids(Recreation{VMID: vmid}), err
+}
+
+// whyForbids returns why the option leaves no VMID for the new guest of a recreation, or "".
+func (o NextID) whyForbids(guest Recreation) string {
+	allowed := vmids.Range{First: cmp.Or(int(o.Lower), defaultNextIDLower), Last: cmp.Or(int(o.Upper), defaultNextIDUpper) - 1}
+	candidates, keepsVMID := guest.From, !guest.From.Configured()
+	if keepsVMID {
+		candidates = vmids.Range{First: guest.VMID, Last: guest.VMID}
 	}
-	lower := cmp.Or(int(option.Lower), defaultNextIDLower)
-	upper := cmp.Or(int(option.Upper), defaultNextIDUpper)
 	switch {
-	case vmid < lower || vmid >= upper:
-		return fmt.Sprintf("new guests can get only the VMIDs %d to %d", lower, upper-1), nil
-	case bool(option.Unique):
-		return "each VMID can be used only once", nil
+	case !bool(o.Enforce):
+		return ""
+	case candidates.FirstShared(allowed) == 0:
+		return fmt.Sprintf("new guests can get only the VMIDs %d to %d", allowed.First, allowed.Last)
+	case keepsVMID && bool(o.Unique):
+		return "each VMID can be used only once"
 	}
-	return "", nil
+	return ""
 }

@@ -35,8 +35,13 @@ func AllowedVMIDIsLeft(ctx context.Context, c *guestplan.Change, f *guestplan.Fi
 // EnoughAllowedVMIDs rejects a plan that has more new guests than next-id allows VMIDs. Each call counts one guest, so
 // it must not run once for each candidate node of a placement.
 func EnoughAllowedVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) {
-	allocates := c.Creates() && settings.IsNull(c.Config.Values["vmid"])
-	if !allocates || !c.Client.View.EnforcesNextID(ctx) {
+	if !c.Creates() || !settings.IsNull(c.Config.Values["vmid"]) {
+		return
+	}
+	if c.OldVMID() != 0 && c.Data.VMIDRange.Configured() {
+		checkPlannedNextID(c, f, proxmox.Recreation{VMID: c.OldVMID(), From: c.Data.VMIDRange})
+	}
+	if !c.Client.View.EnforcesNextID(ctx) {
 		return
 	}
 	if err := c.Client.IDs.CountAllowed(proxmox.IgnoringNewGuests(ctx), c.OldVMID()); err != nil {
@@ -63,10 +68,21 @@ func VMIDIsReusable(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	why, err := c.Client.View.WhyVMIDIsNotReusable(ctx, vmid)
 	if f.CouldNotCheck("whether the cluster option next-id allows the VMID", err) || why == "" {
+		checkPlannedNextID(c, f, proxmox.Recreation{VMID: vmid})
 		return
 	}
 	reportNextID(c, f, forecast.Cluster.Finds(at, fmt.Sprintf("The cluster option next-id forbids using VMID %d again", vmid),
 		fmt.Sprintf("The apply would destroy the guest with that VMID, and then fail to create the new one, because %s. %s", why, remedy)))
+}
+
+// checkPlannedNextID rejects a recreation that a proxmox_cluster_options of the same run would forbid.
+func checkPlannedNextID(c *guestplan.Change, f *guestplan.Findings, guest proxmox.Recreation) {
+	if c.Data.Command.Destroys || c.FollowsDestroy {
+		return
+	}
+	if why := c.Client.View.PlanRecreation(guest); why != "" {
+		f.AddError(explain.ForbiddenRecreation(guest.VMID, why))
+	}
 }
 
 // otherVMIDRemedy is the remedy for a configured vmid that next-id forbids.

@@ -170,23 +170,9 @@ func checkClusterOptions(ctx context.Context, c *objects.Change) {
 			c.Client.View.RecordFilledTokenExpiry()
 		}
 	}
-	checkNextID(ctx, c)
-}
-
-// checkNextID rejects a new range without a VMID. Before 9.3, PVE accepts equal bounds.
-func checkNextID(ctx context.Context, c *objects.Change) {
-	planned := c.Plan.Values["next_id"]
-	upper, _ := settings.Field(planned, "upper").(types.Int64)
-	if !settings.IsKnown(upper) || settings.IsSame(planned, c.State.Values["next_id"]) {
-		return
-	}
-	lower, _ := settings.Field(planned, "lower").(types.Int64)
-	size := upper.ValueInt64() - max(lower.ValueInt64(), validators.MinVMID)
-	if size > 0 {
-		return
-	}
-	if version, _ := c.Client.Cluster.Version(ctx); size < 0 || version.AtLeast(9, 3) {
-		c.Diags.AddAttributeError(settings.At("next_id").AtName("upper"), "The range of next_id is empty", "It excludes upper. Set upper above lower, which defaults to 100.")
+	if !settings.IsSame(c.Plan.Values["next_id"], c.State.Values["next_id"]) {
+		checkNextIDRange(ctx, c)
+		checkRecreatedGuests(ctx, c)
 	}
 }
 

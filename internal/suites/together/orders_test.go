@@ -12,7 +12,6 @@ import (
 	"terraform-provider-proxmox/internal/acctest/byhand"
 	"terraform-provider-proxmox/internal/acctest/objecttest"
 	"terraform-provider-proxmox/internal/acctest/protocol"
-	"terraform-provider-proxmox/internal/provider"
 )
 
 // change is one resource of a run. A nil config destroys it.
@@ -27,6 +26,8 @@ type unordered struct {
 	changes, dependents []change
 	// planFails or applyFails has words of the error, if the run has one.
 	planFails, applyFails string
+	// applyAdvises has words of the way out of applyFails.
+	applyAdvises string
 	// takesTwoApplies is set if the way out of planFails is to apply all but the last resource first.
 	takesTwoApplies bool
 }
@@ -48,102 +49,6 @@ func waiting(config o) o { return objecttest.With(config, o{"apply_waiting": tru
 func stoppedVM(config o) o { return objecttest.With(o{"name": "user", "power": "stopped"}, config) }
 
 func onBridge(name string) o { return stoppedVM(o{"network": o{"net0": o{"bridge": name}}}) }
-
-// scene builds the cluster and the state of a run.
-type scene struct {
-	*protocol.Lab
-	t *testing.T
-}
-
-func newScene(t *testing.T) scene {
-	t.Helper()
-	block := o{"vmid_range": o{"first": 20000, "last": 20099}, "template_range": o{"first": 21000, "last": 21009}, "defaults": o{"node": "pve1"}}
-	return scene{protocol.NewLab(t, provider.New("test")(), "full", block), t}
-}
-
-func (s scene) new(kind string, config o) change { return change{s.Manage(s.t, kind), config} }
-
-// existing returns a resource that the run leaves as it is.
-func (s scene) existing(kind string, config o) change {
-	s.t.Helper()
-	kept := s.new(kind, config)
-	mustApply(s.t, s.Lab, kept.resource, protocol.Step{Config: config})
-	return kept
-}
-
-func (c change) to(config o) change { return change{c.resource, config} }
-
-func (s scene) withForeignBridge() { objecttest.PendingManualBridge.Send(s.t, s.Lab) }
-
-// vnetOnVLAN returns a VNet that has taken eth0.20.
-func (s scene) vnetOnVLAN() change {
-	objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "lan", "type": "vlan", "bridge": "vmbr0"})
-	vnet := s.existing("proxmox_sdn_vnet", o{"name": "web", "zone": "lan", "tag": 20})
-	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPut, "/cluster/sdn", nil))
-	return vnet
-}
-
-// poolWithVM returns the destroy of a ZFS pool, and a VM with a disk on it.
-func (s scene) poolWithVM() (pool, vm change) {
-	objecttest.AddDisks(s.t, s.Lab)
-	pool = s.existing("proxmox_zfs_pool", o{"node": "pve1", "name": "tank", "raid_level": "mirror", "disks": []any{"/dev/sdb", "S2"}, "on_destroy": "wipe"})
-	objecttest.Post(s.t, s.Lab, "/storage", byhand.Params{"storage": "data", "type": "dir", "path": "/tank/data", "content": "images"})
-	return pool.to(nil), s.existing("proxmox_vm", stoppedVM(o{"disks": o{"scsi0": volume("data")}}))
-}
-
-// chainsUnderVM returns the replacement of a storage that turns volume chains on, and a VM with a snapshot on it.
-func (s scene) chainsUnderVM() (storage, vm change) {
-	nas := o{"name": "nas", "content": []any{"images"}, "nfs": o{"server": "192.0.2.1", "export": "/a", "snapshot_as_volume_chain": false}}
-	storage = s.existing("proxmox_storage", nas)
-	vm = s.existing("proxmox_vm", stoppedVM(o{"disks": o{"scsi0": o{"storage": "nas", "size_gib": 1, "format": "qcow2"}}}))
-	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPost, "/nodes/pve1/qemu/20000/snapshot", byhand.Params{"snapname": "first"}))
-	return storage.to(nas.With(s.t, "nfs.snapshot_as_volume_chain", true)), vm
-}
-
-// bridgeUnderUnmarkedVM returns the destroy of a bridge, on which VM 20050 is.
-func (s scene) bridgeUnderUnmarkedVM() change {
-	removed := s.existing(bridgeKind, bridge("vmbr7")).to(nil)
-	protocol.Must(s.t, s.Hand.CreateVM(s.t.Context(), "pve1", 20050, byhand.Params{"name": "user", "net0": "virtio,bridge=vmbr7"}))
-	return removed
-}
-
-func (s scene) importedVM(config o) change {
-	s.NextRun(s.t)
-	vm, said := s.Import(s.t, "proxmox_vm", "adopt:20050", nil)
-	if len(said.Errors()) > 0 {
-		s.t.Fatal(said)
-	}
-	return change{vm, config}
-}
-
-// vnetUnderVM returns the activation of a deleted VNet, which takes the devices of its VLAN along, and a VM in that VLAN.
-func (s scene) vnetUnderVM() (apply, vm change) {
-	objecttest.Port.Send(s.t, s.Lab)
-	objecttest.Reload.Send(s.t, s.Lab)
-	s.existing(bridgeKind, bridge("vmbr5", "eth1"))
-	vm = s.existing("proxmox_vm", o{"name": "user", "template": 9000, "network": o{"net0": o{"bridge": "vmbr5", "vlan": 20}}})
-	objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "lan", "type": "vlan", "bridge": "vmbr5"})
-	objecttest.Post(s.t, s.Lab, "/cluster/sdn/vnets", byhand.Params{"vnet": "web", "zone": "lan", "tag": 20})
-	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPut, "/cluster/sdn", nil))
-	objecttest.Call{Method: http.MethodDelete, Path: "/cluster/sdn/vnets/web"}.Send(s.t, s.Lab)
-	return s.new(sdnApplyKind, waiting(o{})), vm
-}
-
-// lentDisk returns a VM, and another one that has its disk attached.
-func (s scene) lentDisk() (owner, user change) {
-	owner = s.existing("proxmox_vm", stoppedVM(o{"name": "owner", "vmid": 20000, "disks": o{"scsi0": volume("local-lvm")}}))
-	user = s.existing("proxmox_vm", stoppedVM(o{"vmid": 20001}))
-	protocol.Must(s.t, s.Hand.Configure(s.t.Context(), 20001, byhand.Params{"scsi1": "local-lvm:vm-20000-disk-0"}))
-	return owner, user
-}
-
-// vnetBesideBridge returns a bridge on eth0.20, and the changes that give that VLAN to a new VNet.
-func (s scene) vnetBesideBridge() (old, vnet, apply change) {
-	objecttest.Post(s.t, s.Lab, "/cluster/sdn/zones", byhand.Params{"zone": "lan", "type": "vlan", "bridge": "vmbr0"})
-	protocol.Must(s.t, s.Hand.Task(s.t.Context(), http.MethodPut, "/cluster/sdn", nil))
-	old = s.existing(bridgeKind, bridge("vmbr7", "eth0.20"))
-	return old, s.new("proxmox_sdn_vnet", o{"name": "web", "zone": "lan", "tag": 20}), s.new(sdnApplyKind, o{})
-}
 
 const usedElsewhere = "another guest uses its volumes"
 
@@ -325,12 +230,43 @@ var unorderedRuns = map[string]func(scene) unordered{
 	},
 	"a VNet on the VLAN of a bridge that stays": func(s scene) unordered {
 		_, vnet, apply := s.vnetBesideBridge()
-		return unordered{changes: []change{vnet}, dependents: []change{apply}, applyFails: "both need eth0.20"}
+		return unordered{changes: []change{vnet}, dependents: []change{apply}, applyFails: "both need eth0.20", applyAdvises: "If this apply deletes or changes vmbr7, apply again."}
 	},
 	"a bridge that is replaced onto the VLAN of a removed VNet": func(s scene) unordered {
 		vnet, old := s.vnetOnVLAN(), s.existing(bridgeKind, bridge("vmbr7"))
 		changes := []change{vnet.to(nil), s.new(sdnApplyKind, o{}), old.to(bridge("vmbr8", "eth0.20"))}
 		return unordered{changes: changes, planFails: "in an earlier apply", takesTwoApplies: true}
+	},
+	"unique VMIDs and a VM that is replaced under its VMID": func(s scene) unordered {
+		changes := []change{s.replacedOn93(o{"vmid": 20007}), s.nextID(o{"unique": true, "enforce": true})}
+		return unordered{changes: changes, planFails: "used only once", takesTwoApplies: true}
+	},
+	"enforced VMIDs that are unique already, and a VM that is replaced under its VMID": func(s scene) unordered {
+		vm := s.replacedOn93(o{"vmid": 20007})
+		protocol.Must(s.t, s.Hand.Call(s.t.Context(), http.MethodPut, "/cluster/options", byhand.Params{"next-id": "unique=1"}, nil))
+		return unordered{changes: []change{vm, s.nextID(o{"enforce": true})}, planFails: "used only once", takesTwoApplies: true}
+	},
+	"unique VMIDs and a replaced VM that gets another": func(s scene) unordered {
+		return unordered{changes: []change{s.nextID(o{"unique": true, "enforce": true}), s.replacedOn93(nil)}}
+	},
+	"enforced bounds around a replaced VM": func(s scene) unordered {
+		return unordered{changes: []change{s.nextID(o{"upper": 20008, "enforce": true}), s.replacedOn93(o{"vmid": 20007})}}
+	},
+	"enforced bounds below the range of a replaced VM": func(s scene) unordered {
+		changes := []change{s.replacedOn93(nil), s.nextID(o{"upper": 5000, "enforce": true})}
+		return unordered{changes: changes, planFails: "only the VMIDs 100 to 4999", takesTwoApplies: true}
+	},
+	"unique VMIDs and a template that is replaced under its VMID": func(s scene) unordered {
+		protocol.Must(s.t, s.Faults().UpgradeTo93())
+		template := s.existing("proxmox_template", o{"name": "base", "vmid": 21000, "disks": o{"scsi0": volume("shared-nfs")}})
+		template.resource.Tainted = true
+		return unordered{changes: []change{template, s.nextID(o{"unique": true, "enforce": true})}, planFails: "used only once", takesTwoApplies: true}
+	},
+	"unique VMIDs and a reinstalled container": func(s scene) unordered {
+		protocol.Must(s.t, s.Faults().UpgradeTo93())
+		container := s.existing("proxmox_container", o{"template": osTemplate, "root_volume": volume("local-lvm"), "reinstall": o{"trigger": "1"}})
+		changes := []change{container.to(container.config.With(s.t, "reinstall.trigger", "2")), s.nextID(o{"unique": true, "enforce": true})}
+		return unordered{changes: changes, planFails: "used only once", takesTwoApplies: true}
 	},
 	"an ISO image in a drive that gets another address": func(s scene) unordered {
 		source := filepath.Join(s.t.TempDir(), "a.iso")
@@ -444,8 +380,12 @@ func TestEveryOrderHasTheSameVerdict(t *testing.T) {
 				if run.planFails != "" {
 					return
 				}
-				if failed, writes := s.apply(plans); !hasVerdict(failed, run.applyFails) || writes > 0 {
+				failed, writes := s.apply(plans)
+				if !hasVerdict(failed, run.applyFails) || writes > 0 {
 					t.Errorf("want the error %q before any write, got after %d: %s", run.applyFails, writes, failed)
+				}
+				if run.applyAdvises != "" {
+					failed.WantContains(t, run.applyAdvises)
 				}
 			})
 		})
