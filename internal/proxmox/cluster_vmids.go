@@ -59,6 +59,22 @@ const (
 	defaultNextIDUpper = 1_000_000
 )
 
+// The reasons for which next-id forbids a VMID.
+const (
+	onlyWithinBounds = "new guests can get only the VMIDs %d to %d"
+	onlyOnce         = "each VMID can be used only once"
+)
+
+// allowed returns the lowest and the highest VMID that a new guest can get.
+func (o NextID) allowed() (first, last int) {
+	if !o.Enforce {
+		return defaultNextIDLower, highestVMID
+	}
+	return cmp.Or(int(o.Lower), defaultNextIDLower), cmp.Or(int(o.Upper), defaultNextIDUpper) - 1
+}
+
+func (o NextID) forbidsReuse() bool { return bool(o.Enforce && o.Unique) }
+
 // NextID reads the option once in a run. It is the zero value on a version that cannot enforce it.
 func (v *View) NextID(ctx context.Context) (NextID, error) {
 	return Remember(ctx, v, "next-id", func(ctx context.Context) (NextID, error) {
@@ -101,23 +117,14 @@ func (v *View) HidesEnforcedNextID(ctx context.Context) bool {
 // for a token without Sys.Audit on /, from which PVE hides next-id: see [View.HidesEnforcedNextID].
 func (v *View) WhyVMIDIsNotReusable(ctx context.Context, vmid int) (string, error) {
 	option, err := v.NextID(ctx)
-	return option.whyForbids(Recreation{VMID: vmid}), err
-}
-
-// whyForbids returns why the option leaves no VMID for the new guest of a recreation, or "".
-func (o NextID) whyForbids(guest Recreation) string {
-	allowed := vmids.Range{First: cmp.Or(int(o.Lower), defaultNextIDLower), Last: cmp.Or(int(o.Upper), defaultNextIDUpper) - 1}
-	candidates, keepsVMID := guest.From, !guest.From.Configured()
-	if keepsVMID {
-		candidates = vmids.Range{First: guest.VMID, Last: guest.VMID}
-	}
+	first, last := option.allowed()
 	switch {
-	case !bool(o.Enforce):
-		return ""
-	case candidates.FirstShared(allowed) == 0:
-		return fmt.Sprintf("new guests can get only the VMIDs %d to %d", allowed.First, allowed.Last)
-	case keepsVMID && bool(o.Unique):
-		return "each VMID can be used only once"
+	case err != nil:
+		return "", err
+	case vmid < first || vmid > last:
+		return fmt.Sprintf(onlyWithinBounds, first, last), nil
+	case option.forbidsReuse():
+		return onlyOnce, nil
 	}
-	return ""
+	return "", nil
 }

@@ -165,6 +165,7 @@ func checkVMID(ctx context.Context, c *guestplan.Change, f *guestplan.Findings) 
 	if free {
 		checkRemains(ctx, c, f, id)
 		checkEarlierBackups(ctx, c, f, id)
+		checkPlannedNextID(c, f, proxmox.Recreation{VMID: c.OldVMID(), First: id, Last: id})
 		return
 	}
 	if id != c.Predecessor {

@@ -38,9 +38,7 @@ func EnoughAllowedVMIDs(ctx context.Context, c *guestplan.Change, f *guestplan.F
 	if !c.Creates() || !settings.IsNull(c.Config.Values["vmid"]) {
 		return
 	}
-	if c.OldVMID() != 0 && c.Data.VMIDRange.Configured() {
-		checkPlannedNextID(c, f, proxmox.Recreation{VMID: c.OldVMID(), From: c.Data.VMIDRange})
-	}
+	checkPlannedNextID(c, f, proxmox.Recreation{VMID: c.OldVMID(), First: c.Data.VMIDRange.First, Last: c.Data.VMIDRange.Last})
 	if !c.Client.View.EnforcesNextID(ctx) {
 		return
 	}
@@ -68,20 +66,22 @@ func VMIDIsReusable(ctx context.Context, c *guestplan.Change, f *guestplan.Findi
 	}
 	why, err := c.Client.View.WhyVMIDIsNotReusable(ctx, vmid)
 	if f.CouldNotCheck("whether the cluster option next-id allows the VMID", err) || why == "" {
-		checkPlannedNextID(c, f, proxmox.Recreation{VMID: vmid})
+		checkPlannedNextID(c, f, proxmox.Recreation{VMID: vmid, First: vmid, Last: vmid})
 		return
 	}
 	reportNextID(c, f, forecast.Cluster.Finds(at, fmt.Sprintf("The cluster option next-id forbids using VMID %d again", vmid),
 		fmt.Sprintf("The apply would destroy the guest with that VMID, and then fail to create the new one, because %s. %s", why, remedy)))
 }
 
-// checkPlannedNextID rejects a recreation that a proxmox_cluster_options of the same run would forbid.
+// checkPlannedNextID rejects a recreation that a proxmox_cluster_options of the same run may forbid. A guest that
+// replaces none loses nothing if its apply fails.
 func checkPlannedNextID(c *guestplan.Change, f *guestplan.Findings, guest proxmox.Recreation) {
-	if c.Data.Command.Destroys || c.FollowsDestroy {
+	if guest.VMID == 0 || c.Data.Command.Destroys || c.FollowsDestroy {
 		return
 	}
 	if why := c.Client.View.PlanRecreation(guest); why != "" {
-		f.AddError(explain.ForbiddenRecreation(guest.VMID, why))
+		summary, detail := explain.ForbiddenRecreation(guest.VMID, why)
+		f.Forecast(forecast.Cluster.Finds(path.Empty(), summary, detail))
 	}
 }
 

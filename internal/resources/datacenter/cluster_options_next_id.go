@@ -4,12 +4,15 @@ import (
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"terraform-provider-proxmox/internal/engine/objects"
 	"terraform-provider-proxmox/internal/engine/settings"
+	"terraform-provider-proxmox/internal/proxmox"
 	"terraform-provider-proxmox/internal/proxmox/codec"
 	"terraform-provider-proxmox/internal/tfbase/explain"
+	"terraform-provider-proxmox/internal/tfbase/forecast"
 	"terraform-provider-proxmox/internal/tfbase/validators"
 )
 
@@ -30,9 +33,10 @@ func checkNextIDRange(ctx context.Context, c *objects.Change) {
 	}
 }
 
-// checkRecreatedGuests rejects a next_id that forbids the VMID of a guest which the run destroys and creates again.
+// checkRecreatedGuests rejects a next_id that may forbid the VMID of a guest which the run destroys and creates again.
 func checkRecreatedGuests(ctx context.Context, c *objects.Change) {
 	option, _ := c.Client.View.NextID(ctx) // After an error, the configured properties still count.
+	change := proxmox.NextIDChange{Before: option, After: option}
 	planned, prior := c.Plan.Values["next_id"], c.State.Values["next_id"]
 	// A property that is in neither the plan nor the state keeps its value in PVE.
 	managed := func(name string) (value attr.Value, isManaged bool) {
@@ -42,18 +46,21 @@ func checkRecreatedGuests(ctx context.Context, c *objects.Change) {
 		value = settings.Field(planned, name)
 		return value, !settings.IsNull(value) || !settings.IsNull(settings.Field(prior, name))
 	}
-	for name, bound := range map[string]*codec.Int{"lower": &option.Lower, "upper": &option.Upper} {
+	for name, bound := range map[string]*codec.Int{"lower": &change.After.Lower, "upper": &change.After.Upper} {
 		if value, isManaged := managed(name); isManaged {
 			number, _ := value.(types.Int64)
 			*bound = codec.Int(number.ValueInt64())
+			change.HasUnknownBound = change.HasUnknownBound || settings.IsUnknown(value)
 		}
 	}
-	for name, flag := range map[string]*codec.Bool{"unique": &option.Unique, "enforce": &option.Enforce} {
+	for name, flag := range map[string]*codec.Bool{"unique": &change.After.Unique, "enforce": &change.After.Enforce} {
 		if value, isManaged := managed(name); isManaged {
 			*flag = codec.Bool(settings.IsTrue(value) || settings.IsUnknown(value))
 		}
 	}
-	if vmid, why := c.Client.View.PlanNextID(option); why != "" {
-		c.Diags.AddError(explain.ForbiddenRecreation(vmid, why))
+	if vmid, why := c.Client.View.PlanNextID(change); why != "" {
+		summary, detail := explain.ForbiddenRecreation(vmid, why)
+		policy := forecast.Policy{Ignored: c.Data().IgnoredChecks}
+		policy.Report(c.Diags, forecast.Cluster.Finds(path.Empty(), summary, detail))
 	}
 }

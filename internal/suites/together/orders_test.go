@@ -247,14 +247,36 @@ var unorderedRuns = map[string]func(scene) unordered{
 		return unordered{changes: []change{vm, s.nextID(o{"enforce": true})}, planFails: "used only once", takesTwoApplies: true}
 	},
 	"unique VMIDs and a replaced VM that gets another": func(s scene) unordered {
-		return unordered{changes: []change{s.nextID(o{"unique": true, "enforce": true}), s.replacedOn93(nil)}}
+		changes := []change{s.replacedOn93(nil), s.nextID(o{"unique": true, "enforce": true})}
+		return unordered{changes: changes, planFails: "used only once", takesTwoApplies: true}
+	},
+	"wider bounds of unique VMIDs and a replaced VM": func(s scene) unordered {
+		vm, options := s.replacedOn93(nil), s.existing("proxmox_cluster_options", o{"next_id": o{"upper": 20010, "unique": true, "enforce": true}})
+		return unordered{changes: []change{options.to(options.config.With(s.t, "next_id.upper", 20020)), vm}}
+	},
+	"enforced bounds around the range of a replaced VM": func(s scene) unordered {
+		return unordered{changes: []change{s.nextID(o{"lower": 20000, "upper": 20100, "enforce": true}), s.replacedOn93(nil)}}
+	},
+	"enforced bounds and a VM that is replaced under a VMID above them": func(s scene) unordered {
+		vm := s.replacedOn93(o{"vmid": 20007, "replace": "auto"})
+		vm.resource.Tainted = false
+		changes := []change{vm.to(vm.config.With(s.t, "vmid", 20050)), s.nextID(o{"upper": 20010, "enforce": true})}
+		return unordered{changes: changes, planFails: "only the VMIDs 100 to 20009", takesTwoApplies: true}
+	},
+	"an unknown enforced bound and a replaced VM": func(s scene) unordered {
+		changes := []change{s.replacedOn93(o{"vmid": 20007}), s.nextID(o{"lower": protocol.Unknown, "enforce": true})}
+		return unordered{changes: changes, planFails: "bounds are unknown"}
+	},
+	"enforced bounds and a new VM": func(s scene) unordered {
+		protocol.Must(s.t, s.Faults().UpgradeTo93())
+		return unordered{changes: []change{s.nextID(o{"upper": 20010, "enforce": true}), s.new("proxmox_vm", stoppedVM(nil))}}
 	},
 	"enforced bounds around a replaced VM": func(s scene) unordered {
 		return unordered{changes: []change{s.nextID(o{"upper": 20008, "enforce": true}), s.replacedOn93(o{"vmid": 20007})}}
 	},
-	"enforced bounds below the range of a replaced VM": func(s scene) unordered {
-		changes := []change{s.replacedOn93(nil), s.nextID(o{"upper": 5000, "enforce": true})}
-		return unordered{changes: changes, planFails: "only the VMIDs 100 to 4999", takesTwoApplies: true}
+	"enforced bounds inside the range of a replaced VM": func(s scene) unordered {
+		changes := []change{s.replacedOn93(nil), s.nextID(o{"upper": 20001, "enforce": true})}
+		return unordered{changes: changes, planFails: "only the VMIDs 100 to 20000", takesTwoApplies: true}
 	},
 	"unique VMIDs and a template that is replaced under its VMID": func(s scene) unordered {
 		protocol.Must(s.t, s.Faults().UpgradeTo93())

@@ -46,13 +46,13 @@ func ownership(err error) (explanation, bool) {
 }
 
 // NextIDRemedy is the way out of any VMID that the cluster forbids.
-const NextIDRemedy = "First turn off enforce in next-id: under Datacenter > Options, or with next_id.enforce of proxmox_cluster_options in a separate apply."
+const NextIDRemedy = "First turn off enforce in next-id: under Datacenter > Options, or with next_id.enforce of proxmox_cluster_options in a separate apply, with -target."
 
-// ForbiddenRecreation returns the error of a plan that replaces or reinstalls a guest, and sets a next-id that forbids that.
+// ForbiddenRecreation returns the error of a plan that replaces or reinstalls a guest, and sets a next-id that may forbid that.
 func ForbiddenRecreation(vmid int, why string) (summary, detail string) {
-	return fmt.Sprintf("The new next_id would forbid creating guest %d again", vmid),
-		"The apply would destroy that guest, and could then fail to create the new one, because " + why + ". " +
-			"First apply the guest with the old next_id in proxmox_cluster_options, and then change next_id."
+	return fmt.Sprintf("The new next_id may forbid replacing or reinstalling guest %d", vmid),
+		"The apply could destroy that guest, change next_id in proxmox_cluster_options, and then fail to create the new guest, because " + why + ". " +
+			"First apply the guest with the old next_id, and then change next_id."
 }
 
 // forbiddenVMID explains that the cluster option next-id rejects a new guest.
