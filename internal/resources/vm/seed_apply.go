@@ -60,8 +60,13 @@ type seedWork struct {
 
 // load takes over what earlier applies have saved about the seed.
 func (s *seedWork) load(ctx context.Context, saved vmmodel.SeedPrivate) {
-	saved.Unrevoked = saved.UnrevokedIn(s.State, guests.PrivateCloudInit.Get(ctx, s.Private, s.Diags))
 	s.saved = saved
+	s.forgetRevokedKeys(ctx, s.State)
+}
+
+// forgetRevokedKeys forgets the removed SSH keys if a state shows that the VM has booted without them.
+func (s *seedWork) forgetRevokedKeys(ctx context.Context, state settings.Document) {
+	s.saved.Unrevoked = s.saved.UnrevokedIn(state, guests.PrivateCloudInit.Get(ctx, s.Private, s.Diags))
 }
 
 // place uploads the planned image before the guest's configuration refers to it.

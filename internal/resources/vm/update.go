@@ -114,4 +114,6 @@ func (a *vmApply) save(ctx context.Context, finished bool) {
 	a.saveInherited(state)
 	guestapply.SetIfUnknown(state, "status", shownStatus(a.Power.Status(), state))
 	a.Save(ctx, state)
+	a.seed.forgetRevokedKeys(ctx, state)
+	a.seed.savePrivate(ctx)
 }
