@@ -14,6 +14,7 @@ const (
 	lastingKept     = "Some values have nothing to return to, and the plan warns that they stay."
 	lastingCreation = "Some values count only at creation."
 	lastingByPVE    = "Proxmox VE adds some things by itself."
+	lastingDevice   = "An inherited network device stays if the guest keeps no other of its present ones."
 	lastingImported = "An imported guest has no earlier values."
 )
 
@@ -23,6 +24,7 @@ var irreversible = []exception{
 	{`container/root_volume\.size_gib/added`, `^the plan refuses.*cannot shrink`, lastingVolume},
 	{`.*\.mac_address/removed|template/(efi_disk|tpm)\.\w+/removed`, `in a new one.*keeps its value`, lastingKept},
 	{`(storage|sdn_zone|sdn_fabric|ceph_pool|ceph_fs)\b.*/removed`, `in a new one.*keeps its value`, lastingKept},
+	{`(vm\+inherited/network(\["net0"\])?|(vm|container)/combination \d+)/removed`, `^the plan refuses.*A deleted network device would stay`, lastingDevice},
 	{`ceph_pool/erasure_coding.*`, `^the plan refuses.*Ceph fixes it at creation`, lastingCreation},
 	{`node_network\+.*/changed`, `^the plan refuses.*A reload cannot change these`, lastingCreation},
 	{`acme_account/terms_of_service/.*`, `^terms_of_service is .*(does not change an existing|keeps its value)`, lastingCreation},

@@ -53,8 +53,16 @@ func replacedLater(attributes string) (found []exception) {
 
 var exceptions = append(replacedLater(forceReplacement), []exception{
 	{
-		`ceph_fs/name/unknown, then different`, `systemd allows only 3 starts`,
-		"The case replaces the file system a third time, and systemd would not start its metadata servers again.",
+		`vm/ha\.state/unknown, then different`, `^the apply refuses.*HA would cut the power`,
+		"Only the value tells whether HA stops the VM. The apply refuses before its first change.",
+	},
+	{
+		`vm\+inherited/network(\["net0"\])?/(removed|changed to null|unknown, then null)`, `^the (plan|apply) refuses.*A deleted network device would stay`,
+		"The only network device would return to its inherited options, and so leave its VLAN.",
+	},
+	{
+		`firewall/rules\[0\]\.direction/changed in PVE under ignore_changes`, `^the plan refuses.*Cannot tell whether a firewall rule was edited`,
+		"A rule in the other direction may as well be somebody else's, so it is neither kept nor deleted on a guess.",
 	},
 	{
 		`vm/seed\.slot/changed in PVE under ignore_changes`,
@@ -85,10 +93,6 @@ var exceptions = append(replacedLater(forceReplacement), []exception{
 	{
 		`template/network/.*`, `^the plan did not show boot_order`,
 		"PVE itself takes a removed device out of the boot order.",
-	},
-	{
-		`container\+pending/hostname/changed in PVE under ignore_changes`, `wrong about whether (anything|hostname) is pending: it has no`,
-		"PVE does not tell which host name a container has started with, so the provider knows only of its own changes.",
 	},
 	{
 		`container/rolling_update\.ready_command.*`, `(plan|apply) refuses.*ready_command`,
