@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov6"
 
@@ -273,6 +274,9 @@ func (w *world) reach(t testing.TB, a *attribute, to stage, edits int) string {
 
 // drift changes the attribute in PVE, and reports whether PVE stores it and can change it in place.
 func (w *world) drift(t testing.TB, a *attribute, c change, edits int) bool {
+	if strings.HasSuffix(w.subject.name(), "+pending") {
+		time.Sleep(time.Second) // The records of two updates with pending changes differ by their second.
+	}
 	other := w.elsewhere(t, a.unrelated().apply(t, a.at(t, c.to), edits))
 	changed := w.look(t)
 	// A seed is written anew under another name, which nobody does in PVE.
