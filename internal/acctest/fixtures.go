@@ -161,7 +161,7 @@ func (target *Target) DestroyAfterwards(t *testing.T, workspace *cli.Workspace) 
 		return
 	}
 	t.Cleanup(func() {
-		workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider: the one in this process ends with the test.
+		workspace.RunAsPlugin() // The provider in this process ends with the test.
 		Must(t, workspace.Write(target.ProviderWithTemplates()))
 		MustRun(t, workspace, "destroy", "-auto-approve")
 	})

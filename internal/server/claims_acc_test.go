@@ -116,7 +116,7 @@ func TestAccDestroyAfterARename(t *testing.T) {
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.Must(t, workspace.Write(target.Provider()+firewallBlocks("new", "exit 0")))
 
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // From now on, the CLI starts the provider.
+	workspace.RunAsPlugin()
 	wantFailure(t, workspace, "add a moved block", "plan", "-out", "destroy")
 	acctest.MustRun(t, workspace, "plan", "--destroy=true")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "destroy", "-auto-approve"), "2 destroyed")
@@ -128,7 +128,7 @@ func TestAccNamesakesInTwoClusters(t *testing.T) {
 	east, west := acctest.OnlyLab(t, "needs two clusters"), acctest.OnlyLab(t, "needs two clusters", pvelab.Options{Standalone: true})
 	_, second, _ := strings.Cut(west.Provider(`alias = "west"`), `provider "proxmox"`)
 	workspace, providers := east.Workspace(t), east.Provider(`alias = "east"`)+`provider "proxmox"`+second
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts a provider for each alias.
+	workspace.RunAsPlugin() // The CLI then starts a provider for each alias.
 	for _, site := range []string{"east", "west"} {
 		acctest.Must(t, workspace.Write(providers+fmt.Sprintf("resource \"proxmox_pool\" %[1]q {\n provider = proxmox.%[1]s\n name = \"web\"\n}", site)))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")
@@ -173,7 +173,7 @@ func TestAccAnotherWorkspacesPlanDeletesNothing(t *testing.T) {
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	workspace.StayOnOneMachine()
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider.
+	workspace.RunAsPlugin()
 	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	for _, command := range []string{
 		"apply -auto-approve", "workspace new other", "plan -out=other", "workspace select default", "plan -var=year=2031 -out=own", "workspace select other",
@@ -211,7 +211,7 @@ func TestAccSavedPlanDeletesOnlyWhatItShowed(t *testing.T) {
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
 	workspace.StayOnOneMachine()
-	workspace.Setenv("TF_IN_AUTOMATION", "1")
+	workspace.RunAsPlugin()
 	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	run := func(command string) string { return acctest.MustRun(t, workspace, strings.Fields(command)...) }
 	const rotated = "1 added, 1 changed, 1 destroyed"
@@ -249,7 +249,7 @@ func TestAccSavedRotationNeedsNoLocalFiles(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	workspace.Setenv("TF_IN_AUTOMATION", "1")
+	workspace.RunAsPlugin()
 	acctest.Must(t, workspace.Write(target.Provider()+rotatedToken(t, target)))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	acctest.MustRun(t, workspace, "plan", "-var=year=2031", "-out=tfplan")

@@ -41,7 +41,7 @@ func TestAccUnknownValuesReplaceOnlyWhatDiffers(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t)
 	workspace := target.Workspace(t)
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider, which sees that it applies a saved plan.
+	workspace.RunAsPlugin() // The CLI then starts the provider, which sees that it applies a saved plan.
 	guest := target.Provider() + target.VMWithSnapshot(t, "acc-unknown")
 	value := func(address, name string) any { return acctest.Resource(t, workspace, address).Values[name] }
 	write := func(revision int, token, rotation string) {

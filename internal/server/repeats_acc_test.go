@@ -37,7 +37,7 @@ resource "proxmox_vm" "web" {
 	acctest.MustRun(t, workspace, "state", "rm", "proxmox_vm.web")
 	acctest.Eventually(t, "the cluster lists the VM's name", func() bool { return strings.Contains(acctest.MustRun(t, workspace, "plan"), ofPlan) })
 
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // From now on, the CLI starts the provider.
+	workspace.RunAsPlugin()
 	run(1, "plan", "-refresh=false")
 	run(1, "apply", "-auto-approve")
 	write("lifecycle { create_before_destroy = true }")
@@ -68,7 +68,7 @@ resource "proxmox_container" "small" {
 }`))
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // From now on, the CLI starts the provider.
+	workspace.RunAsPlugin()
 	output := acctest.Unwrap(acctest.MustRun(t, workspace, "apply", "-auto-approve", "-var", "build=2"))
 	isPlacementShownOnce := strings.Count(output, "Placement skips") == 1 && !strings.Contains(output, "more similar warning")
 	if !isPlacementShownOnce || strings.Contains(output, "too little memory") {

@@ -149,8 +149,11 @@ func (w *Workspace) Write(configuration string) error {
 // Setenv adds a variable to the environment of later commands and of the provider.
 func (w *Workspace) Setenv(name, value string) {
 	w.env = append(w.env, name+"="+value)
-	w.attach = ""
+	w.RunAsPlugin()
 }
+
+// RunAsPlugin lets the CLI start the provider for later commands. Only such a provider knows the command's arguments.
+func (w *Workspace) RunAsPlugin() { w.attach = "" }
 
 // ExitError reports a command that exited with a nonzero status.
 type ExitError struct {

@@ -331,6 +331,7 @@ func TestAccReplacement_dependants(t *testing.T) {
 		}
 	}
 	f := newFleet(t, guests...)
+	f.workspace.RunAsPlugin() // The dependents of a tainted guest are updated, which has to replace them in a saved plan too.
 	f.replace(t, true)
 	if !testing.Short() {
 		f.replace(t, false)

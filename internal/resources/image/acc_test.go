@@ -179,7 +179,7 @@ func lifecycle(t *testing.T, target *acctest.Target) {
 func TestAccImage_upload(t *testing.T) {
 	t.Parallel()
 	b := newUploadBench(t, acctest.New(t))
-	b.Workspace.Setenv("TF_IN_AUTOMATION", "1") // Only a provider that the CLI starts itself reads a saved plan.
+	b.Workspace.RunAsPlugin() // Only a provider that the CLI starts itself reads a saved plan.
 	local := filepath.Join(t.TempDir(), b.name+".iso")
 	acctest.Must(t, os.WriteFile(local, []byte(disk(one)), 0o600))
 	image := fmt.Sprintf(`

@@ -159,7 +159,7 @@ func TestAccVM_generatedConfiguration(t *testing.T) {
 	facts := target.Facts(t)
 	first, vm := applied(t, target, rich(target, facts))
 	second := target.Workspace(t)
-	second.Setenv("TF_IN_AUTOMATION", "1") // With any variable, the provider is a process that sees the CLI's arguments.
+	second.RunAsPlugin()
 	acctest.Must(t, second.Write(target.Provider()+fmt.Sprintf(`
 import {
   to = proxmox_vm.generated

@@ -97,7 +97,7 @@ func TestAccVM_destroyDespitePlanError(t *testing.T) {
 	one := plain(target, "acc-destroyed", "")
 	workspace, _ := applied(t, target, one)
 	acctest.Must(t, workspace.Write(one+"resource \"proxmox_vm\" \"other\" {\n  name = \"acc-other\"\n  template = 999999\n  depends_on = [proxmox_vm.test]\n}\n"))
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider, which sees its command.
+	workspace.RunAsPlugin() // The CLI then starts the provider, which sees its command.
 	expectCommandFails(t, workspace, []string{"destroy", "-auto-approve"}, "999999", "terraform apply -refresh-only", "with -refresh=false")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve", "-refresh-only")
 	acctest.MustRun(t, workspace, "destroy", "-auto-approve", "-refresh=false")

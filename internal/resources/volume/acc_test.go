@@ -190,7 +190,7 @@ func TestAccVolume_killed(t *testing.T) {
 	t.Parallel()
 	target := acctest.New(t, pvelab.Options{Speed: fast})
 	workspace := target.Workspace(t)
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts each provider, which thus finds the notes of its state.
+	workspace.RunAsPlugin() // The CLI then starts each provider, which thus finds the notes of its state.
 	run := func(blocks string) {
 		acctest.Must(t, workspace.Write(target.Provider()+blocks))
 		acctest.MustRun(t, workspace, "apply", "-auto-approve")

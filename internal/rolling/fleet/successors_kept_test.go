@@ -94,7 +94,7 @@ resource "proxmox_vm" "web" {
 			}
 			configure(test.lastRelease)
 			if test.isTargeted {
-				workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI now starts the provider, which recognizes a destroy by the command line.
+				workspace.RunAsPlugin() // The CLI now starts the provider, which recognizes a destroy by the command line.
 				output := acctest.MustRun(t, workspace, "destroy", "-auto-approve", `-target=proxmox_vm.web["v1"]`)
 				acctest.OutputContains(t, output, "terraform_data.record: Destruction complete", "2 destroyed")
 				acctest.MustRun(t, workspace, "apply", "-auto-approve")

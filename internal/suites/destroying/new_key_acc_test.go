@@ -13,7 +13,7 @@ import (
 func asPlugin(t *testing.T, target *acctest.Target, blocks string) *cli.Workspace {
 	t.Helper()
 	workspace := target.Workspace(t)
-	workspace.Setenv("TF_IN_AUTOMATION", "1")
+	workspace.RunAsPlugin()
 	acctest.Must(t, workspace.Write(target.Provider()+blocks))
 	return workspace
 }

@@ -110,7 +110,7 @@ resource "proxmox_acl" "audit" {
   path      = "/vms"
 }
 `)))
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts the provider.
+	workspace.RunAsPlugin()
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 	workspace.Setenv("TF_VAR_n", "2")
 	acctest.OutputContains(t, acctest.MustRun(t, workspace, "apply", "-auto-approve"), "Ignore those that this plan also changes or destroys")

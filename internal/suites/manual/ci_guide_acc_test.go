@@ -184,7 +184,7 @@ resource "proxmox_vm" "web" {
   memory   = { mib = var.mib }
   reboot   = "auto"
 }`))
-	workspace.Setenv("TF_IN_AUTOMATION", "1") // The CLI then starts a provider for each block.
+	workspace.RunAsPlugin() // The CLI then starts a provider for each block.
 	acctest.MustRun(t, workspace, "get")
 	acctest.MustRun(t, workspace, "apply", "-auto-approve")
 

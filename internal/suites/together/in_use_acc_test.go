@@ -35,7 +35,7 @@ func TestAccBridgeInUse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := newEditor(t, "")
-			e.workspace.Setenv("TF_IN_AUTOMATION", "1")
+			e.workspace.RunAsPlugin()
 			used := func(name string) string {
 				return each.bridge(name) + vmOn(strings.ReplaceAll(each.reference, "NAME", name))
 			}
@@ -64,7 +64,7 @@ func TestAccBridgeInUse(t *testing.T) {
 func TestAccDestroyWithLiteralNames(t *testing.T) {
 	t.Parallel()
 	e := newEditor(t, "")
-	e.workspace.Setenv("TF_IN_AUTOMATION", "1")
+	e.workspace.RunAsPlugin()
 	objects := nodeBridges("vmbr7") + block("storage", "sata", `name = "sata"`, `dir = { path = "/mnt/sata" }`) +
 		block("usb_mapping", "stick", `name = "stick"`, `devices = [{ node = "pve1", id = "0627:0001" }]`)
 	e.settle(false, objects)
@@ -79,7 +79,7 @@ func TestAccDestroyWithLiteralNames(t *testing.T) {
 func TestAccNarrowedStorage(t *testing.T) {
 	t.Parallel()
 	e := newEditor(t, "")
-	e.workspace.Setenv("TF_IN_AUTOMATION", "1")
+	e.workspace.RunAsPlugin()
 	storage := func(content string) string {
 		return block("storage", "sata", `name = "sata"`, `dir = { path = "/mnt/sata" }`, "content = "+content)
 	}
@@ -112,7 +112,7 @@ func singleBridge(name string, lines ...string) string {
 func TestAccOneBridgeAcceptsAPendingChange(t *testing.T) {
 	t.Parallel()
 	e := newEditor(t, "")
-	e.workspace.Setenv("TF_IN_AUTOMATION", "1")
+	e.workspace.RunAsPlugin()
 	acctest.Must(t, e.target.Hand.Call(t.Context(), http.MethodPost, objecttest.NetworkPath, objecttest.PendingManualBridge.Params, nil))
 	e.write(false, singleBridge("vmbr7"), singleBridge("vmbr8", "apply_waiting = true"))
 	for range 10 {

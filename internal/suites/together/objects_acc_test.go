@@ -219,7 +219,7 @@ func TestAccGuestAndHARule(t *testing.T) {
 	e.write(true, rule, vm("ha = {}", "node = local.node"))
 	e.wantFailure([]string{"plan"}, "first apply the new nodes of the HA rule db", "both nodes in allowed_nodes")
 
-	e.workspace.Setenv("TF_IN_AUTOMATION", "1") // Only a provider that the CLI starts knows which plan and apply belong together.
+	e.workspace.RunAsPlugin() // Only a provider that the CLI starts knows which plan and apply belong together.
 	e.write(true, rule, vm("ha = {}", `node = "pve1"`))
 	if output := acctest.MustRun(t, e.workspace, "apply", "-auto-approve"); strings.Count(acctest.Unwrap(output), "HA has no other node") != 1 {
 		t.Errorf("want one warning of the rule's single node:\n%s", output)
