@@ -16,9 +16,12 @@ type scene struct {
 	t *testing.T
 }
 
-func newScene(t *testing.T) scene {
+func newScene(t *testing.T, ignoredChecks ...any) scene {
 	t.Helper()
 	block := o{"vmid_range": o{"first": 20000, "last": 20099}, "template_range": o{"first": 21000, "last": 21009}, "defaults": o{"node": "pve1"}}
+	if len(ignoredChecks) > 0 {
+		block["ignore_checks"] = ignoredChecks
+	}
 	return scene{protocol.NewLab(t, provider.New("test")(), "full", block), t}
 }
 

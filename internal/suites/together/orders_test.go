@@ -439,3 +439,16 @@ func TestKnownAnswerNeedsNoWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestIgnoredCheckOverrulesAStricterNextID(t *testing.T) {
+	t.Parallel()
+	protocol.OnFakeClock(t, func(t *testing.T) {
+		s := newScene(t, "cluster")
+		run := unorderedRuns["unique VMIDs and a VM that is replaced under its VMID"](s)
+		for order := range orders(len(run.changes)) {
+			if _, said := run.plan(s, order); len(said.Errors()) > 0 || !said.Contains(run.planFails) {
+				t.Errorf("in the order %v, want only a warning, got: %s", order, said)
+			}
+		}
+	})
+}
