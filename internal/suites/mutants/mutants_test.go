@@ -144,7 +144,7 @@ var mutants = []mutant{
 	}, only: test{"suites/history", "TestOperatorsDiskInTheSlotOfAPendingDeletionIsKept"}},
 	{name: "failed-update-disowns-its-disk", edits: []edit{
 		{"engine/guestapply/failed.go", "if f.Kind.IsVolume(slot, device)", "OLD && !PLANTED"},
-	}},
+	}, only: test{"resources/vm", "TestDiskThatAFailedUpdateGaveAnUnfinishedVMIsKnown"}},
 	{name: "failed-update-forgets-the-power", edits: []edit{
 		{"engine/guestapply/failed.go", "f.Power.reached == f.Plan.Power()", "OLD && !PLANTED"},
 	}},
